@@ -90,7 +90,9 @@ func (t *term) extendLocked(g grant, sentAt time.Duration) {
 		t.deadline, t.longest = until, max(t.longest, time.Duration(g.ValidForMs)*time.Millisecond)
 	}
 	t.scheduleLocked()
-	if g.HandingOver {
+	if g.HandingOver && g.Unhealthy != "" {
+		t.loseLocked(fmt.Errorf("%w, because %s", errHandingOver, g.Unhealthy))
+	} else if g.HandingOver {
 		t.loseLocked(errHandingOver)
 	}
 }

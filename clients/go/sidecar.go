@@ -39,6 +39,7 @@ type grant struct {
 	ValidForMs    int64  `json:"validForMs"`
 	WaitedMs      int64  `json:"waitedMs"`
 	HandingOver   bool   `json:"handingOver"`
+	Unhealthy     string `json:"unhealthy"`
 	Slot          int    `json:"slot"`
 	Shard         int    `json:"shard"`
 	ShardSelector string `json:"shardSelector"`

@@ -95,12 +95,17 @@ spec:
                     description: "How long a program under holdfast-run may take until\
                       \ it first passes the check in a term. Failures count only after\
                       \ that. The default is 1m."
-                    maxLength: 317
+                    maxLength: 24
                     type: "string"
                     x-kubernetes-validations:
+                    - message: "not a duration; write numbers with the units h, m,\
+                        \ s or ms and no spaces, such as 10s, 1.5s or 1m30s"
+                      rule: "self.matches('^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µ\
+                        s|ms|s|m|h))+)$')"
                     - message: "startupTimeout must be at least 1s; leave it out for\
                         \ 1m"
-                      rule: "duration(self) >= duration('1s')"
+                      rule: "!self.matches('^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µ\
+                        s|ms|s|m|h))+)$') || (duration(self) >= duration('1s'))"
                 required:
                 - "httpGet"
                 type: "object"

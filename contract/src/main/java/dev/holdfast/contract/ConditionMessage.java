@@ -1,11 +1,11 @@
 package dev.holdfast.contract;
 
-import java.util.List;
 import static java.util.stream.Collectors.joining;
 import static java.util.stream.Collectors.toSet;
 
 import dev.holdfast.contract.CandidateReport.Cause;
 import java.util.EnumSet;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;

@@ -42,8 +42,6 @@ final class CrdGenerator {
             Optional.of(Duration.ZERO),
             "maxHold",
             Optional.empty(),
-            "startupTimeout",
-            Optional.empty(),
             "maxLeaseDuration",
             Optional.of(RedisNodeSetSpec.DEFAULT_MAX_LEASE));
 
@@ -105,6 +103,8 @@ final class CrdGenerator {
                 describeDuration(duration, isOfLock ? Optional.empty() : otherwise);
             }
         });
+        Optional.ofNullable(spec.getProperties().get("appHealth"))
+                .ifPresent(health -> describeDuration(property(health, "startupTimeout"), Optional.empty()));
         describeIntegers(root);
         ruleOnce(root);
     }

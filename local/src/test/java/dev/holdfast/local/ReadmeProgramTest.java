@@ -24,12 +24,15 @@ class ReadmeProgramTest {
         String program = Files.readString(Path.of("../README.md")).split("```(python)?\n", 3)[1];
         String client = Path.of("../clients/python/src").toRealPath().toString();
         try (var cluster = ExampleCluster.of(Path.of("../examples/leader-election/lock.yaml"), 2)) {
-            var rows = await().atMost(PATIENCE).until(cluster::rows, all -> all.stream().anyMatch(ReadmeProgramTest::holds));
+            var rows = await().atMost(PATIENCE)
+                    .until(cluster::rows, all -> all.stream().anyMatch(ReadmeProgramTest::holds));
             var standby = cluster.pods().get(holds(rows.getFirst()) ? 1 : 0);
 
-            var running = cluster.application("readme", standby, List.of("python3", "-Buc", program), Map.of("PYTHONPATH", client));
+            var running = cluster.application(
+                    "readme", standby, List.of("python3", "-Buc", program), Map.of("PYTHONPATH", client));
 
-            await().atMost(PATIENCE).untilAsserted(() -> assertThat(cluster.output(running)).contains("sending payments with token"));
+            await().atMost(PATIENCE)
+                    .untilAsserted(() -> assertThat(cluster.output(running)).contains("sending payments with token"));
         }
     }
 

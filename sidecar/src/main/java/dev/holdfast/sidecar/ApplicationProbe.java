@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar;
 
+import dev.holdfast.contract.DurationText;
 import dev.holdfast.contract.LockFile.AppHealth;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.Election;
@@ -27,9 +28,6 @@ final class ApplicationProbe implements AutoCloseable {
     /** The default timeout of a kubelet's probes. */
     private static final int TIMEOUT_MILLIS = 1000;
 
-    /** How long a program of holdfast-run may take until its first success. */
-    private static final Duration STARTUP_TIMEOUT = Duration.ofMinutes(1);
-
     private final Election election;
     private final Runnable onSuccess;
     private final Thread thread = Thread.ofVirtual().name("application-probe").unstarted(this::run);
@@ -41,6 +39,7 @@ final class ApplicationProbe implements AutoCloseable {
     private long token;
     private @Nullable Tick startingSince;
     private boolean isClosed;
+    private volatile Optional<String> whyUnhealthy = Optional.empty();
 
     /**
      * Creates a probe. It sends no request before {@link #start}.
@@ -83,6 +82,11 @@ final class ApplicationProbe implements AutoCloseable {
         thread.interrupt();
     }
 
+    /** The check that has made the application unhealthy, and its result. Never blocks. */
+    Optional<String> whyUnhealthy() {
+        return whyUnhealthy;
+    }
+
     private synchronized AppHealth health() {
         return health;
     }
@@ -112,9 +116,17 @@ final class ApplicationProbe implements AutoCloseable {
         if (failure.isEmpty()) {
             startingSince = null;
         }
-        return startingSince != null && election.now().leastSince(startingSince) < STARTUP_TIMEOUT.toNanos()
+        if (startingSince == null) {
+            return failure;
+        }
+        Duration timeout = asked.startupTimeout();
+        return Duration.ofNanos(election.now().leastSince(startingSince)).compareTo(timeout) < 0
                 ? Optional.empty()
-                : failure;
+                : failure.map(cause -> new IOException(
+                        cause.getMessage() + "; the program has not passed the check within "
+                                + DurationText.format(timeout)
+                                + "; if it needs longer to start, raise appHealth.startupTimeout in the lock",
+                        cause));
     }
 
     private Optional<Exception> probe(AppHealth asked) {
@@ -158,11 +170,14 @@ final class ApplicationProbe implements AutoCloseable {
             return;
         }
         reported = isHealthy;
+        String check = "GET :" + health.port() + health.path();
+        whyUnhealthy = failure.map(cause -> "the check " + check + " of appHealth has failed: " + cause.getMessage());
         if (isHealthy) {
             log.atInfo().addKeyValue("lock", election.lock()).log("the application is healthy");
         } else {
             log.atWarn()
                     .addKeyValue("lock", election.lock())
+                    .addKeyValue("check", check)
                     .addKeyValue("reason", failure.map(Exception::getMessage).orElse(""))
                     .log("the application is unhealthy");
         }

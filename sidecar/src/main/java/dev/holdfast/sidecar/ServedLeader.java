@@ -25,7 +25,7 @@ final class ServedLeader implements ServedLock {
     private final StartPolicy startPolicy;
     private final Runnable onHealthy;
     private volatile LockConfig config;
-    private @Nullable ApplicationProbe probe;
+    private volatile @Nullable ApplicationProbe probe;
     private volatile boolean isResumed;
     private final Priority priority;
 
@@ -106,6 +106,10 @@ final class ServedLeader implements ServedLock {
     private void startProbe(AppHealth health, boolean presumedHealthy) {
         probe = new ApplicationProbe(election, health, presumedHealthy, startPolicy::meansStarting, onHealthy);
         probe.start();
+    }
+
+    Optional<String> whyUnhealthy() {
+        return Optional.ofNullable(probe).flatMap(ApplicationProbe::whyUnhealthy);
     }
 
     synchronized void stopProbe() {

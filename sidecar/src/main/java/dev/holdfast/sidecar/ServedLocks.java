@@ -130,17 +130,23 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
     }
 
     void onWorkers(String name, WorkerReport report) {
-        only(ServedLeader.class)
-                .filter(lock -> lock.name().equals(name))
-                .forEach(lock -> lock.priority().onWorkers(report));
+        leader(name).ifPresent(lock -> lock.priority().onWorkers(report));
+    }
+
+    Optional<String> whyUnhealthy(String name) {
+        return leader(name).flatMap(ServedLeader::whyUnhealthy);
     }
 
     void handOver(String name, ResignRequest request) {
-        only(ServedLeader.class).filter(lock -> lock.name().equals(name)).forEach(lock -> lock.handOver(request));
+        leader(name).ifPresent(lock -> lock.handOver(request));
     }
 
     void nameSuccessor(String name, ResignRequest request) {
-        only(ServedLeader.class).filter(lock -> lock.name().equals(name)).forEach(lock -> lock.nameSuccessor(request));
+        leader(name).ifPresent(lock -> lock.nameSuccessor(request));
+    }
+
+    private Optional<ServedLeader> leader(String name) {
+        return only(ServedLeader.class).filter(lock -> lock.name().equals(name)).findAny();
     }
 
     /** Begins to hand over all locks and shards. The result is that of {@link ServedLock#leave}. */

@@ -329,7 +329,7 @@ public final class SidecarMain {
         SeenWorkers seen = state.readSeenWorkers();
         WorkerLog workerLog = new WorkerLog();
         return new ApiServer.WorkerSettings(
-                startPolicy.workerKind(), seen.histories(), cpu::isStarved, (lock, report) -> {
+                startPolicy.workerKind(), seen.histories(), cpu::isStarved, locks::whyUnhealthy, (lock, report) -> {
                     seen.put(lock, report.history());
                     workerLog.onReport(lock, report);
                     locks.onWorkers(lock, report);

@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpServer;
 import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.FreePorts;
 import dev.holdfast.kit.Signals;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
@@ -214,6 +215,21 @@ class SupervisorTest {
             Signals.send("CONT", processes);
             assertThat(frozen.waitFor()).isEqualTo(75);
         }
+    }
+
+    @Test
+    void programThatStartsTooSlowlyIsStoppedWithAdvice() throws Exception {
+        int port = FreePorts.pair();
+        start(
+                "appHealth",
+                Map.of("path", "/up", "port", port, "period", "300ms", "failureThreshold", 1, "startupTimeout", "2s"));
+
+        Process slow = run("reports", "exec sleep 40");
+
+        assertThat(slow.waitFor()).isEqualTo(75);
+        String[] advice = {"GET :" + port + "/up", "within 2s", "raise appHealth.startupTimeout"};
+        assertThat(slow.getErrorStream()).asString(UTF_8).contains(advice);
+        assertThat(sidecar.log()).contains(advice);
     }
 
     @Test

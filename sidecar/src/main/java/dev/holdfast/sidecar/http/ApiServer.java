@@ -51,15 +51,17 @@ public final class ApiServer {
      *
      * @param ofLeaderLocks what becomes of the term of a Leader lock when its worker has gone
      * @param histories what an earlier sidecar of this pod has saved, by the name of the lock
+     * @param whyUnhealthy the failure of {@code appHealth}, by the name of the lock
      * @param onReport receives the name of a lock and each change, on the event loop
      */
     public record WorkerSettings(
             Workers.Kind ofLeaderLocks,
             Map<String, WorkerReport.History> histories,
             BooleanSupplier lacksCpu,
+            Function<String, Optional<String>> whyUnhealthy,
             BiConsumer<String, WorkerReport> onReport) {
         static final WorkerSettings DEFAULT =
-                new WorkerSettings(Workers.Kind.LEADER, Map.of(), () -> false, (_, _) -> {});
+                new WorkerSettings(Workers.Kind.LEADER, Map.of(), () -> false, _ -> Optional.empty(), (_, _) -> {});
     }
 
     /**

@@ -10,7 +10,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
 /** What the routes need of a lock of mode Leader. */
-record LeaderLock(Election election, LockEvents events, LockWorkers workers) {
+record LeaderLock(Election election, LockEvents events, LockWorkers workers, Supplier<Optional<String>> whyUnhealthy) {
 
     /** The state for a response to a request without an id. Call it on the event loop. */
     Leadership promise() {

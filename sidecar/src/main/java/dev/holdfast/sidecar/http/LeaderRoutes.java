@@ -135,6 +135,9 @@ final class LeaderRoutes {
                 .orElseGet(lock::promise);
         JsonObject json = LockState.of(lock.election(), leadership);
         polled.ifPresent(it -> json.put("pollAfterMs", it.pollAfter().toMillis()));
+        if (call.isFromSupervisor()) {
+            lock.whyUnhealthy().get().ifPresent(why -> json.put("unhealthy", why));
+        }
         call.answer(status.applyAsInt(leadership), json);
     }
 

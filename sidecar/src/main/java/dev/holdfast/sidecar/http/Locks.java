@@ -34,7 +34,13 @@ record Locks(Map<String, LeaderLock> leaders, Map<String, Mutex> mutexes, Map<St
         Locks locks = new Locks(new TreeMap<>(), new TreeMap<>(), new TreeMap<>());
         for (Election election : elections) {
             LockWorkers workers = LockWorkers.of(context, election, settings);
-            locks.leaders.put(election.lock(), new LeaderLock(election, new LockEvents(election), workers));
+            locks.leaders.put(
+                    election.lock(),
+                    new LeaderLock(
+                            election,
+                            new LockEvents(election),
+                            workers,
+                            () -> settings.whyUnhealthy().apply(election.lock())));
         }
         mutexes.forEach(mutex -> locks.mutexes.put(mutex.lock(), mutex));
         sharded.forEach(shards ->

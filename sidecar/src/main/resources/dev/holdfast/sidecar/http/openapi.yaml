@@ -1097,6 +1097,9 @@ components:
           type: integer
           minimum: 0
           description: Only in the response to a worker's poll. When to poll again, at most 3400. For a holder that is just after the next renewal.
+        unhealthy:
+          type: string
+          description: Only for `holdfast-run`, which logs it. Why the application has failed `appHealth`.
     Polls:
       type: object
       additionalProperties: false

@@ -1,6 +1,5 @@
 package dev.holdfast.sidecar.http;
 
-import org.junit.jupiter.params.provider.CsvSource;
 import static dev.holdfast.sidecar.http.ApiFixture.assertProblem;
 import static dev.holdfast.sidecar.http.ShardedPod.each;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -31,6 +30,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** The requests of workers, on real nodes. Each test has a lock of its own. */
@@ -67,7 +67,8 @@ class WorkerRoutesTest {
         LeaderPod(Duration lease) throws Exception {
             election = new Election(pods.cluster.client("pod-c"), Lock.named("lock-" + ++locks, lease));
             path = "/v1/locks/" + election.lock();
-            var settings = new ApiServer.WorkerSettings(Workers.Kind.LEADER, Map.of(), () -> lacksCpu, this::onReport);
+            var settings = new ApiServer.WorkerSettings(
+                    Workers.Kind.LEADER, Map.of(), () -> lacksCpu, _ -> Optional.empty(), this::onReport);
             api = new ApiServer(pods.vertx, "pod-c", List.of(election), List.of(), List.of(), pods.leases, settings);
             server = join(api.listen(port));
             election.start();
@@ -122,12 +123,21 @@ class WorkerRoutesTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"LOCK, OCCASIONAL", "LOCK/held, OCCASIONAL", "LOCK?until=held, OCCASIONAL", "/, OCCASIONAL", "/v1/locks, OCCASIONAL", "LOCK/status, NONE", "LOCK/here, NONE"})
+    @CsvSource({
+        "LOCK, OCCASIONAL",
+        "LOCK/held, OCCASIONAL",
+        "LOCK?until=held, OCCASIONAL",
+        "/, OCCASIONAL",
+        "/v1/locks, OCCASIONAL",
+        "LOCK/status, NONE",
+        "LOCK/here, NONE"
+    })
     void eachRequestThatCanGiveValidityCountsAsAsking(String path, WorkerReport.Demand expected) throws Exception {
         try (LeaderPod pod = new LeaderPod(LONG)) {
             await().until(() -> pod.election.term().isPresent());
 
-            assertThat(pods.get(pod.port, path.replace("LOCK", pod.path)).statusCode()).isEqualTo(200);
+            assertThat(pods.get(pod.port, path.replace("LOCK", pod.path)).statusCode())
+                    .isEqualTo(200);
 
             assertThat(pod.demand).isEqualTo(expected);
         }
