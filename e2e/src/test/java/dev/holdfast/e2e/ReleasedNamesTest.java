@@ -22,13 +22,15 @@ class ReleasedNamesTest {
 
     private final Set<String> today = new PublicNames(Project.ROOT).all();
 
-    /** {@code -Drelease.tree=FOLDER} first records the names of the last release, from a built checkout of it. */
+    /** {@code -Drelease.tree=FOLDER} first records the new names of the last release, from a built checkout of it. */
     @Test
     void everyNameIsStillThere() throws IOException {
         Path last = Project.COMPATIBILITY.resolve(Project.lastRelease()).resolve("names.txt");
         String tree = System.getProperty("release.tree");
         if (tree != null) {
-            Files.write(last, new PublicNames(Path.of(tree)).promised(), StandardOpenOption.CREATE_NEW);
+            List<String> added = new ArrayList<>(new PublicNames(Path.of(tree)).promised());
+            added.removeAll(lines("names.txt").collect(Collectors.toSet()));
+            Files.write(last, added, StandardOpenOption.CREATE_NEW);
         }
 
         assertThat(last).isNotEmptyFile();

@@ -45,7 +45,8 @@ class SlicesTest {
     @Test
     void touchedSlicesThatDoNotFitAreNamed() {
         assertThat(slice("--choose", "0").input("contract/pom.xml").run().output())
-                .containsPattern("also run HOLDFAST_CI_SLICE=last-release,older-formats,sidecar .*\nformat-3\n");
+                .containsPattern(
+                        "also run HOLDFAST_CI_SLICE=format-4,last-release,older-formats,sidecar .*\nformat-3\n");
     }
 
     @Test

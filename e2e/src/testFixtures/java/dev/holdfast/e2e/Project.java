@@ -56,8 +56,11 @@ final class Project {
 
     /** Returns the commits of all releases. */
     static List<String> releases() {
-        return files(COMPATIBILITY, "chart\\.yaml").stream()
-                .map(chart -> COMPATIBILITY.relativize(chart).getName(0).toString())
+        return files(COMPATIBILITY, ".*").stream()
+                .map(COMPATIBILITY::relativize)
+                .filter(file -> file.getNameCount() > 1)
+                .map(file -> file.getName(0).toString())
+                .distinct()
                 .toList();
     }
 

@@ -116,7 +116,7 @@ class OwnConditionTest {
     }
 
     @ParameterizedTest
-    @MethodSource("dev.holdfast.operator.Released#versions")
+    @MethodSource("dev.holdfast.operator.Released#complete")
     void aSidecarOfAReleasedVersionReportsThatItHolds(Released version) {
         try (PodStatusWriter workload = workload("own")) {
             // The uid in a patch is a precondition, and names the pod that sent it.

@@ -59,7 +59,7 @@ class ReleasedObjectsTest {
     }
 
     @ParameterizedTest
-    @MethodSource("dev.holdfast.operator.Released#versions")
+    @MethodSource("dev.holdfast.operator.Released#complete")
     void noSetIsNewAndPasswordsAndHoldersStay(Released version) {
         restore(version);
         Map<String, String> passwords = passwords();
@@ -87,7 +87,8 @@ class ReleasedObjectsTest {
         "6b8e1d52, orders reports solo workers",
         "538a5c76, jobs nightly orders parts payments reports solo workers",
         "fe749976, jobs nightly orders parts payments reports solo workers",
-        "eaf571bc, jobs nightly orders parts payments reports solo tickets workers"
+        "eaf571bc, jobs nightly orders parts payments reports solo tickets workers",
+        "bfff8980, web"
     })
     void aSidecarReadsTheLockFilesOfAReleasedVersion(String commit, String names, @TempDir Path mounted)
             throws Exception {

@@ -27,9 +27,15 @@ public record Released(Path folder) {
         return files(ALL).filter(Files::isDirectory).map(Released::new);
     }
 
-    /** The versions since format 1, which keep the files of locks and nodes in Secrets. */
+    /** The versions whose folder has a whole installation. The later folders have only what is new. */
+    public static Stream<Released> complete() {
+        return Stream.of("8c2a253", "6b8e1d52", "538a5c76", "fe749976", "eaf571bc")
+                .map(Released::version);
+    }
+
+    /** The {@link #complete} versions since format 1, which keep the files of locks and nodes in Secrets. */
     public static Stream<Released> sinceFormat1() {
-        return versions().filter(version -> !version.equals(version("8c2a253")));
+        return complete().filter(version -> !version.equals(version("8c2a253")));
     }
 
     /** The version of this commit. */

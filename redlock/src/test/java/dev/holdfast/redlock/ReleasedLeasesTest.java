@@ -72,7 +72,7 @@ class ReleasedLeasesTest {
 
     /** A rollback in place gives the released sidecar what today's has written. */
     @ParameterizedTest
-    @CsvSource({"538a5c76, 5", "fe749976, 7", "eaf571bc, 7"})
+    @CsvSource({"538a5c76, 5", "fe749976, 7", "eaf571bc, 7", "bfff8980, 8"})
     void everyLeaseIsWrittenAgainWithTheSameBytes(String version, int leases) throws IOException {
         assertThat(new ReleasedLeases(version).records())
                 .hasSize(leases)

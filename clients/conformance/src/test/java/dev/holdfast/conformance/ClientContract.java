@@ -40,7 +40,7 @@ abstract class ClientContract extends Scenarios implements FaultlessContract {
 
     @TestFactory
     Stream<DynamicTest> triesWithFaults() {
-        return hasCurrentClients() ? TryScenarios.withFaults(bed) : Stream.empty();
+        return hasClientsSinceFormat5() ? TryScenarios.withFaults(bed) : Stream.empty();
     }
 
     @Test

@@ -48,7 +48,7 @@ class CurrentSidecarTest extends ClientContract implements CurrentClientsContrac
         });
     }
 
-    /** Released sidecars run only in one slice. */
+    /** The sidecars that refuse it run only in slices. */
     @Test
     void triesFallBackIfTheSidecarRefusesOverdue() {
         bed.run(each -> {

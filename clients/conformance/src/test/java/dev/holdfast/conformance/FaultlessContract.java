@@ -36,7 +36,8 @@ interface FaultlessContract {
 
     Languages languages();
 
-    boolean hasCurrentClients();
+    /** Such clients have the call "try", and share one poll among the Leader locks of a process. */
+    boolean hasClientsSinceFormat5();
 
     /** The calls for keys that pod a's sidecar knows. */
     default List<String> keyKinds() {
@@ -95,7 +96,7 @@ interface FaultlessContract {
 
     @TestFactory
     default Stream<DynamicTest> tries() {
-        return hasCurrentClients() ? TryScenarios.withoutFaults(languages()) : Stream.empty();
+        return hasClientsSinceFormat5() ? TryScenarios.withoutFaults(languages()) : Stream.empty();
     }
 
     @Test

@@ -50,7 +50,7 @@ class InMemoryTest implements CurrentClientsContract {
     }
 
     @Override
-    public boolean hasCurrentClients() {
+    public boolean hasClientsSinceFormat5() {
         return true;
     }
 }

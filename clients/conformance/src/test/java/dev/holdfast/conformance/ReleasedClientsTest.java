@@ -5,11 +5,16 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
 
-/** Both pods run the clients of eaf571bc, with the current sidecar. */
+/** Both pods run the clients of bfff8980, with the current sidecar. */
 @Tag("slice-last-release")
 class ReleasedClientsTest extends ClientContract {
     @Override
     Map<String, List<String>> drivers(Path scratch) throws Exception {
-        return Released.drivers("eaf571bc", scratch);
+        return Released.drivers("bfff8980", scratch);
+    }
+
+    @Override
+    public boolean hasClientsSinceFormat5() {
+        return true;
     }
 }

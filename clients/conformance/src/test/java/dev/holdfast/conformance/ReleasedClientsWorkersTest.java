@@ -5,12 +5,17 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
 
-/** The workers of both pods are clients of eaf571bc, with the current sidecar. */
+/** The workers of both pods are clients of bfff8980, with the current sidecar. */
 @Tag("slice-last-release")
 class ReleasedClientsWorkersTest extends WorkersContract {
     @Override
     Map<String, List<String>> drivers(Path scratch) throws Exception {
-        return Released.drivers("eaf571bc", scratch);
+        return Released.drivers("bfff8980", scratch);
+    }
+
+    @Override
+    public boolean hasClientsSinceFormat5() {
+        return true;
     }
 
     @Override

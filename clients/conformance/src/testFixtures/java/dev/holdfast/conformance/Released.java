@@ -28,7 +28,7 @@ final class Released {
                 ln -s '%s/node/node_modules' node/
                 touch -t 200001010000 node/package-lock.json # So the build takes today's compiler, and installs none.
                 node/build
-                '%s/bin/javac' -proc:none -cp '%s' -d classes $(find java/src/main -name '*.java')""".formatted(Driver.CLIENTS, System.getProperty("java.home"), Jdk.classPath()))
+                '%s/bin/javac' -proc:none -cp '%s' -d classes $(find java/src/main -name '*.java' ! -name module-info.java)""".formatted(Driver.CLIENTS, System.getProperty("java.home"), Jdk.classPath()))
                 .output();
         return Driver.commands(scratch, scratch.resolve("classes") + File.pathSeparator + Jdk.classPath());
     }

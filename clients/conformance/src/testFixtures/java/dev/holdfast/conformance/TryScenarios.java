@@ -21,9 +21,9 @@ import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.DynamicTest;
 
-/** The scenarios of the kind "try". They are dynamic tests, because released clients lack it, and CI allows no skipped test. */
+/** The scenarios of the kind "try". They are dynamic tests, because clients up to 0.0.5 lack it, and CI allows no skipped test. */
 final class TryScenarios {
-    /** Makes today's sidecar respond with 400, as released ones do. */
+    /** Makes today's sidecar respond with 400, as those up to 0.0.5 do. */
     static final ResponseProxy.Filter WITHOUT_OVERDUE = (_, body) -> body.replace("\"overdue\"", "\"unknown\"");
 
     private TryScenarios() {}

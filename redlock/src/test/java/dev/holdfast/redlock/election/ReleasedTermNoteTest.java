@@ -20,7 +20,9 @@ class ReleasedTermNoteTest {
         "fe749976, parts#1, 2026-12-30T21:17:03.471190Z, 4, ''",
         "eaf571bc, reports, 2027-01-01T09:57:02.251306Z, 0, reports-1",
         "eaf571bc, workers, 2027-01-01T09:57:02.319989Z, 0, workers-1",
-        "eaf571bc, parts#1, 2027-01-01T09:57:05.455661Z, 4, parts-1"
+        "eaf571bc, parts#1, 2027-01-01T09:57:05.455661Z, 4, parts-1",
+        "bfff8980, payments, 2027-01-03T03:10:56.108616Z, 0, first",
+        "bfff8980, reports, 2027-01-03T03:10:56.115621Z, 0, reports-1"
     })
     void noteOpensAndIsWrittenAgainAsItWas(String version, String lock, Instant since, int shards, String worker)
             throws IOException {
@@ -43,5 +45,17 @@ class ReleasedTermNoteTest {
         assertThat(note.reason()).map(Enum::name).hasValue("RESIGNED");
         assertThat(note.successor()).isEmpty();
         assertThat(note.leavingSince()).hasValue(new Tick(1_197_972_315_758L, 1_197_972_316_100L, 1_197_814_333_661L));
+    }
+
+    @Test
+    void noteSaysWhenItsWorkerLastPolledWithAndWithoutAHandOver() throws IOException {
+        ReleasedLeases leases = new ReleasedLeases("bfff8980");
+        Term.Note held = Term.Note.parse(leases.note("payments")).orElseThrow();
+        Term.Note leaving = Term.Note.parse(leases.note("reports")).orElseThrow();
+
+        assertThat(held.leavingSince()).isEmpty();
+        assertThat(held.keptSince()).hasValue(new Tick(771_641_329_241L, 771_641_329_711L, 771_342_096_924L));
+        assertThat(leaving.leavingSince()).hasValue(new Tick(772_962_087_853L, 772_962_088_175L, 772_662_855_119L));
+        assertThat(leaving.keptSince()).hasValue(new Tick(772_942_857_981L, 772_942_858_027L, 772_643_625_094L));
     }
 }

@@ -110,6 +110,15 @@ class ReleasedRequestsTest {
         for (Object field : expected.getJsonArray("shardFields", new JsonArray())) {
             assertThat(answer.getJsonArray("shards").getJsonObject(0).getMap()).containsKey(field.toString());
         }
+        JsonArray polls = expected.getJsonArray("pollFields", new JsonArray());
+        for (int i = 0; i < polls.size(); i++) {
+            JsonObject poll = answer.getJsonArray("polls").getJsonObject(i);
+            if (polls.hasNull(i)) {
+                assertThat(poll).isNull();
+            } else {
+                assertFields(poll, JsonObject.of("fields", polls.getJsonArray(i)));
+            }
+        }
         EXACT_FIELDS.stream()
                 .filter(expected::containsKey)
                 .forEach(field -> assertThat(answer.getMap()).containsEntry(field, expected.getValue(field)));

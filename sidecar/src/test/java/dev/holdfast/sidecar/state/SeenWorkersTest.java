@@ -48,6 +48,14 @@ class SeenWorkersTest {
     }
 
     @Test
+    void fileOfAReleasedSidecarSaysWhichWorkersRanOnce() throws IOException {
+        Files.copy(Path.of("../compatibility/bfff8980/saved-leases/workers"), file);
+
+        assertThat(start().histories())
+                .isEqualTo(Map.of("payments", History.LASTING, "reports", History.LASTING, "setup", History.ONCE));
+    }
+
+    @Test
     void onlyTheBeginningOfALargeFileIsRead() throws IOException {
         Files.writeString(file, "payments\n".repeat(10_000) + "reports\n");
 
