@@ -1,5 +1,6 @@
 package dev.holdfast.operator;
 
+import java.time.temporal.ChronoUnit;
 import static dev.holdfast.operator.PlacedPods.LOCK;
 import static dev.holdfast.operator.TestNamespace.SOON;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -15,12 +16,13 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** The operator moves locks for labels and cordons on a real API server. {@code SuccessionTest} has the rules. */
+/** The operator moves locks for labels, cordons and readiness on a real API server. {@code SuccessionTest} has the rules. */
 @Tag("slice-rollouts")
 @ExtendWith(RealApiServer.class)
 class PreferAndCordonTest {
 
     private static final String NAMED = "named.holdfast.dev/payments";
+    private static final String FAILED = "failed.holdfast.dev/payments";
     private static final Duration LONG = Duration.ofHours(1);
     private static final PatchContext MERGE = PatchContext.of(PatchType.JSON_MERGE);
 
@@ -72,6 +74,32 @@ class PreferAndCordonTest {
 
         await().atMost(SOON).until(() -> namespace.pods().annotation("a", NAMED).isEmpty());
         assertThat(pods.events("BetterPodDidNotAcquire")).isEmpty();
+    }
+
+    @Test
+    void anUnreadyHolderHandsOverAndAFailingSuccessorIsReplaced() {
+        holdInZoneC("{exposure: {readinessGate: Holder}}");
+        pods.create("d", "d", LONG);
+        pods.create("e", "e", LONG);
+        namespace.pods().annotate("d", FAILED, "50 7 1000");
+        await().atMost(SOON).until(() -> namespace.pods().annotation("d", FAILED).isEmpty());
+        Instant unready = Instant.now().minusSeconds(12).truncatedTo(ChronoUnit.SECONDS);
+
+        pods.setUnready("c", unready);
+
+        await().atMost(SOON).until(() -> pods.request("c").equals("100 d"));
+        assertThat(Instant.now()).isAfter(unready.plusSeconds(15));
+
+        namespace.pods().report("d", LOCK, "Campaigning", "failing, follows pod c");
+
+        await().atMost(SOON).until(() -> pods.request("c").equals("100 e"));
+        pods.handOver("c", "e", 200);
+        assertThat(pods.firstEnd()).isEqualTo("HandedOver: its containers were not ready");
+        assertThat(pods.events("HandOverRequested"))
+                .containsExactlyInAnyOrder(
+                        "c is not ready; the operator requests a hand-over to d",
+                        "d was named as successor, but cannot work; the operator requests a hand-over to e");
+        assertThat(namespace.pods().annotation("c", FAILED)).matches("100 1 \\d+");
     }
 
     @Test

@@ -46,6 +46,12 @@ record PlacedPods(TestNamespace namespace) {
         namespace.pods().campaign(name, LOCK);
     }
 
+    void setUnready(String name, Instant since) {
+        namespace.client().pods().inNamespace(namespace.name()).withName(name).subresource("status")
+                .patch(PatchContext.of(PatchType.STRATEGIC_MERGE), """
+                        {"status":{"conditions":[{"type":"ContainersReady","status":"False","lastTransitionTime":"%s"}]}}""".formatted(since));
+    }
+
     /** Its sidecar reports that it has released the lock, and the next one that it holds from now on. */
     void handOver(String from, String to, long token) {
         namespace.pods().report(from, LOCK, "Campaigning", "follows");

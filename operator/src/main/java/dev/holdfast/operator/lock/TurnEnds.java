@@ -1,5 +1,6 @@
 package dev.holdfast.operator.lock;
 
+import dev.holdfast.operator.lock.handover.Succession;
 import dev.holdfast.contract.CandidateReport.Cause;
 import dev.holdfast.contract.ConditionMessage;
 import dev.holdfast.contract.ConditionReasons;
@@ -165,11 +166,11 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
         if (cause == Cause.NO_QUORUM) {
             return new Ending("LostQuorum", "too few Redis nodes renewed the lock");
         }
-        return requested(pod, turn).orElseGet(() -> isReported ? unrequested(turn, cause, until) : SILENT);
+        return requested(pod, turn).orElseGet(() -> isReported ? unrequested(pod, turn, cause, until) : SILENT);
     }
 
     /** The sidecar has reported the end. An unknown cause only gives a vaguer end. */
-    private Ending unrequested(Turn turn, @Nullable Cause cause, Instant until) {
+    private Ending unrequested(Pod pod, Turn turn, @Nullable Cause cause, Instant until) {
         Duration maxHold = spec.maxHold();
         if (cause == Cause.UNHEALTHY) {
             return new Ending("Unhealthy", "its application was not healthy or did not run");
@@ -182,6 +183,9 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
         }
         if (maxHold != null && !time(turn.since()).plus(maxHold).isAfter(until.plus(ROUNDING))) {
             return new Ending("Released", "maxHold was over");
+        }
+        if (Succession.wouldYield(spec, pods, pod)) {
+            return new Ending("HandedOver", "its application had never asked for the lock");
         }
         return new Ending("Released", null);
     }

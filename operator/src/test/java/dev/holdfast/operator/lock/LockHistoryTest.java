@@ -56,6 +56,18 @@ class LockHistoryTest {
         assertThat(fold()).containsExactly(new Turn("a", null, 100, since, now.toString(), ended, why));
     }
 
+    @ParameterizedTest
+    @CsvSource({"'asking, holds', HandedOver, its application had never asked for the lock", "holds, Released,"})
+    void aPodThatNeverAskedHasYieldedIfAnotherOneAsks(String ofSuccessor, String ended, String why) {
+        hold("a", 100, 0);
+        fold();
+        report("a", "False", "Campaigning", "never asked, no pod holds it");
+        hold("b", 200, 0);
+        report("b", "True", "Held", ofSuccessor);
+
+        assertThat(fold().getFirst()).extracting(Turn::ended, Turn::message).containsExactly(ended, why);
+    }
+
     @Test
     void aHandOverOfTheOperatorIsARollout() {
         hold("a", 100, 0);

@@ -8,7 +8,6 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.LeaseExpiryWait;
-import dev.holdfast.operator.lock.handover.Succession.Transfer;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.LockHolders.Hold;
 import dev.holdfast.operator.lock.pods.PodPatches;
@@ -24,7 +23,7 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * Moves a lock away from a cordoned machine, to the newest revision, and back to a preferred pod. {@link Succession}
+ * Moves a lock away from an unready holder or a cordoned Kubernetes node, to the newest revision, and back to a preferred pod. {@link Succession}
  * decides, and this class writes the requests to the pods.
  */
 public final class Handover {
@@ -57,7 +56,7 @@ public final class Handover {
      * @param errors gets a refusal to show the pods' owners, so that the lock still gets its status
      */
     public Succession plan(DistributedLock lock, LockHolders pods, ApplyErrors errors) {
-        return Succession.of(lock.getSpec(), pods, cordons, () -> revisions(pods, errors), wallClock.instant());
+        return Succession.of(lock.getSpec(), pods, RecentTerms.historyOf(lock), cordons, () -> revisions(pods, errors), wallClock.instant());
     }
 
     private Revisions revisions(LockHolders pods, ApplyErrors errors) {
@@ -92,40 +91,32 @@ public final class Handover {
     private void request(DistributedLock lock, Succession succession, Transfer transfer) {
         String name = succession.pods().lock();
         Hold hold = transfer.hold();
-        Pod successor = transfer.successor().pod();
-        ResignRequest request =
-                new ResignRequest(hold.token(), transfer.successor().name());
+        ResignRequest request = transfer.request();
         if (succession.request(hold).equals(Optional.of(request))) {
             if (IgnoredHandovers.mayBeIgnored(succession, transfer)) {
                 ignored.onPending(lock, hold);
             }
             return;
         }
-        // The successor first, so that no attempt goes uncounted.
-        if (transfer.cause() != HandoverCause.ROLLOUT) {
-            Nomination named = Nomination.next(Nomination.of(name, successor), hold.token(), succession.now());
-            if (!patches.annotate(successor, Nomination.annotation(name), named.text())) {
+        for (Transfer.Patch patch : transfer.patches(name, succession.now())) {
+            if (!patches.annotate(patch.pod(), patch.annotations())) {
                 return;
             }
         }
-        Map<String, String> annotations = Map.of(
-                PodContract.resignAnnotation(name),
-                request.text(),
-                PodContract.rolloutAnnotation(name),
-                transfer.cause().note(hold.token()));
-        if (patches.annotate(hold.pod(), annotations)) {
-            events.normal(
-                    lock,
-                    "HandOverRequested",
-                    Long.toString(hold.token()),
-                    hold.pod().getMetadata().getName() + ' ' + transfer.cause().ofHolder()
-                            + "; the operator requests a hand-over to " + request.successor());
-        }
+        Optional<RankedPod> replaced = transfer.replaced();
+        String why = replaced.map(pod -> pod.name() + " was named as successor, but cannot work")
+                .orElse(hold.pod().getMetadata().getName() + ' ' + transfer.cause().ofHolder());
+        events.normal(
+                lock,
+                "HandOverRequested",
+                hold.token() + replaced.map(pod -> '-' + pod.pod().getMetadata().getUid()).orElse(""),
+                why + "; the operator requests a hand-over to " + request.successor());
     }
 
-    /** Forgets the attempts of a pod that has kept the lock, and announces those that have failed. */
+    /** Forgets old failures and the attempts of a pod that has kept the lock, and announces attempts that have failed. */
     private void review(DistributedLock lock, Succession succession) {
         LockHolders pods = succession.pods();
+        succession.withExpiredFailure().forEach(pod -> patches.removeAnnotation(pod, PodFailure.annotation(pods.lock())));
         String annotation = Nomination.annotation(pods.lock());
         for (Hold hold : pods.holds()) {
             if (isOnTrial(succession, hold)

@@ -11,6 +11,7 @@ import java.util.stream.Stream;
  * PodContract#rolloutAnnotation}, which tells the lock's history that no person has asked.
  */
 public enum HandoverCause {
+    UNREADY(" unready", "is not ready", "its containers were not ready"),
     CORDON(" cordon", "is on a cordoned Kubernetes node", "its Kubernetes node was cordoned"),
     ROLLOUT("", "has an older revision", "in a rollout"),
     PREFERENCE(" prefer", "has a worse rank in spec.prefer", "to a preferred pod");

@@ -4,7 +4,6 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.Evictions;
 import dev.holdfast.operator.api.LeaseExpiryWait;
-import dev.holdfast.operator.lock.handover.Succession.Transfer;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.LockHolders.Hold;
 import io.fabric8.kubernetes.client.KubernetesClient;

@@ -8,7 +8,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * That the operator has named a pod as successor, for its rank or because of a cordon. Each attempt interrupts the work,
+ * That the operator has named a pod as successor, for any cause but a rollout. Each attempt interrupts the work,
  * so a pod that does not take and keep the lock waits longer each time. The pod carries this as an annotation. So a
  * restarted operator knows it, and a new pod of the same name starts afresh.
  *
@@ -19,7 +19,7 @@ import java.util.regex.Pattern;
 record Nomination(long token, int attempt, Instant at, boolean isAnnounced) {
 
     private static final Duration LONGEST_PAUSE = Duration.ofDays(1);
-    private static final int MOST_COUNTED = 9999;
+    static final int MOST_COUNTED = 9999;
     private static final Pattern TEXT = Pattern.compile("(\\d{1,16}) ([1-9]\\d{0,3}) (\\d{1,11})( failed)?");
 
     static String annotation(String lock) {
@@ -57,8 +57,13 @@ record Nomination(long token, int attempt, Instant at, boolean isAnnounced) {
 
     /** When the pod may be named again. */
     Instant again() {
+        return at.plus(pause(attempt));
+    }
+
+    /** Doubles with each attempt. */
+    static Duration pause(int attempt) {
         Duration pause = Succession.SETTLING.multipliedBy(1L << Math.min(attempt - 1, 16));
-        return at.plus(pause.compareTo(LONGEST_PAUSE) < 0 ? pause : LONGEST_PAUSE);
+        return pause.compareTo(LONGEST_PAUSE) < 0 ? pause : LONGEST_PAUSE;
     }
 
     /** For an Event or a condition. */

@@ -100,6 +100,13 @@ public record PreferredCondition(String reason, String message, Optional<Instant
                     "HolderCannotMove",
                     pod.name() + " is better, but " + holder.name() + " keeps the lock: " + bond.get());
         }
+        Optional<Instant> again = succession.backOff(pod, PREFERENCE).filter(succession.now()::isBefore);
+        if (again.isPresent()) {
+            return new PreferredCondition(
+                    NOT_READY,
+                    pod.name() + " is better, but it has failed lately; the operator does not name it again before " + again.get(),
+                    again);
+        }
         Instant ready = pod.readySince();
         // A pod that has restarted since its attempt only needs time, unless its pause is longer.
         Optional<Nomination> failure = succession

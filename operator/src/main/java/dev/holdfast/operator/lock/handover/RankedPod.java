@@ -1,5 +1,7 @@
 package dev.holdfast.operator.lock.handover;
 
+import dev.holdfast.contract.ConditionMessage.Flag;
+import dev.holdfast.operator.lock.pods.LockHolders.Hold;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.Start;
 import dev.holdfast.operator.lock.pods.LockHolders;
@@ -19,10 +21,11 @@ import java.util.stream.Stream;
  *
  * @param workload see {@link Revisions#workload}
  * @param rank by the lock's {@code prefer}; 0 is the best
+ * @param wouldYield whether its sidecar would pass the lock on, because only other pods ask for it
  */
-record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, int rank) {
+record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, int rank, boolean wouldYield) {
 
-    /** The one order of pods that can work, the best first. Each hand-over goes up in it, so no lock goes in a circle. */
+    /** The one order of pods that can work, the best first. The lock goes down in it only if a pod fails, so it goes in no circle. */
     static final Comparator<RankedPod> ORDER = Comparator.comparing(RankedPod::isCordoned)
             .thenComparing(RankedPod::isOutdated)
             .thenComparingInt(RankedPod::rank)
@@ -30,6 +33,10 @@ record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, in
 
     String name() {
         return pod.getMetadata().getName();
+    }
+
+    boolean has(Hold hold) {
+        return name().equals(hold.pod().getMetadata().getName());
     }
 
     boolean isCordoned() {
@@ -41,19 +48,38 @@ record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, in
         if (pod.getMetadata().getDeletionTimestamp() != null) {
             return Optional.of("it is being deleted");
         }
+        return defect(pods.lock()).or(() -> pods.isCampaigning(pod)
+                ? Optional.empty()
+                : Optional.of("its sidecar does not campaign; see the pod's condition "
+                        + PodContract.conditionType(pods.lock())));
+    }
+
+    /** The obstacles with which it might take the lock, and then do no work. */
+    Optional<String> defect(String lock) {
         if (!waitsToStart() && containersReady().isEmpty()) {
             return Optional.of("its containers are not ready");
         }
         if (isOnLostMachine()) {
             return Optional.of("its Kubernetes node does not answer");
         }
-        if (LockHolders.lacksWorker(pods.lock(), pod)) {
+        if (LockHolders.lacksWorker(lock, pod)) {
             return Optional.of("all its workers have ended or are silent");
         }
-        return pods.isCampaigning(pod)
-                ? Optional.empty()
-                : Optional.of("its sidecar does not campaign; see the pod's condition "
-                        + PodContract.conditionType(pods.lock()));
+        if (!waitsToStart() && LockHolders.message(lock, pod).has(Flag.FAILING)) {
+            return Optional.of("its containers are failing");
+        }
+        return wouldYield ? Optional.of("its application has never asked for the lock") : Optional.empty();
+    }
+
+    /** Empty if its containers are ready, or if the kubelet has not reported yet. */
+    Optional<Instant> unreadySince() {
+        return condition("ContainersReady", "False")
+                .map(unready -> timeOrCreation(Optional.ofNullable(unready.getLastTransitionTime())));
+    }
+
+    /** Whether its program starts only with a term, so that its readiness as a standby says nothing. */
+    boolean runsOnlyAsHolder(String lock) {
+        return waitsToStart() || LockHolders.isSupervised(lock, pod);
     }
 
     /**

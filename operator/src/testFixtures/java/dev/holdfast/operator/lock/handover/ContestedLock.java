@@ -1,10 +1,12 @@
 package dev.holdfast.operator.lock.handover;
 
+import dev.holdfast.crds.DistributedLockStatus.Turn;
+import dev.holdfast.contract.ConditionMessage;
+import dev.holdfast.contract.ConditionMessage.Flag;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.operator.lock.handover.Revisions.PodRevision;
-import dev.holdfast.operator.lock.handover.Succession.Transfer;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodBuilder;
@@ -41,6 +43,7 @@ final class ContestedLock {
     private final Map<String, Pod> pods = new TreeMap<>();
     private final Map<String, PodRevision> revisions = new HashMap<>();
     private final Map<String, Instant> cordonChanges = new HashMap<>();
+    private final List<Turn> history = new ArrayList<>();
     private Instant now = Instant.parse("2026-01-01T00:00:00Z");
     private long token = 100;
 
@@ -91,6 +94,11 @@ final class ContestedLock {
         return report(pod, "ContainersReady", isReady, "");
     }
 
+    ContestedLock says(String pod, Flag... flags) {
+        LockHolders.condition(NAME, pod(pod)).orElseThrow().setMessage(new ConditionMessage(0, Set.of(flags), "").text());
+        return this;
+    }
+
     ContestedLock campaign(String pod) {
         return report(pod, PodContract.conditionType(NAME), false, "Campaigning");
     }
@@ -105,6 +113,10 @@ final class ContestedLock {
                 .filter(hold -> hold.slot() == slot)
                 .forEach(hold -> campaign(hold.pod().getMetadata().getName()));
         token++;
+        history.replaceAll(term -> term.until() == null && Objects.equals(term.slot(), slot)
+                ? new Turn(term.pod(), slot, term.fencingToken(), term.since(), now.toString(), "Released", null)
+                : term);
+        history.add(new Turn(pod, slot, token, now.toString(), null, null, null));
         annotate(pod, PodContract.fencingTokenAnnotation(NAME), token + " " + slot);
         return report(pod, PodContract.conditionType(NAME), true, "Held");
     }
@@ -134,10 +146,15 @@ final class ContestedLock {
         return this;
     }
 
+    Instant now() {
+        return now;
+    }
+
     Succession plan() {
         return Succession.of(
                 spec,
                 LockHolders.of(NAME, pods.values()),
+                List.copyOf(history),
                 pod -> cordonOf(pod.getSpec().getNodeName()),
                 () -> new Revisions(revisions, true),
                 now);
@@ -170,6 +187,7 @@ final class ContestedLock {
         // A lock that wanders must fail a test, not hang it.
         while (requested.size() < 1000) {
             Succession plan = plan();
+            plan.withExpiredFailure().forEach(pod -> pod.getMetadata().getAnnotations().remove(PodFailure.annotation(NAME)));
             List<Transfer> transfers = plan.transfers();
             transfers.forEach(this::request);
             transfers.forEach(this::carryOut);
@@ -187,15 +205,7 @@ final class ContestedLock {
     /** Writes the annotations, as {@link Handover} does. */
     void request(Transfer transfer) {
         requested.add(transfer);
-        String holder = transfer.hold().pod().getMetadata().getName();
-        RankedPod successor = transfer.successor();
-        long held = transfer.hold().token();
-        if (transfer.cause() != HandoverCause.ROLLOUT) {
-            Nomination named = Nomination.next(Nomination.of(NAME, successor.pod()), held, now);
-            annotate(successor.name(), Nomination.annotation(NAME), named.text());
-        }
-        annotate(holder, PodContract.resignAnnotation(NAME), new ResignRequest(held, successor.name()).text());
-        annotate(holder, PodContract.rolloutAnnotation(NAME), transfer.cause().note(held));
+        transfer.patches(NAME, now).forEach(patch -> patch.pod().getMetadata().getAnnotations().putAll(patch.annotations()));
     }
 
     private void carryOut(Transfer transfer) {
