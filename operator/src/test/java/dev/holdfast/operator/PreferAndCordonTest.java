@@ -1,6 +1,5 @@
 package dev.holdfast.operator;
 
-import java.time.temporal.ChronoUnit;
 import static dev.holdfast.operator.PlacedPods.LOCK;
 import static dev.holdfast.operator.TestNamespace.SOON;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -10,6 +9,7 @@ import io.fabric8.kubernetes.client.dsl.base.PatchContext;
 import io.fabric8.kubernetes.client.dsl.base.PatchType;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -82,7 +82,8 @@ class PreferAndCordonTest {
         pods.create("d", "d", LONG);
         pods.create("e", "e", LONG);
         namespace.pods().annotate("d", FAILED, "50 7 1000");
-        await().atMost(SOON).until(() -> namespace.pods().annotation("d", FAILED).isEmpty());
+        await().atMost(SOON)
+                .until(() -> namespace.pods().annotation("d", FAILED).isEmpty());
         Instant unready = Instant.now().minusSeconds(12).truncatedTo(ChronoUnit.SECONDS);
 
         pods.setUnready("c", unready);

@@ -47,7 +47,12 @@ record PlacedPods(TestNamespace namespace) {
     }
 
     void setUnready(String name, Instant since) {
-        namespace.client().pods().inNamespace(namespace.name()).withName(name).subresource("status")
+        namespace
+                .client()
+                .pods()
+                .inNamespace(namespace.name())
+                .withName(name)
+                .subresource("status")
                 .patch(PatchContext.of(PatchType.STRATEGIC_MERGE), """
                         {"status":{"conditions":[{"type":"ContainersReady","status":"False","lastTransitionTime":"%s"}]}}""".formatted(since));
     }

@@ -1,6 +1,5 @@
 package dev.holdfast.operator.lock;
 
-import dev.holdfast.operator.lock.handover.Succession;
 import dev.holdfast.contract.CandidateReport.Cause;
 import dev.holdfast.contract.ConditionMessage;
 import dev.holdfast.contract.ConditionReasons;
@@ -10,6 +9,7 @@ import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockStatus.Holder;
 import dev.holdfast.crds.DistributedLockStatus.Turn;
 import dev.holdfast.operator.lock.handover.HandoverCause;
+import dev.holdfast.operator.lock.handover.Succession;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.LockHolders.Hold;
 import dev.holdfast.operator.lock.pods.ShardClaims;

@@ -2,7 +2,6 @@ package dev.holdfast.operator.lock.handover;
 
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
-import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.operator.api.ApplyErrors;
@@ -17,7 +16,6 @@ import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
-import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
 import java.util.stream.Stream;
@@ -56,7 +54,13 @@ public final class Handover {
      * @param errors gets a refusal to show the pods' owners, so that the lock still gets its status
      */
     public Succession plan(DistributedLock lock, LockHolders pods, ApplyErrors errors) {
-        return Succession.of(lock.getSpec(), pods, RecentTerms.historyOf(lock), cordons, () -> revisions(pods, errors), wallClock.instant());
+        return Succession.of(
+                lock.getSpec(),
+                pods,
+                RecentTerms.historyOf(lock),
+                cordons,
+                () -> revisions(pods, errors),
+                wallClock.instant());
     }
 
     private Revisions revisions(LockHolders pods, ApplyErrors errors) {
@@ -105,18 +109,24 @@ public final class Handover {
         }
         Optional<RankedPod> replaced = transfer.replaced();
         String why = replaced.map(pod -> pod.name() + " was named as successor, but cannot work")
-                .orElse(hold.pod().getMetadata().getName() + ' ' + transfer.cause().ofHolder());
+                .orElse(hold.pod().getMetadata().getName()
+                        + ' '
+                        + transfer.cause().ofHolder());
         events.normal(
                 lock,
                 "HandOverRequested",
-                hold.token() + replaced.map(pod -> '-' + pod.pod().getMetadata().getUid()).orElse(""),
+                hold.token()
+                        + replaced.map(pod -> '-' + pod.pod().getMetadata().getUid())
+                                .orElse(""),
                 why + "; the operator requests a hand-over to " + request.successor());
     }
 
     /** Forgets old failures and the attempts of a pod that has kept the lock, and announces attempts that have failed. */
     private void review(DistributedLock lock, Succession succession) {
         LockHolders pods = succession.pods();
-        succession.withExpiredFailure().forEach(pod -> patches.removeAnnotation(pod, PodFailure.annotation(pods.lock())));
+        succession
+                .withExpiredFailure()
+                .forEach(pod -> patches.removeAnnotation(pod, PodFailure.annotation(pods.lock())));
         String annotation = Nomination.annotation(pods.lock());
         for (Hold hold : pods.holds()) {
             if (isOnTrial(succession, hold)

@@ -104,7 +104,8 @@ public record PreferredCondition(String reason, String message, Optional<Instant
         if (again.isPresent()) {
             return new PreferredCondition(
                     NOT_READY,
-                    pod.name() + " is better, but it has failed lately; the operator does not name it again before " + again.get(),
+                    pod.name() + " is better, but it has failed lately; the operator does not name it again before "
+                            + again.get(),
                     again);
         }
         Instant ready = pod.readySince();

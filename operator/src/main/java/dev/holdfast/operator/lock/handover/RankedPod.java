@@ -1,10 +1,10 @@
 package dev.holdfast.operator.lock.handover;
 
 import dev.holdfast.contract.ConditionMessage.Flag;
-import dev.holdfast.operator.lock.pods.LockHolders.Hold;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.Start;
 import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.LockHolders.Hold;
 import io.fabric8.kubernetes.api.model.ContainerState;
 import io.fabric8.kubernetes.api.model.ContainerStateRunning;
 import io.fabric8.kubernetes.api.model.ContainerStatus;
@@ -48,10 +48,11 @@ record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, in
         if (pod.getMetadata().getDeletionTimestamp() != null) {
             return Optional.of("it is being deleted");
         }
-        return defect(pods.lock()).or(() -> pods.isCampaigning(pod)
-                ? Optional.empty()
-                : Optional.of("its sidecar does not campaign; see the pod's condition "
-                        + PodContract.conditionType(pods.lock())));
+        return defect(pods.lock())
+                .or(() -> pods.isCampaigning(pod)
+                        ? Optional.empty()
+                        : Optional.of("its sidecar does not campaign; see the pod's condition "
+                                + PodContract.conditionType(pods.lock())));
     }
 
     /** The obstacles with which it might take the lock, and then do no work. */
@@ -65,6 +66,7 @@ record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, in
         if (LockHolders.lacksWorker(lock, pod)) {
             return Optional.of("all its workers have ended or are silent");
         }
+        // With WhenHeld, the containers may be down only because the pod lacks the lock.
         if (!waitsToStart() && LockHolders.message(lock, pod).has(Flag.FAILING)) {
             return Optional.of("its containers are failing");
         }

@@ -1,21 +1,18 @@
 package dev.holdfast.operator.lock.handover;
 
-import java.util.Map;
-import java.util.HashMap;
-import java.util.function.Predicate;
-import static dev.holdfast.operator.lock.handover.HandoverCause.UNREADY;
-import dev.holdfast.contract.LockFile.IdleUntil;
-import dev.holdfast.contract.ConditionMessage.Flag;
-import dev.holdfast.crds.DistributedLockStatus.Turn;
 import static dev.holdfast.operator.lock.handover.HandoverCause.CORDON;
 import static dev.holdfast.operator.lock.handover.HandoverCause.PREFERENCE;
 import static dev.holdfast.operator.lock.handover.HandoverCause.ROLLOUT;
+import static dev.holdfast.operator.lock.handover.HandoverCause.UNREADY;
 
+import dev.holdfast.contract.ConditionMessage.Flag;
+import dev.holdfast.contract.LockFile.IdleUntil;
 import dev.holdfast.contract.Preference;
 import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockSpec.Mode;
 import dev.holdfast.crds.DistributedLockSpec.ReadinessGate;
+import dev.holdfast.crds.DistributedLockStatus.Turn;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.LockHolders.Hold;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -24,11 +21,12 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
-import java.util.HashSet;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
@@ -37,7 +35,8 @@ import java.util.stream.Stream;
  *
  * @param ranked the living pods, in {@link RankedPod#ORDER}
  */
-public record Succession(DistributedLockSpec spec, LockHolders pods, RecentTerms terms, List<RankedPod> ranked, Instant now) {
+public record Succession(
+        DistributedLockSpec spec, LockHolders pods, RecentTerms terms, List<RankedPod> ranked, Instant now) {
 
     /** Before a lock moves for a better rank, the holder has held it and the successor has been ready for this time. */
     static final Duration SETTLING = Duration.ofMinutes(5);
@@ -66,7 +65,8 @@ public record Succession(DistributedLockSpec spec, LockHolders pods, RecentTerms
             Instant now) {
         RecentTerms terms = new RecentTerms(history, now);
         Succession plain = new Succession(spec, pods, terms, rank(spec, pods, cordons, Revisions.NONE), now);
-        boolean mayMove = plain.movable().stream()
+        boolean mayMove = plain.holds().stream()
+                .filter(hold -> !isEnding(hold) || plain.underWay(hold).isPresent())
                 .map(plain::holder)
                 .anyMatch(holder -> plain.ranked.stream().anyMatch(plain::takesOverInRollout)
                         || holder.isCordoned()
@@ -82,7 +82,8 @@ public record Succession(DistributedLockSpec spec, LockHolders pods, RecentTerms
                         cordons.apply(pod),
                         revisions.isOutdated(pod.getMetadata().getName()),
                         revisions.workload(pod.getMetadata().getName()),
-                        Preference.rank(spec.preferred(), pod.getMetadata().getLabels()), wouldYield(spec, pods, pod)))
+                        Preference.rank(spec.preferred(), pod.getMetadata().getLabels()),
+                        wouldYield(spec, pods, pod)))
                 .sorted(RankedPod.ORDER)
                 .toList();
     }
@@ -92,7 +93,8 @@ public record Succession(DistributedLockSpec spec, LockHolders pods, RecentTerms
         return spec.idleUntil().equals(Optional.of(IdleUntil.Asked))
                 && LockHolders.message(pods.lock(), pod).has(Flag.NEVER_ASKED)
                 && pods.living().stream()
-                        .anyMatch(other -> LockHolders.message(pods.lock(), other).has(Flag.ASKING));
+                        .anyMatch(
+                                other -> LockHolders.message(pods.lock(), other).has(Flag.ASKING));
     }
 
     /** At most one for each holder, and each to another pod. */
@@ -169,12 +171,14 @@ public record Succession(DistributedLockSpec spec, LockHolders pods, RecentTerms
         if (warmUpEnd(hold).equals(Optional.of(due))) {
             return Optional.of("it may be warming up, so it keeps the lock until " + due);
         }
-        return Optional.of(next.get().name() + " is ready, but has held the lock or failed to take it lately, so the lock stays until " + due);
+        return Optional.of(next.get().name()
+                + " is ready, but has held the lock or failed to take it lately, so the lock stays until " + due);
     }
 
     private Optional<String> whyReadinessIsIgnored(RankedPod holder) {
         if (!spec.idleUntil().equals(Optional.of(IdleUntil.Ready))) {
-            return Optional.of(spec.idleUntil().isEmpty() ? "the lock has spec.keepIdleHolder" : "the lock has no exposure");
+            return Optional.of(
+                    spec.idleUntil().isEmpty() ? "the lock has spec.keepIdleHolder" : "the lock has no exposure");
         }
         return holder.runsOnlyAsHolder(pods.lock())
                 ? Optional.of("readiness moves no lock of a pod with WhenHeld or holdfast-run")
@@ -195,8 +199,8 @@ public record Succession(DistributedLockSpec spec, LockHolders pods, RecentTerms
     /** When the mere passing of time makes a hand-over due. */
     Optional<Instant> nextDue() {
         return movable().stream()
-                .flatMap(hold -> causes(hold)
-                        .flatMap(cause -> candidates(hold, cause).map(pod -> due(hold, pod, cause))))
+                .flatMap(hold ->
+                        causes(hold).flatMap(cause -> candidates(hold, cause).map(pod -> due(hold, pod, cause))))
                 .filter(now::isBefore)
                 .min(Comparator.naturalOrder());
     }
@@ -302,9 +306,7 @@ public record Succession(DistributedLockSpec spec, LockHolders pods, RecentTerms
     }
 
     private Optional<Instant> warmUpEnd(Hold hold) {
-        return turnedUnready(hold)
-                .filter(termStart(hold).plus(EARLY)::isAfter)
-                .map(since -> since.plus(WARM_UP));
+        return turnedUnready(hold).filter(termStart(hold).plus(EARLY)::isAfter).map(since -> since.plus(WARM_UP));
     }
 
     /** Empty if the holder is ready, or has been unready since before its term. */
@@ -331,7 +333,8 @@ public record Succession(DistributedLockSpec spec, LockHolders pods, RecentTerms
     private boolean wasNamedInRollout(RankedPod pod, Hold hold) {
         long unreadyTerm = HandoverCause.lastRequest(pods.lock(), pod.pod())
                 .map(ResignRequest::token)
-                .filter(token -> HandoverCause.noted(pods.lock(), pod.pod(), token).equals(Optional.of(UNREADY)))
+                .filter(token ->
+                        HandoverCause.noted(pods.lock(), pod.pod(), token).equals(Optional.of(UNREADY)))
                 .orElse(0L);
         return pods.living().stream()
                 .anyMatch(other -> HandoverCause.lastRequest(pods.lock(), other)
@@ -354,10 +357,7 @@ public record Succession(DistributedLockSpec spec, LockHolders pods, RecentTerms
     }
 
     RankedPod holder(Hold hold) {
-        return ranked.stream()
-                .filter(pod -> pod.has(hold))
-                .findAny()
-                .orElseThrow();
+        return ranked.stream().filter(pod -> pod.has(hold)).findAny().orElseThrow();
     }
 
     Instant heldSince(Hold hold) {

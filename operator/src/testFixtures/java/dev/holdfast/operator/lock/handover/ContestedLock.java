@@ -1,11 +1,10 @@
 package dev.holdfast.operator.lock.handover;
 
-import dev.holdfast.crds.DistributedLockStatus.Turn;
 import dev.holdfast.contract.ConditionMessage;
 import dev.holdfast.contract.ConditionMessage.Flag;
 import dev.holdfast.contract.PodContract;
-import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.crds.DistributedLockSpec;
+import dev.holdfast.crds.DistributedLockStatus.Turn;
 import dev.holdfast.operator.lock.handover.Revisions.PodRevision;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -95,7 +94,9 @@ final class ContestedLock {
     }
 
     ContestedLock says(String pod, Flag... flags) {
-        LockHolders.condition(NAME, pod(pod)).orElseThrow().setMessage(new ConditionMessage(0, Set.of(flags), "").text());
+        LockHolders.condition(NAME, pod(pod))
+                .orElseThrow()
+                .setMessage(new ConditionMessage(0, Set.of(flags), "").text());
         return this;
     }
 
@@ -187,7 +188,8 @@ final class ContestedLock {
         // A lock that wanders must fail a test, not hang it.
         while (requested.size() < 1000) {
             Succession plan = plan();
-            plan.withExpiredFailure().forEach(pod -> pod.getMetadata().getAnnotations().remove(PodFailure.annotation(NAME)));
+            plan.withExpiredFailure()
+                    .forEach(pod -> pod.getMetadata().getAnnotations().remove(PodFailure.annotation(NAME)));
             List<Transfer> transfers = plan.transfers();
             transfers.forEach(this::request);
             transfers.forEach(this::carryOut);
@@ -205,7 +207,8 @@ final class ContestedLock {
     /** Writes the annotations, as {@link Handover} does. */
     void request(Transfer transfer) {
         requested.add(transfer);
-        transfer.patches(NAME, now).forEach(patch -> patch.pod().getMetadata().getAnnotations().putAll(patch.annotations()));
+        transfer.patches(NAME, now)
+                .forEach(patch -> patch.pod().getMetadata().getAnnotations().putAll(patch.annotations()));
     }
 
     private void carryOut(Transfer transfer) {

@@ -1,0 +1,77 @@
+package dev.holdfast.operator.lock.handover;
+
+import static dev.holdfast.operator.lock.handover.ContestedLock.NAME;
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.contract.ConditionMessage.Flag;
+import dev.holdfast.contract.PodContract;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** The operator names no pod that cannot work, and replaces one that fails before the release. */
+class FailingSuccessorTest {
+
+    private static ContestedLock rolloutUnderWay() {
+        ContestedLock lock = new ContestedLock("exposure: {readinessGate: Holder}")
+                .add("old", "a")
+                .acquire("old")
+                .add("new", "a", 2);
+        lock.request(lock.plan().transfers().getFirst());
+        return lock;
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            holders: 1                        | ASKING      | FAILING      | false
+            holders: 1                        | ASKING      | SHORT_OF_CPU | true
+            holders: 1                        | ASKING      | NEVER_ASKED  | false
+            holders: 1                        | NEVER_ASKED | NEVER_ASKED  | true
+            keepIdleHolder: true              | ASKING      | NEVER_ASKED  | true
+            exposure: {readinessGate: Holder} | ASKING      | NEVER_ASKED  | true
+            """)
+    void aPodThatFailsOrWouldYieldIsNotNamed(String spec, Flag holder, Flag standby, boolean isNamed) {
+        ContestedLock lock = new ContestedLock(spec).add("a", "a").add("b", "a").acquire("a");
+        lock.says("a", holder).says("b", standby).cordoned.add("a");
+
+        assertThat(lock.due()).hasSize(isNamed ? 1 : 0);
+    }
+
+    @Test
+    void containersThatWaitForTheLockAreNoObstacle() {
+        ContestedLock lock = rolloutUnderWay().annotate("new", PodContract.START_ANNOTATION, "WhenHeld");
+
+        assertThat(lock.ready("new", false).says("new", Flag.FAILING).due()).containsExactly("old>new ROLLOUT");
+    }
+
+    @Test
+    void aRequestGoesToTheBestHealthyPodOrElseToTheHolder() {
+        ContestedLock lock = rolloutUnderWay().says("new", Flag.FAILING);
+
+        assertThat(lock.due()).containsExactly("old>old ROLLOUT");
+        assertThat(lock.add("other", "a").due()).containsExactly("old>other ROLLOUT");
+        assertThat(lock.add("second", "a", 2).due()).containsExactly("old>second ROLLOUT");
+        lock.pod("old").getMetadata().setDeletionTimestamp("2026-01-01T00:00:30Z");
+        assertThat(lock.due()).containsExactly("old>second ROLLOUT");
+    }
+
+    @Test
+    void aReplacedSuccessorIsNamedAgainAfterABackOff() {
+        ContestedLock lock =
+                rolloutUnderWay().ready("new", false).run(ofSeconds(10)).ready("new", true);
+
+        assertThat(lock.run(ofSeconds(289)).moves()).containsExactly("old>new ROLLOUT", "old>old ROLLOUT");
+        assertThat(lock.run(ofSeconds(1)).moves()).hasSize(3).endsWith("old>new ROLLOUT");
+    }
+
+    @Test
+    void aPersonsRequestStaysAlsoIfItHasReplacedThatOfTheOperator() {
+        ContestedLock lock =
+                rolloutUnderWay().ready("new", false).add("chosen", "a").says("chosen", Flag.FAILING);
+
+        assertThat(lock.annotate("old", PodContract.resignAnnotation(NAME), "101 chosen")
+                        .due())
+                .isEmpty();
+    }
+}
