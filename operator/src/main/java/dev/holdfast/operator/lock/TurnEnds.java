@@ -184,7 +184,7 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
         if (maxHold != null && !time(turn.since()).plus(maxHold).isAfter(until.plus(ROUNDING))) {
             return new Ending("Released", "maxHold was over");
         }
-        if (Succession.wouldYield(spec, pods, pod)) {
+        if (Succession.wouldYield(spec, pods).test(pod)) {
             return new Ending("HandedOver", "its application had never asked for the lock");
         }
         return new Ending("Released", null);

@@ -76,6 +76,7 @@ public record Succession(
 
     private static List<RankedPod> rank(
             DistributedLockSpec spec, LockHolders pods, Function<Pod, Cordon> cordons, Revisions revisions) {
+        Predicate<Pod> wouldYield = wouldYield(spec, pods);
         return pods.living().stream()
                 .map(pod -> new RankedPod(
                         pod,
@@ -83,18 +84,17 @@ public record Succession(
                         revisions.isOutdated(pod.getMetadata().getName()),
                         revisions.workload(pod.getMetadata().getName()),
                         Preference.rank(spec.preferred(), pod.getMetadata().getLabels()),
-                        wouldYield(spec, pods, pod)))
+                        wouldYield.test(pod)))
                 .sorted(RankedPod.ORDER)
                 .toList();
     }
 
-    /** Whether the pod's sidecar hands the lock over by itself, because its application has never asked and another one does. */
-    public static boolean wouldYield(DistributedLockSpec spec, LockHolders pods, Pod pod) {
-        return spec.idleUntil().equals(Optional.of(IdleUntil.Asked))
-                && LockHolders.message(pods.lock(), pod).has(Flag.NEVER_ASKED)
+    /** Whether a pod's sidecar hands the lock over by itself, because its application has never asked and another one does. */
+    public static Predicate<Pod> wouldYield(DistributedLockSpec spec, LockHolders pods) {
+        boolean isWanted = spec.idleUntil().equals(Optional.of(IdleUntil.Asked))
                 && pods.living().stream()
-                        .anyMatch(
-                                other -> LockHolders.message(pods.lock(), other).has(Flag.ASKING));
+                        .anyMatch(pod -> LockHolders.message(pods.lock(), pod).has(Flag.ASKING));
+        return pod -> isWanted && LockHolders.message(pods.lock(), pod).has(Flag.NEVER_ASKED);
     }
 
     /** At most one for each holder, and each to another pod. */

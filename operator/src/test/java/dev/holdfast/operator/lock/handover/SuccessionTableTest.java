@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.holdfast.contract.ConditionMessage.Flag;
 import dev.holdfast.contract.PodContract;
 import io.fabric8.kubernetes.api.model.ObjectMeta;
 import io.fabric8.kubernetes.api.model.OwnerReferenceBuilder;
@@ -75,6 +76,9 @@ class SuccessionTableTest {
                 lock.pod(pod).getStatus().getConditions().getLast().setMessage("with holdfast-run, follows");
             case "noWorker" ->
                 lock.pod(pod).getStatus().getConditions().getLast().setMessage("without a worker, follows");
+            case "failing" -> lock.says(pod, Flag.FAILING);
+            case "neverAsked" -> lock.says(pod, Flag.NEVER_ASKED);
+            case "asking" -> lock.says(pod, Flag.ASKING);
             case "job" ->
                 metadata.setOwnerReferences(List.of(new OwnerReferenceBuilder()
                         .withApiVersion("batch/v1")
