@@ -45,7 +45,7 @@ variables:
   - name: known
     expression: >-
       '^label (holdfast[.]dev/inject|holder[.]holdfast[.]dev/.+)$|' +
-      '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts|cannot-resume|may-start)|(fencing-token|shards|resign|rollout|named|nudge)[.]holdfast[.]dev/.+)$|' +
+      '^annotation (holdfast[.]dev/(locks|start|on-lost|node-sets|shard-counts|cannot-resume|may-start)|(fencing-token|shards|resign|rollout|named|requested|failed|nudge)[.]holdfast[.]dev/.+)$|' +
       '^annotation holdfast[.]dev/sidecar-(port|health-port|(cpu|memory)-(request|limit))$'
   # `meant` is set if the key asks for something that the pod does not get by the right key. Any other key may be one of a
   # newer version, so it must not stop a pod after a rollback.
