@@ -40,6 +40,7 @@ nav:
       - applications.md
       - recipes.md
       - leader.md
+      - traffic.md
       - keys.md
       - shards.md
       - Unchanged programs: run.md

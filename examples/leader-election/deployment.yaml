@@ -103,5 +103,5 @@ data:
         my ($token) = $state =~ /"fencingToken":(\d+|null)/;
         my $body = sprintf qq({"pod":"%s","leads":%s,"fencingToken":%s}\n), $ENV{HOSTNAME}, $leads, $token // 'null';
         print $client "HTTP/1.0 200 OK\r\nContent-Type: application/json\r\nContent-Length: ", length $body, "\r\n\r\n", $body;
-        close $client;
+        close $client; # An open connection would stay with this pod after the lock has moved.
     }

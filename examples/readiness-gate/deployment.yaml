@@ -60,7 +60,7 @@ spec:
                   $client->setsockopt(SOL_SOCKET, SO_RCVTIMEO, pack 'l!2', 1, 0); # A silent caller must not block all others.
                   while (defined(my $line = <$client>)) { last if $line =~ /^\r?\n$/ }
                   print $client "HTTP/1.0 200 OK\r\nContent-Type: application/json\r\n\r\n{\"pod\":\"$ENV{HOSTNAME}\"}\n";
-                  close $client;
+                  close $client; # An open connection would stay with this pod after the lock has moved.
               }
           ports:
             - name: http

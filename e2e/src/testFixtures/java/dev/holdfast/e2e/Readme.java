@@ -56,10 +56,7 @@ record Readme(String version, String text) {
     }
 
     private Stream<String> blocks(String language) {
-        return Pattern.compile("(?ms)^```" + language + "\n(.*?)^```")
-                .matcher(text)
-                .results()
-                .map(found -> found.group(1));
+        return new ManualSection(text).blocks(language).stream();
     }
 
     @Override
