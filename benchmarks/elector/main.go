@@ -98,6 +98,8 @@ func main() {
 	path := flag.String("log", "", "the file of the log")
 	step := flag.Duration("step", time.Second, "the time between two lines of a leader")
 	pod := flag.String("pod", must(os.Hostname()), "the name of this pod")
+	hang := flag.Bool("hang", false, "never campaign, like a release that hangs in its start")
+	serve := flag.Bool("serve", false, "say on port 8080 whether this pod leads; only for one election")
 	flag.Parse()
 
 	steps := must(os.OpenFile(*path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o644))
@@ -107,10 +109,20 @@ func main() {
 	lead := choose(*name, *pod)
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
+	if *hang {
+		<-ctx.Done()
+		return
+	}
+	web := server{pod: *pod}
+	if *serve {
+		go web.listen()
+	}
 	var all sync.WaitGroup
 	for _, election := range flag.Args() {
 		all.Go(func() {
 			lead(ctx, election, func(ctx context.Context, token int64) {
+				web.token.Store(token)
+				defer web.token.Store(0)
 				for ctx.Err() == nil {
 					must(fmt.Fprintln(steps, time.Now().UnixMicro(), election, token, *pod))
 					select {

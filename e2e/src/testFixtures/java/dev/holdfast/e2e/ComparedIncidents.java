@@ -5,7 +5,9 @@ import static dev.holdfast.e2e.Competitor.CLIENT_GO_EQUAL;
 import static dev.holdfast.e2e.Competitor.HOLDFAST;
 import static dev.holdfast.e2e.Figure.GAP;
 import static dev.holdfast.e2e.Workers.LEASE;
+import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.e2e.TrialApp.Revision;
 import dev.holdfast.e2e.TrialApp.Trait;
 import java.time.Duration;
 import java.time.Instant;
@@ -21,6 +23,12 @@ final class ComparedIncidents {
 
     /** By then, deleted Redis pods vote again for a lease of ten seconds. */
     private static final Duration AFTER_SHORT_QUARANTINE = Duration.ofSeconds(25);
+
+    /** By then, a sidecar no longer counts a silent application as starting. */
+    private static final Duration AFTER_START = Duration.ofSeconds(15);
+
+    /** In the first minute of its term, an unready holder may be warming up, and keeps the lock. */
+    private static final Duration AFTER_WARM_UP = Duration.ofSeconds(65);
 
     static final Incident ROLLOUT =
             of("rollout", "a rollout", Incidents::rollOut).within(GAP.atMost(0.5));
@@ -45,6 +53,26 @@ final class ComparedIncidents {
                             trial.findHolder();
                         }),
                 of("freeze", "the application freezes", Incidents::freeze).within(Incidents.LEASE),
+                of(
+                                "hanging",
+                                "a release hangs before it campaigns, then the holder's pod is deleted",
+                                Incidents::deleteHolder)
+                        .after(trial -> {
+                            trial.releaseBadly(Revision.HANGING);
+                            trial.watch(AFTER_START);
+                        })
+                        // As in a rollout, which deletes the holder without such a pod.
+                        .within(GAP.atMost(0.5))
+                        .checking(ComparedIncidents::workMovesOnce),
+                of(
+                                "unready",
+                                "the holder fails its readiness probe (the gap of its Service)",
+                                ComparedIncidents::turnUnready)
+                        .among(List.of(HOLDFAST))
+                        .with(Trait.SERVES)
+                        .after(trial -> trial.watch(AFTER_WARM_UP))
+                        .within(GAP.atMost(20))
+                        .checking(ComparedIncidents::workMovesOnce),
                 of("drain", "the holder's Kubernetes node is drained", trial -> {
                             trial.site().once(site -> site.drain(trial.victim()));
                             trial.awaitNextHolder();
@@ -173,6 +201,19 @@ final class ComparedIncidents {
 
     private static void crash(Trial trial) {
         Incidents.endApplication(trial, "KILL");
+    }
+
+    private static void turnUnready(Trial trial) {
+        trial.kube().exec(trial.first().pod(), "app", "touch", "/tmp/unready");
+        trial.awaitNextHolder();
+    }
+
+    /** If the lock had moved during the preparation, the event would hit a standby, and show no gap. */
+    private static void workMovesOnce(Trial trial, Timeline timeline) {
+        assertThat(timeline.work().leaders().inOrder())
+                .as("the holders")
+                .hasSize(2)
+                .startsWith(trial.first());
     }
 
     private static void rebootTwo(Site site) {

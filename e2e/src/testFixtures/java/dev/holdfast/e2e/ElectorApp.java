@@ -21,6 +21,9 @@ record ElectorApp(String name, Set<Trait> traits, Competitor competitor) impleme
             "requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions:"
                     + " [{key: node-role.kubernetes.io/control-plane, operator: DoesNotExist}]}]}";
 
+    private static final String READINESS_PROBE =
+            "readinessProbe: {httpGet: {path: /ready, port: 8080}, periodSeconds: 1, timeoutSeconds: 5, failureThreshold: 1}";
+
     /** Call it before the first trial. */
     static void build() {
         CommandLine.bash(
@@ -43,13 +46,16 @@ record ElectorApp(String name, Set<Trait> traits, Competitor competitor) impleme
                 apiVersion: holdfast.dev/v1alpha1
                 kind: DistributedLock
                 metadata: {name: %1$s, labels: {trial: %1$s}}
-                spec: {}
+                spec: {%3$s}
                 ---
                 apiVersion: holdfast.dev/v1alpha1
                 kind: DistributedLock
                 metadata: {name: %1$s-keys, labels: {trial: %1$s}}
                 spec: {mode: Mutex%2$s}
-                """.formatted(name, traits.contains(Trait.WHOLE_QUARANTINE) ? "" : ", maxLeaseDuration: 10s");
+                """.formatted(
+                name,
+                traits.contains(Trait.WHOLE_QUARANTINE) ? "" : ", maxLeaseDuration: 10s",
+                traits.contains(Trait.SERVES) ? "exposure: {service: {ports: [{port: 80, targetPort: 8080}]}}" : "");
         return competitor.hasSidecar() ? locks : """
                 apiVersion: rbac.authorization.k8s.io/v1
                 kind: Role
@@ -67,13 +73,17 @@ record ElectorApp(String name, Set<Trait> traits, Competitor competitor) impleme
     @Override
     public String deployment(Revision revision, int replicas, Optional<String> victim) {
         boolean isBusy = traits.contains(Trait.BUSY);
+        boolean serves = traits.contains(Trait.SERVES);
+        // A release that hangs adds one pod, beside one of the two that work, and its rollout gets no further.
+        boolean hangs = revision == Revision.HANGING;
         return """
                 apiVersion: apps/v1
                 kind: Deployment
                 metadata: {name: %1$s}
                 spec:
                   replicas: %2$d
-                  strategy: {rollingUpdate: {maxSurge: 0, maxUnavailable: 1}}
+                  strategy: {rollingUpdate: {%13$s}}
+                  minReadySeconds: %14$d
                   selector: {matchLabels: {trial: %1$s}}
                   template:
                     metadata:
@@ -86,14 +96,19 @@ record ElectorApp(String name, Set<Trait> traits, Competitor competitor) impleme
                           %7$s
                         podAntiAffinity:
                           requiredDuringSchedulingIgnoredDuringExecution:
-                            - {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {trial: %1$s}}}
+                            - topologyKey: kubernetes.io/hostname
+                              labelSelector:
+                                matchLabels: {trial: %1$s}
+                                matchExpressions: [{key: release, operator: %15$s, values: [HANGING]}]
                       containers:
                         - name: app
                           image: %8$s
                           command:
                             - bash
                             - -c
-                            - '%9$s exec /shared/elector -elector=%10$s -step=20ms -sign -log=/shared/%1$s.log %1$s'
+                            - '%9$s exec /shared/elector -elector=%10$s -step=20ms -sign -hang=%16$b -serve=%17$b
+                              -log=/shared/%1$s.log %1$s'
+                          %18$s
                           resources: {requests: {cpu: %11$s}}
                           volumeMounts: [{name: shared, mountPath: /shared}]
                       volumes: [{name: shared, hostPath: {path: '%12$s'}}]
@@ -109,7 +124,13 @@ record ElectorApp(String name, Set<Trait> traits, Competitor competitor) impleme
                         isBusy ? BusyLoops.SCRIPT : "",
                         competitor.flag(),
                         isBusy ? "850m" : "100m",
-                        SHARED);
+                        SHARED,
+                        hangs ? "maxSurge: 1, maxUnavailable: 0" : "maxSurge: 0, maxUnavailable: 1",
+                        hangs ? 500 : 0,
+                        hangs ? "In" : "NotIn",
+                        hangs,
+                        serves,
+                        serves ? READINESS_PROBE : "");
     }
 
     private String annotations() {

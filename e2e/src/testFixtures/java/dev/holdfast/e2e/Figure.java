@@ -6,7 +6,7 @@ import java.util.Locale;
 
 /** A time that trials measure. e2e/README.md explains them. */
 enum Figure {
-    /** The longest time between two steps of work. */
+    /** The longest time between two steps of work, or between two responses of an application that serves. */
     GAP("gap"),
     /** The same without the time that the event itself took. */
     BEYOND("beyond the event"),

@@ -34,6 +34,8 @@ final class Trial implements AutoCloseable {
     private final TrialApp app;
     private final Optional<String> victim;
     private final Optional<ServiceHistory> service;
+    private Optional<ServiceCaller> caller = Optional.empty();
+    private Optional<CallLog> calls = Optional.empty();
     private @Nullable Leader first;
     private Instant began = Instant.MAX;
     private Instant ended = Instant.MAX;
@@ -144,13 +146,15 @@ final class Trial implements AutoCloseable {
     }
 
     private boolean takesPart(Pod pod) {
+        if (pod.getMetadata().getDeletionTimestamp() != null) {
+            return false;
+        }
         if (!competitor.hasSidecar()) {
             return Payments.condition(pod, "Ready").equals("True");
         }
-        return pod.getMetadata().getDeletionTimestamp() == null
-                && pod.getStatus().getConditions().stream()
-                        .filter(condition -> condition.getType().equals("holdfast.dev/" + name()))
-                        .anyMatch(condition -> Set.of("Held", "Campaigning").contains(condition.getReason()));
+        return pod.getStatus().getConditions().stream()
+                .filter(condition -> condition.getType().equals("holdfast.dev/" + name()))
+                .anyMatch(condition -> Set.of("Held", "Campaigning").contains(condition.getReason()));
     }
 
     List<Pod> pods() {
@@ -182,6 +186,9 @@ final class Trial implements AutoCloseable {
     void begin() {
         soon("the Service of " + name() + " before the event").until(() -> isBehindService(first().pod()));
         victim.ifPresent(machine -> assertThat(Site.machineOf(firstPod())).isEqualTo(machine));
+        if (app.traits().contains(Trait.SERVES)) {
+            caller = Optional.of(ServiceCaller.of(kube, name()));
+        }
         began = Instant.now();
     }
 
@@ -230,6 +237,7 @@ final class Trial implements AutoCloseable {
 
     /** Ends the measurement, when work goes on and the Service leads to it. */
     void end() {
+        calls = caller.map(ServiceCaller::awaitLeader);
         Instant now = Instant.now();
         ended = awaitLog(
                         "the Service after the event",
@@ -255,6 +263,9 @@ final class Trial implements AutoCloseable {
     }
 
     Map<Figure, Duration> figures(Timeline timeline) {
+        if (calls.isPresent()) {
+            return Map.of(Figure.GAP, calls.get().longestGap());
+        }
         if (app instanceof ElectorApp) {
             return Map.of(Figure.GAP, timeline.work().longestGap(), Figure.TOTAL, timeline.withoutWork());
         }
@@ -275,6 +286,7 @@ final class Trial implements AutoCloseable {
     @Override
     public void close() {
         service.ifPresent(ServiceHistory::close);
+        caller.ifPresent(ServiceCaller::close);
         delete();
     }
 

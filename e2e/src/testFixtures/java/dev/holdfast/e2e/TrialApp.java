@@ -27,6 +27,8 @@ sealed interface TrialApp permits ScriptApp, ElectorApp {
         /** Has limits for memory and disk, which protect this computer. */
         LIMITS,
         WHEN_HELD,
+        /** Has a readiness probe, and serves a caller through its lock's Service. Its gap is that of the responses. */
+        SERVES,
         /** Requests 850m, and has {@link BusyLoops}. */
         BUSY,
         /** Its sidecar requests 10m, as in an installation that began with an early version. */
@@ -39,7 +41,9 @@ sealed interface TrialApp permits ScriptApp, ElectorApp {
         FIRST,
         NEXT,
         WITHOUT_IMAGE,
-        CRASHING;
+        CRASHING,
+        /** Its container runs, but hangs before it campaigns. Only for {@link ElectorApp}. */
+        HANGING;
 
         boolean canStart() {
             return this == FIRST || this == NEXT;
