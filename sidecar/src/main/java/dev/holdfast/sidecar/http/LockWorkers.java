@@ -138,7 +138,6 @@ final class LockWorkers implements WorkerHost {
 
     /** The state for a response to a request without an id. */
     Leadership promise(Election election) {
-        workers.onRead();
         return election.term()
                 .flatMap(workers::limitWithoutId)
                 .map(election::promise)

@@ -22,8 +22,8 @@ final class CallersWithoutId {
     private long openSince;
     private boolean isSteady;
 
-    /** The application may know that it holds the lock, although it has not shown that it waits for it. */
-    void onRead() {
+    /** An earlier sidecar has given out validity, so the application may work under the lock. */
+    void assumeRequest() {
         hasAsked = true;
     }
 

@@ -8,7 +8,7 @@ public record WorkerReport(Status status, History history, boolean isCrashLoopin
 
     /** How the application asks for a Leader lock, with or without workers. */
     public enum Demand {
-        /** It has never asked, so it cannot know that it holds. */
+        /** It has never asked for this lock. */
         NONE,
         OCCASIONAL,
         /** It has a worker, or has kept asking without an id for ten seconds. */

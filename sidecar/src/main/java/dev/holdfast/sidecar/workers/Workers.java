@@ -119,7 +119,7 @@ public class Workers {
                 history = saved == History.NONE ? History.LASTING : saved;
             }
             if (term.hasPromised()) {
-                callers.onRead();
+                callers.assumeRequest();
             }
             assignments.put(term, resumed);
         }
@@ -235,12 +235,6 @@ public class Workers {
             callers.onEnd(host.now());
             followCallers();
         };
-    }
-
-    /** A response without an id may give validity, even if its request was no {@linkplain #onClaim claim}. */
-    public void onRead() {
-        callers.onRead();
-        followCallers();
     }
 
     /** Most requests change nothing, so they skip the update. */

@@ -128,11 +128,11 @@ class WorkerRoutesTest {
         "LOCK/held, OCCASIONAL",
         "LOCK?until=held, OCCASIONAL",
         "/, OCCASIONAL",
-        "/v1/locks, OCCASIONAL",
+        "/v1/locks, NONE",
         "LOCK/status, NONE",
         "LOCK/here, NONE"
     })
-    void eachRequestThatCanGiveValidityCountsAsAsking(String path, WorkerReport.Demand expected) throws Exception {
+    void healthChecksAndStatusPagesDoNotCountAsAsking(String path, WorkerReport.Demand expected) throws Exception {
         try (LeaderPod pod = new LeaderPod(LONG)) {
             await().until(() -> pod.election.term().isPresent());
 
