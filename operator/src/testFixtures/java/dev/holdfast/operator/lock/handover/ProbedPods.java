@@ -18,7 +18,7 @@ final class ProbedPods {
     private static final int LONG_AGO = -1_000_000;
 
     interface Probe {
-        /** @param seconds since the pod acquired or released the lock */
+        /** The seconds count from when the pod acquired or released the lock. */
         boolean passes(boolean holds, int seconds);
     }
 
