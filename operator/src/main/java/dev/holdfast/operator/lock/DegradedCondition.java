@@ -1,6 +1,8 @@
 package dev.holdfast.operator.lock;
 
 import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.DistributedLockSpec;
+import dev.holdfast.crds.DistributedLockSpec.ReadinessGate;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.lock.pods.LockHolders;
@@ -19,7 +21,8 @@ import java.util.stream.Stream;
 /**
  * The condition {@code Degraded}, which a lock has only while it is true. Holdfast can neither stop the containers of a {@code WhenHeld}
  * pod nor keep them from restarting, so it reports when they do not run exactly while the pod holds the lock. It also
- * reports a holder of any kind that keeps the lock without a worker, and pods whose reports Redis contradicts.
+ * reports a holder of any kind that keeps the lock without a worker, pods whose reports Redis contradicts, an
+ * {@link Outage}, and pods that lack the readiness gate.
  */
 record DegradedCondition(String reason, String message) {
     private static final String RUNS_WITHOUT_LOCK = "RunsWithoutLock";
@@ -30,7 +33,8 @@ record DegradedCondition(String reason, String message) {
 
     private static final Set<String> STARTING = Set.of("ContainerCreating", "PodInitializing");
 
-    static Optional<DegradedCondition> of(LockHolders pods) {
+    /** @param outage one that has outlasted its grace period */
+    static Optional<DegradedCondition> of(DistributedLockSpec spec, LockHolders pods, Optional<Outage> outage) {
         List<String> withoutLock = pods.living().stream()
                 .filter(pod -> SuspendedCondition.keepsItsLocks(pod)
                         && pod.getMetadata().getDeletionTimestamp() == null)
@@ -47,7 +51,36 @@ record DegradedCondition(String reason, String message) {
                             + ShardStatus.some(withoutLock)
                             + "; delete them, unless their application asks its sidecar before it works"));
         }
-        return notReporting(pods).or(() -> holderNotRunning(pods)).or(() -> withoutWorker(pods));
+        return notReporting(pods)
+                .or(() -> holderNotRunning(pods))
+                .or(() -> withoutWorker(pods))
+                .or(() -> outage.map(Outage::condition))
+                .or(() -> withoutGate(spec, pods));
+    }
+
+    /** The plugin reads the pod and the fault from this form of message. */
+    static DegradedCondition ofHolder(String reason, Pod holder, String fault) {
+        return new DegradedCondition(reason, "pod " + holder.getMetadata().getName() + " holds the lock, but " + fault);
+    }
+
+    /** The gates of a pod are immutable, so only a new pod gets one. */
+    private static Optional<DegradedCondition> withoutGate(DistributedLockSpec spec, LockHolders pods) {
+        if (spec.exposure().readinessGate() != ReadinessGate.Holder) {
+            return Optional.empty();
+        }
+        List<String> names = pods.living().stream()
+                .filter(pod ->
+                        pod.getMetadata().getDeletionTimestamp() == null && !LockHolders.hasGate(pods.lock(), pod))
+                .map(pod -> pod.getMetadata().getName())
+                .sorted()
+                .toList();
+        return names.isEmpty()
+                ? Optional.empty()
+                : Optional.of(new DegradedCondition(
+                        "ReadinessGateMissing",
+                        "these pods lack the readiness gate, so they get traffic even without the lock: "
+                                + ShardStatus.some(names)
+                                + "; restart their workload, because only new pods get the gate"));
     }
 
     /** The only reason that a lock with shards has. */
@@ -94,27 +127,32 @@ record DegradedCondition(String reason, String message) {
         return pods.pods().stream()
                 .flatMap(pod -> containers(pod)
                         .flatMap(container -> failure(container).stream())
-                        .map(failure -> new DegradedCondition(
-                                "HolderNotRunning",
-                                "pod " + pod.getMetadata().getName() + " holds the lock, but " + failure
-                                        + "; repair or delete the pod")))
+                        .map(failure -> ofHolder("HolderNotRunning", pod, failure + "; repair or delete the pod")))
                 .findFirst();
     }
 
     static boolean showsPodsWithoutLock(DistributedLock lock) {
+        return isShown(lock, Set.of(RUNS_WITHOUT_LOCK));
+    }
+
+    /** Whether the lock's status has one of these reasons. */
+    static boolean isShown(DistributedLock lock, Set<String> reasons) {
         return Stream.ofNullable(lock.getStatus())
                 .flatMap(status -> Stream.ofNullable(status.conditions()))
                 .flatMap(List::stream)
-                .anyMatch(condition -> RUNS_WITHOUT_LOCK.equals(condition.getReason()));
+                .map(Condition::getReason)
+                .filter(Objects::nonNull)
+                .anyMatch(reasons::contains);
     }
 
     private static Optional<DegradedCondition> withoutWorker(LockHolders pods) {
         return pods.pods().stream()
                 .filter(pod -> LockHolders.lacksWorker(pods.lock(), pod))
                 .findFirst()
-                .map(pod -> new DegradedCondition(
+                .map(pod -> ofHolder(
                         "HolderWithoutWorker",
-                        "pod " + pod.getMetadata().getName() + " holds the lock, but all its workers have ended or are"
+                        pod,
+                        "all its workers have ended or are"
                                 + " silent, and no other pod takes over; read its log, then delete the pod"));
     }
 

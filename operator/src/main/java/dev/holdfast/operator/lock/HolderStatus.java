@@ -18,7 +18,8 @@ record HolderStatus(
         LockHolders pods,
         AcrossClusters across,
         Suspension.Shown pause,
-        Optional<PreferredCondition> preferred)
+        Optional<PreferredCondition> preferred,
+        Optional<DegradedCondition> degraded)
         implements ModeStatus {
 
     private static final int NAMED = 5;
@@ -59,7 +60,7 @@ record HolderStatus(
                     "Held", true, "Held", hasSlots() ? slots : holds(holders().getFirst()));
         }
         preferred.ifPresent(it -> it.addTo(conditions));
-        DegradedCondition.of(pods).ifPresent(it -> it.addTo(conditions));
+        degraded.ifPresent(it -> it.addTo(conditions));
     }
 
     @Override
@@ -77,7 +78,7 @@ record HolderStatus(
 
     @Override
     public void afterWrite(EventRecorder events, Moved moved) {
-        DegradedCondition.of(pods).ifPresent(it -> it.announce(events, lock));
+        degraded.ifPresent(it -> it.announce(events, lock));
     }
 
     private static String holds(Holder holder) {

@@ -95,6 +95,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                 new LockObjects(ownNodeSet, patches, cover, nodeSets.sidecarImage()),
                 new Handover(client, patches, events, sources.cordoned::of, wallClock),
                 new PodNudges(patches, wallClock),
+                new OutageTimers(nanoClock),
                 new LockStatus(client, events, wallClock),
                 new WaitingPods(
                         (pod, message) ->

@@ -72,6 +72,7 @@ final class LockReconciliation {
             LockObjects objects,
             Handover handover,
             PodNudges nudges,
+            OutageTimers outages,
             LockStatus status,
             WaitingPods waiting) {}
 
@@ -138,11 +139,13 @@ final class LockReconciliation {
             AcrossClusters across = AcrossClusters.of(lock, tools.choice.clusterIn(set), shared, holders, notNamed);
             configure(division, holders, across);
             expose(holders, across);
-            Optional<PreferredCondition> preferred = handOver(holders, across, pause);
+            Succession succession = tools.handover.plan(lock, holders, errors);
+            Optional<PreferredCondition> preferred = handOver(succession, across, pause);
             nudgeSidecars(nodes, () -> tools.nudges.send(lock, holders, across.isPausedElsewhere()));
             Suspension.Shown shown = tools.suspension.shown(lock, isPaused, nodes, pause, holders);
-            boolean isWritten =
-                    writeStatus(nodes, holders, across, new HolderStatus(lock, holders, across, shown, preferred));
+            HolderStatus status =
+                    new HolderStatus(lock, holders, across, shown, preferred, degraded(succession, across));
+            boolean isWritten = writeStatus(nodes, holders, across, status);
             tellWaitingPods(holders);
             resume(nodes, holders, isPaused, pause, isWritten);
         }
@@ -196,8 +199,9 @@ final class LockReconciliation {
         }
     }
 
-    private Optional<PreferredCondition> handOver(LockHolders holders, AcrossClusters across, Optional<Finding> pause) {
-        Succession succession = tools.handover.plan(lock, holders, errors);
+    private Optional<PreferredCondition> handOver(
+            Succession succession, AcrossClusters across, Optional<Finding> pause) {
+        LockHolders holders = succession.pods();
         errors.applyOrThrow("Pod", () -> requestHandover(succession));
         pause.ifPresent(it -> errors.applyOrThrow("Pod", () -> tools.suspension.askHolders(lock, it, holders)));
         tools.handover.untilNextStep(succession).ifPresent(requeues::add);
@@ -226,6 +230,14 @@ final class LockReconciliation {
         if (nodes instanceof LockNodes.Ready) {
             errors.applyOrThrow("Pod", () -> nudges.get().ifPresent(requeues::add));
         }
+    }
+
+    private Optional<DegradedCondition> degraded(Succession succession, AcrossClusters across) {
+        Optional<Outage> outage =
+                Outage.of(lock.getSpec(), succession.pods(), across, succession::whyUnreadyHolderStays);
+        Optional<Duration> grace = tools.outages.remainingGrace(lock, outage);
+        grace.ifPresent(requeues::add);
+        return DegradedCondition.of(lock.getSpec(), succession.pods(), outage.filter(_ -> grace.isEmpty()));
     }
 
     /** Returns false if the lock has changed since it was read. */

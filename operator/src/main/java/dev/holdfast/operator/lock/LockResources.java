@@ -225,7 +225,7 @@ final class LockResources {
     }
 
     /** An EndpointSlice needs port numbers. A named port is looked up in the holders' containers. */
-    private static Optional<EndpointPort> endpointPort(DistributedLockSpec.Port port, List<Pod> holders) {
+    static Optional<EndpointPort> endpointPort(DistributedLockSpec.Port port, List<Pod> holders) {
         IntOrString target = port.targetPort() == null ? new IntOrString(port.port()) : port.targetPort();
         Optional<Integer> number = target.getIntVal() != null
                 ? Optional.of(target.getIntVal())

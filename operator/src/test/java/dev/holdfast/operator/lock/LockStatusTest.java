@@ -181,7 +181,8 @@ class LockStatusTest {
                         nodes,
                         pods,
                         across,
-                        new HolderStatus(lock, pods, across, Suspension.Shown.NOTHING, Optional.empty()));
+                        new HolderStatus(
+                                lock, pods, across, Suspension.Shown.NOTHING, Optional.empty(), Optional.empty()));
     }
 
     private static AcrossClusters oneCluster(DistributedLock lock, LockHolders pods) {

@@ -376,7 +376,24 @@ public record LockHolders(
                         .isPresent();
     }
 
-    private static boolean isCandidate(Pod pod) {
+    /** Whether the pod is Ready only while it holds this lock. */
+    public static boolean hasGate(String lock, Pod pod) {
+        return pod.getSpec().getReadinessGates().stream()
+                .anyMatch(gate -> PodContract.conditionType(lock).equals(gate.getConditionType()));
+    }
+
+    /** When the pod's running sidecar started, by the clock of its Kubernetes node. */
+    public static Optional<Instant> sidecarStart(Pod pod) {
+        return sidecar(pod)
+                .findAny()
+                .map(ContainerStatus::getState)
+                .map(ContainerState::getRunning)
+                .map(running -> running.getStartedAt())
+                .map(Instant::parse);
+    }
+
+    /** Whether the pod takes part in the election. */
+    public static boolean isCandidate(Pod pod) {
         return pod.getMetadata().getDeletionTimestamp() == null && sidecarRuns(pod);
     }
 

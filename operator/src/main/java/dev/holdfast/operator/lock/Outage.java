@@ -1,0 +1,175 @@
+package dev.holdfast.operator.lock;
+
+import dev.holdfast.contract.CandidateReport.Cause;
+import dev.holdfast.contract.ConditionMessage.Flag;
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.crds.DistributedLockSpec;
+import dev.holdfast.crds.DistributedLockSpec.Exposure;
+import dev.holdfast.operator.lock.clusters.AcrossClusters;
+import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.LockHolders.Hold;
+import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.api.model.PodCondition;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.stream.Stream;
+
+/**
+ * Evidence that a Leader lock's Service or readiness gate leads to no pod, or that a worker waits while none works. A
+ * missing report is no evidence. Each start and each hand-over is such an outage for a moment, so {@link OutageTimers}
+ * delays the report.
+ *
+ * @param grace for how long a healthy workload may be in this state
+ */
+record Outage(DegradedCondition condition, Duration grace) {
+
+    /** An unready holder keeps the lock for 15 s, and its hand-over takes up to 10 s more. */
+    private static final Duration HAND_OVER = Duration.ofSeconds(30);
+
+    /** The kubectl plugin gives a new pod the same time. */
+    private static final Duration START = Duration.ofMinutes(1);
+
+    private static final String HOLDER_NOT_READY = "HolderNotReady";
+    private static final String PORT_MISSING = "TargetPortMissing";
+    private static final String NO_HEALTHY_POD = "NoHealthyPod";
+    private static final String HOLDER_IDLE = "HolderIdle";
+    static final Set<String> REASONS = Set.of(HOLDER_NOT_READY, PORT_MISSING, NO_HEALTHY_POD, HOLDER_IDLE);
+
+    /** @param whyItStays says why the operator leaves the lock with a holder whose containers are not ready */
+    static Optional<Outage> of(
+            DistributedLockSpec spec,
+            LockHolders pods,
+            AcrossClusters across,
+            Function<Hold, Optional<String>> whyItStays) {
+        if (spec.suspends() || across.isPausedElsewhere() || across.elsewhere().isPresent() || pods.candidates() == 0) {
+            return Optional.empty();
+        }
+        // A pod keeps its gate when the lock no longer asks for one.
+        boolean isExposed = !spec.exposure().equals(Exposure.NONE)
+                || pods.living().stream().anyMatch(pod -> LockHolders.hasGate(pods.lock(), pod));
+        if (pods.holds().isEmpty()) {
+            return isExposed ? noHealthyPod(pods) : Optional.empty();
+        }
+        if (isExposed
+                && pods.pods().stream().allMatch(pod -> failed("Ready", pod).isPresent())) {
+            return Optional.of(notReady(pods, whyItStays));
+        }
+        return missingPort(spec, pods).or(() -> idleHolder(pods));
+    }
+
+    private static Outage notReady(LockHolders pods, Function<Hold, Optional<String>> whyItStays) {
+        Hold hold = pods.holds().getFirst();
+        return new Outage(
+                DegradedCondition.ofHolder(
+                        HOLDER_NOT_READY,
+                        hold.pod(),
+                        "it gets no traffic, because " + whyNotReady(pods.lock(), hold, whyItStays)),
+                pods.pods().stream().anyMatch(Outage::isStarting) ? START : HAND_OVER);
+    }
+
+    private static String whyNotReady(String lock, Hold hold, Function<Hold, Optional<String>> whyItStays) {
+        Pod pod = hold.pod();
+        if (pod.getMetadata().getDeletionTimestamp() != null) {
+            return "it is terminating and not ready; let its application resign when it stops serving";
+        }
+        if (failed("ContainersReady", pod).isPresent()) {
+            return "its containers are not ready"
+                    + whyItStays.apply(hold).map(why -> "; " + why).orElse("")
+                    + "; check its readiness probe and its log";
+        }
+        return LockHolders.locksOf(pod).stream()
+                .filter(other -> !other.equals(lock) && LockHolders.hasGate(other, pod))
+                .filter(other -> failed(PodContract.conditionType(other), pod).isPresent())
+                .min(Comparator.naturalOrder())
+                .map(other -> "it also has the readiness gate of the lock " + other
+                        + ", which it does not hold; use exposure.service for both locks instead of a gate")
+                .orElse(
+                        "it is not Ready, although its containers are; check its other readiness gates and its Kubernetes node");
+    }
+
+    /** The kubelet first writes the condition before it starts the sidecar, so such containers have never been ready. */
+    private static boolean isStarting(Pod pod) {
+        return failed("ContainersReady", pod)
+                .map(PodCondition::getLastTransitionTime)
+                .map(Instant::parse)
+                .flatMap(since -> LockHolders.sidecarStart(pod).filter(start -> !since.isAfter(start)))
+                .isPresent();
+    }
+
+    private static Optional<Outage> missingPort(DistributedLockSpec spec, LockHolders pods) {
+        return Stream.ofNullable(spec.exposure().service())
+                .flatMap(service -> service.ports().stream())
+                .filter(port -> LockResources.endpointPort(port, pods.pods()).isEmpty())
+                .findFirst()
+                .map(port -> DegradedCondition.ofHolder(
+                        PORT_MISSING,
+                        pods.pods().getFirst(),
+                        "none of its containers has a port named "
+                                + Objects.requireNonNull(port.targetPort()).getStrVal() + ", so port " + port.port()
+                                + " of the Service leads nowhere; name the container's port, or correct targetPort"))
+                .map(condition -> new Outage(condition, HAND_OVER));
+    }
+
+    /** A healthy pod that campaigns waits only for a lease, {@code lockDelay} or its {@code standDown}. */
+    private static Optional<Outage> noHealthyPod(LockHolders pods) {
+        List<Pod> candidates =
+                pods.living().stream().filter(LockHolders::isCandidate).toList();
+        if (candidates.stream().anyMatch(pod -> fault(pods.lock(), pod).isEmpty())) {
+            return Optional.empty();
+        }
+        return candidates.stream()
+                .min(Comparator.comparing(pod -> pod.getMetadata().getName()))
+                .map(pod -> "no pod holds the lock, so none gets traffic; pod "
+                        + pod.getMetadata().getName() + ' '
+                        + fault(pods.lock(), pod).orElseThrow())
+                .map(message -> new Outage(new DegradedCondition(NO_HEALTHY_POD, message), START));
+    }
+
+    /** The condition {@code Ready} already reports pods without a quorum. */
+    private static Optional<String> fault(String lock, Pod pod) {
+        Optional<Cause> cause = LockHolders.cause(lock, pod);
+        if (cause.equals(Optional.of(Cause.UNHEALTHY))) {
+            return Optional.of("fails the lock's appHealth, or its application does not run; read its log");
+        }
+        if (cause.equals(Optional.of(Cause.LACKS_EARLIER_LOCK))) {
+            return Optional.of("waits for an earlier lock of its list; see who holds that lock");
+        }
+        boolean isFailing = LockHolders.message(lock, pod).has(Flag.FAILING)
+                || LockHolders.lacksWorker(lock, pod)
+                || (LockHolders.isSupervised(lock, pod)
+                        && failed("ContainersReady", pod).isPresent());
+        return isFailing ? Optional.of("is failing; read its log") : Optional.empty();
+    }
+
+    private static Optional<Outage> idleHolder(LockHolders pods) {
+        if (!pods.pods().stream()
+                .allMatch(pod -> LockHolders.message(pods.lock(), pod).has(Flag.NEVER_ASKED))) {
+            return Optional.empty();
+        }
+        return pods.living().stream()
+                .filter(pod -> pods.isCampaigning(pod)
+                        && LockHolders.message(pods.lock(), pod).has(Flag.ASKING))
+                .map(pod -> pod.getMetadata().getName())
+                .min(Comparator.naturalOrder())
+                .map(waiting -> DegradedCondition.ofHolder(
+                        HOLDER_IDLE,
+                        pods.pods().getFirst(),
+                        "its application has never asked for it, while a worker waits in pod " + waiting
+                                + "; read the holder's log, then hand the lock over or delete the holder"))
+                .map(condition -> new Outage(condition, START));
+    }
+
+    /** The pod's condition of this type, if it is false. */
+    private static Optional<PodCondition> failed(String type, Pod pod) {
+        return Stream.ofNullable(pod.getStatus())
+                .flatMap(status -> status.getConditions().stream())
+                .filter(condition -> type.equals(condition.getType()) && "False".equals(condition.getStatus()))
+                .findAny();
+    }
+}
