@@ -129,6 +129,10 @@ var causes = map[string]cause{
 	"BetterPodSettling|MovingToBetterPod|BetterPodNotReady|BetterPodDidNotAcquire|HolderCannotMove|NoPodHasLabel": ofLock(false, ranked, "False", "Preferred"),
 	"NotReached|OtherServer|OtherMaxLease|ClusterNameMissing|ClusterNameTaken":                                    ofSet(true, "ClustersAgree"),
 
+	"The lock's Service does not respond.|HolderNotReady": fromExample(true, "the holder is not ready", "it gets no traffic"),
+	"ReadinessGateMissing":                                fromExample(true, "a pod lacks the gate", "restart their workload"),
+	"HolderIdle|NoHealthyPod|TargetPortMissing":           ofLock(true, healthy, "True", "Degraded"),
+
 	"RunsWithoutLock|HolderNotRunning":                  ofLock(true, healthy, "True", "Degraded"),
 	"Suspending|HandingOver|LeaseExpiring|PodKeepsLock": ofLock(true, "a pod still holds a lock that should pause", "False", "Suspended"),
 	"NoStandby": ofLock(true, active, "False", "StandbyReady"),

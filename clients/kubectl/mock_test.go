@@ -83,7 +83,7 @@ func (f *mock) on(pattern string, responses ...any) *mock {
 	return f
 }
 
-var resourcePath = regexp.MustCompile(`^/(?:api|apis/[^/]+)/[^/]+/(?:namespaces/([^/]+)/)?([^/]+)/?([^/]*)(/portforward)?$`)
+var resourcePath = regexp.MustCompile(`^/(?:api|apis/[^/]+)/[^/]+/(?:namespaces/([^/]+)/)?([^/]+)/?([^/]*)(/portforward|/proxy/.*)?$`)
 
 func describe(request *http.Request) string {
 	parts, query := resourcePath.FindStringSubmatch(request.URL.Path), request.URL.Query()
@@ -92,6 +92,8 @@ func describe(request *http.Request) string {
 	switch {
 	case parts == nil:
 		return "get schema"
+	case strings.HasPrefix(parts[4], "/proxy"):
+		return "proxy " + parts[3]
 	case parts[4] != "":
 		return "forward " + parts[3]
 	case verb == "get" && parts[3] == "":

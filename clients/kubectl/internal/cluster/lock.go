@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
 // Lock has the fields of a DistributedLock that the plugin reads.
@@ -14,16 +16,17 @@ type Lock struct {
 		MaxLeaseDuration                        string
 		Holders, Shards                         int
 		Prefer                                  []map[string]string
-		Suspend                                 bool
+		Suspend, KeepIdleHolder                 bool
 		AppHealth                               *struct {
-			HTTPGet struct {
+			StartupTimeout string
+			HTTPGet        struct {
 				Path string
 				Port int
 			}
 		}
 		Exposure struct {
 			ReadinessGate string
-			Service       *struct{}
+			Service       *Service
 		}
 	}
 	Status struct {
@@ -38,6 +41,16 @@ type Lock struct {
 		Clusters []Share
 		HandOver struct{ Request string }
 	}
+}
+
+// Service leads to the holders of a lock.
+type Service struct{ Ports []ServicePort }
+
+// ServicePort has a zero TargetPort if that is the same as Port.
+type ServicePort struct {
+	Name       string
+	Port       int
+	TargetPort intstr.IntOrString
 }
 
 // Turn is the time in which a pod holds a lock with one token.
@@ -114,6 +127,19 @@ func (l Lock) Contradicts(pod string) bool {
 	names, _, _ = strings.Cut(names, ";")
 	names, _, _ = strings.Cut(names, " and ")
 	return degraded.Reason == PodNotReporting && slices.Contains(strings.Split(names, ", "), pod)
+}
+
+// FaultOfHolder returns what the condition Degraded says about this holder, or "".
+func (l Lock) FaultOfHolder(pod string) string {
+	if fault, isNamed := strings.CutPrefix(l.Condition("Degraded").Message, "pod "+pod+" holds the lock, but "); isNamed {
+		return fault
+	}
+	return ""
+}
+
+// ExpectsRequests reports whether a pod counts as idle until its application asks for the lock.
+func (l Lock) ExpectsRequests() bool {
+	return !l.IsExposed() && !l.Spec.KeepIdleHolder
 }
 
 // IsMutex reports whether applications acquire keys of the lock.

@@ -43,7 +43,8 @@ type Pod struct {
 	Metadata Metadata
 	Spec     struct {
 		NodeName, ServiceAccountName                   string
-		InitContainers                                 []Container
+		InitContainers, Containers                     []Container
+		ReadinessGates                                 []struct{ ConditionType string }
 		ImagePullSecrets, Tolerations, SecurityContext json.RawMessage
 		RuntimeClassName                               *string
 	}
@@ -59,6 +60,8 @@ type Container struct {
 	Name, Image, ImagePullPolicy string
 	Env                          []Variable
 	Resources, SecurityContext   json.RawMessage
+	Ports                        []ContainerPort
+	ReadinessProbe               *Probe
 }
 
 // Variable is a variable of a container's environment.
@@ -229,6 +232,11 @@ func find(conditions []Condition, kind string) Condition {
 // Is reports whether a condition such as Ready is true.
 func (p Pod) Is(kind string) bool {
 	return p.Condition(kind).Status == "True"
+}
+
+// HasGate reports whether the pod is Ready only while it holds this lock.
+func (p Pod) HasGate(lock string) bool {
+	return slices.Contains(p.Spec.ReadinessGates, struct{ ConditionType string }{"holdfast.dev/" + lock})
 }
 
 // Report returns what the running sidecar says about a Leader lock. It is empty if only an earlier sidecar of the pod

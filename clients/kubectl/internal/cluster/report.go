@@ -56,6 +56,20 @@ func (p Pod) LacksCPU(lock string) bool {
 	return strings.Contains(p.Report(lock).Message, "short of CPU, ")
 }
 
+// IsFailing reports whether the sidecar says that the pod's containers do not run.
+func (p Pod) IsFailing(lock string) bool { return p.hasFlag(lock, "failing") }
+
+// HasNeverAsked reports whether the sidecar says that the application has never asked for the lock.
+func (p Pod) HasNeverAsked(lock string) bool { return p.hasFlag(lock, "never asked") }
+
+// IsAsking reports whether the sidecar says that the pod has a worker for the lock, or keeps asking for it.
+func (p Pod) IsAsking(lock string) bool { return p.hasFlag(lock, "asking") }
+
+// hasFlag takes the words of a ConditionMessage.Flag in the contract. Older sidecars lack the newer flags.
+func (p Pod) hasFlag(lock, words string) bool {
+	return strings.Contains(", "+p.Report(lock).Message, ", "+words+", ")
+}
+
 var tokenInMessage = regexp.MustCompile(`fencing token (\d+)`)
 
 // Token returns the fencing token with which the pod holds a Leader lock, or "" if it does not hold it.

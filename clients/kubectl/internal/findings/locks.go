@@ -29,7 +29,7 @@ func (r *Report) checkLocks() {
 func (r *Report) checkLock(lock cluster.Lock) {
 	assessment, set, name := r.Assess(lock), r.Situation(lock).NodeSet, lock.String()
 	describe := "kubectl -n " + lock.Metadata.Namespace + " describe dlock " + lock.Metadata.Name
-	switch degraded := lock.Condition("Degraded"); {
+	switch {
 	case r.CauseOfLock(lock) != nil:
 	case set != nil && assessment.Next == rules.DescribeNodeSet(*set) && r.ofSet[set.String()] != nil:
 		r.ofLock[name] = r.ofSet[set.String()]
@@ -38,8 +38,8 @@ func (r *Report) checkLock(lock cluster.Lock) {
 	case lock.IsPaused() || len(lock.PausedBy()) > 0:
 		r.addAboutLock(Remark, lock, assessment.Why, assessment.Next)
 		return
-	case degraded.Status == "True":
-		r.addAboutLock(Fault, lock, degraded.Message, describe)
+	case assessment.HasCaveat:
+		r.addAboutLock(Remark, lock, assessment.Why, assessment.Next)
 	}
 	if why := rules.NoStandby(lock); why != "" {
 		severity := Remark // No cluster has a candidate between the runs of a Job.

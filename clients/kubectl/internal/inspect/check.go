@@ -25,6 +25,7 @@ func Check(session *cli.Session) *cobra.Command {
 		Short: "Say whether everything is in order, and what to do if not",
 		Long: `Checks the definitions of the resources, the operator, its webhook, the node sets, the locks, their workloads and pods,
 and the versions of sidecars and kubelets. It changes nothing: the pod with which it tries the webhook is a dry run.
+It also connects to those ports of a lock's Service that no readiness probe of the holder covers.
 
   !!  needs you; the next line says what to do
   ??  unknown, usually because you may not read it
@@ -42,7 +43,9 @@ Exit codes: 0 nothing that was checked needs you; 1 something does.`,
 			return err
 		}
 		report.CheckPlatform(session.API)
-		if locks := selector.Locks(report.Locks); !selector.Empty() && len(locks) == 0 {
+		locks := selector.Locks(report.Locks)
+		report.CheckPorts(session.API, locks)
+		if !selector.Empty() && len(locks) == 0 {
 			return fmt.Errorf("no lock in %s matches %v", report.Where(), selector)
 		} else if !selector.Empty() {
 			keepLocks(report, locks)
@@ -71,6 +74,8 @@ func (v view) printAll() {
 	case v.Count(findings.Fault) > 0:
 	case v.Count(findings.Unknown) > 0:
 		text.Linef(v.out, "No fault was found in %s, but the lines with ?? were not checked.", v.Where())
+	case v.hasCaveat():
+		text.Linef(v.out, "No fault was found in %s, but see the lines with --.", v.Where())
 	default:
 		text.Linef(v.out, "Everything is in order in %s.", v.Where())
 	}

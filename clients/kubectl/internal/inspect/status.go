@@ -174,6 +174,8 @@ func (v view) mark(lock cluster.Lock) string {
 	group := v.Assess(lock).Group
 	if v.PodsErr != nil && group != rules.NeedsYou && !lock.IsPaused() {
 		return findings.Unknown.Mark()
+	} else if group == rules.Fine && v.Assess(lock).HasCaveat {
+		return findings.Remark.Mark()
 	}
 	return marks[group]
 }

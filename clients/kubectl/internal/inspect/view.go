@@ -72,12 +72,20 @@ func (v view) printRest() {
 	}
 }
 
-// summary says "all fine" only if everything was read.
+func (v view) hasCaveat() bool {
+	return slices.ContainsFunc(v.Locks, func(lock cluster.Lock) bool {
+		return v.Assess(lock).HasCaveat && slices.Contains(v.Findings, v.CauseOfLock(lock))
+	})
+}
+
+// summary says "all fine" only if everything was read, and no lock has a caveat.
 func (v view) summary() string {
 	if faults := v.Count(findings.Fault); faults > 0 {
 		return rules.Count(faults, "fault")
 	} else if v.Count(findings.Unknown) > 0 {
 		return "no fault is visible"
+	} else if v.hasCaveat() {
+		return "no fault, but see the lines with --"
 	}
 	return "all fine"
 }

@@ -126,6 +126,7 @@ func (v view) explainLock(pod cluster.Pod, name string) (mark, why, next string)
 		return mark, "its namespace has no such lock", ""
 	case cause != nil:
 		mark, v.shown[cause] = cause.Severity.Mark(), true
+	case verdict.HasCaveat:
 	case verdict.State == rules.Holds || verdict.State == rules.Ready || verdict.State == rules.Waits:
 		mark = "ok"
 	}

@@ -41,6 +41,8 @@ type Assessment struct {
 	Why string `json:"why,omitempty"`
 	// Next is the command that helps, if there is one.
 	Next string `json:"next,omitempty"`
+	// HasCaveat is whether no pod seems to work with the lock, although that is no fault, or none yet.
+	HasCaveat bool `json:"hasCaveat,omitempty"`
 	// Standby counts the pods that can take over, or acquire keys, in all clusters.
 	Standby int `json:"standby"`
 	// Pods are sorted by state, then by name.
@@ -68,6 +70,10 @@ func Assess(situation Situation, now time.Time) Assessment {
 	living := filter(verdicts, func(v Verdict) bool { return v.State != Off && v.State != Ended })
 	a := assessed{situation, now, living}
 	result := a.assessment()
+	isPaused := a.Lock.IsPaused() || len(a.Lock.PausedBy()) > 0
+	if degraded := a.Lock.Condition("Degraded"); degraded.Status == "True" && result.Group != NeedsYou && !isPaused {
+		result = Assessment{Group: NeedsYou, Why: degraded.Message, Next: a.describe()}
+	}
 	result.Pods, result.Shards = verdicts, a.shardMap()
 	result.Standby = len(filter(verdicts, isStandby)) + standbyElsewhere(situation.Lock)
 	return result
@@ -94,8 +100,7 @@ func (a assessed) assessment() Assessment {
 		return a.anotherNumber()
 	case ready.Status != "True":
 		return a.notReady(ready, isNew)
-	case degraded.Reason == "RunsWithoutLock" || degraded.Reason == cluster.PodNotReporting ||
-		degraded.Reason == "HolderWithoutWorker" && a.PodsUnknown:
+	case degraded.Reason == "RunsWithoutLock" || degraded.Reason == cluster.PodNotReporting:
 		return Assessment{Group: NeedsYou, Why: degraded.Message, Next: a.describe()}
 	case a.Lock.IsShards():
 		return a.shards()
@@ -142,6 +147,21 @@ func (a assessed) held() Assessment {
 	if fault, exists := a.holderFault(); exists {
 		return fault
 	}
+	result, holders := a.withHolder(), a.in(Holds)
+	if result.Group != Fine || len(holders) == 0 || slices.ContainsFunc(holders, func(v Verdict) bool { return !v.HasCaveat }) {
+		return result
+	}
+	why := holders[0].Pod + " " + Holding(a.Lock, holders[0])
+	mayHaveAsked := func(pod cluster.Pod) bool {
+		return pod.TakesPart(a.Lock.Metadata.Name) && !pod.HasNeverAsked(a.Lock.Metadata.Name)
+	}
+	if a.Lock.ExpectsRequests() && !slices.ContainsFunc(a.Pods, mayHaveAsked) {
+		why = "no pod has asked for it yet"
+	}
+	return Assessment{Group: Fine, Why: why, HasCaveat: true}
+}
+
+func (a assessed) withHolder() Assessment {
 	_, isElsewhere := a.Lock.Elsewhere()
 	broken, free := a.in(Cannot), a.Lock.Spec.Holders-len(a.in(Holds))
 	switch {
@@ -197,11 +217,29 @@ func (a assessed) free() Assessment {
 		return Judge(a.Lock, pod, a.now).CanTakeOver && a.now.Sub(pod.Report(a.Lock.Metadata.Name).LastTransitionTime) >= patience
 	}
 	if !isLong || !slices.ContainsFunc(a.Pods, isOverdue) {
+		if delay, _ := time.ParseDuration(a.Lock.Spec.LockDelay); delay > 0 && len(a.Lock.Status.History) > 0 {
+			return Assessment{Group: Idle, Why: "a pod is about to acquire it, but may have to wait for the lockDelay of " + Span(delay), HasCaveat: true}
+		}
 		return Assessment{Group: Idle, Why: "a pod is about to acquire it"}
+	}
+	if !slices.ContainsFunc(a.living, func(v Verdict) bool { return isStandby(v) && !a.hasResigned(v.Pod) }) {
+		return Assessment{Group: Idle, Why: "each pod has resigned, and may be waiting for the end of its standDown", HasCaveat: true}
 	}
 	first := filter(a.living, isStandby)[0].Pod
 	return Assessment{Group: NeedsYou, Why: "pods campaign, but none acquires it",
 		Next: "kubectl -n " + a.Lock.Metadata.Namespace + " logs " + first + " -c " + cluster.Sidecar}
+}
+
+// hasResigned reads the history, because a pod does not report its standDown. Any other release has a message there.
+func (a assessed) hasResigned(pod string) bool {
+	const longestStandDown = 24 * time.Hour
+	var last cluster.Turn
+	for _, turn := range a.Lock.Status.History {
+		if turn.Pod == pod && turn.FencingToken > last.FencingToken {
+			last = turn
+		}
+	}
+	return last.Ended == "Released" && last.Message == "" && last.Until != nil && a.now.Sub(*last.Until) < longestStandDown
 }
 
 // withoutCandidate knows that the lock of a Job has no pods for most of the day.
@@ -251,4 +289,13 @@ func isStandby(verdict Verdict) bool { return verdict.CanTakeOver || verdict.Sta
 
 func filter(verdicts []Verdict, keep func(Verdict) bool) []Verdict {
 	return slices.DeleteFunc(slices.Clone(verdicts), func(v Verdict) bool { return !keep(v) })
+}
+
+// TimeToListen is how long a new holder may need to open its ports, because some applications start only in their term.
+func TimeToListen(lock cluster.Lock) time.Duration {
+	if lock.Spec.AppHealth == nil {
+		return timeToStart
+	}
+	timeout, _ := time.ParseDuration(lock.Spec.AppHealth.StartupTimeout)
+	return max(timeToStart, timeout)
 }

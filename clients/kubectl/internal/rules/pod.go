@@ -54,6 +54,8 @@ type Verdict struct {
 	// Next is the command that helps, if there is one.
 	Next        string `json:"next,omitempty"`
 	NeedsPerson bool   `json:"needsPerson,omitempty"`
+	// HasCaveat is whether Why names something that is no fault, but keeps the pod from working as it should.
+	HasCaveat bool `json:"hasCaveat,omitempty"`
 	// CanTakeOver is whether a hand-over to this pod would work.
 	CanTakeOver bool `json:"canTakeOver,omitempty"`
 	// Shards are those that the lock's status gives to the pod.
@@ -174,7 +176,7 @@ func (j judged) reported() Verdict {
 	case report.Reason == "Campaigning" && j.pod.StartsWhenHeld() && !j.pod.ApplicationHasStarted():
 		return j.unlessStuck(Verdict{State: Waits, Why: "its containers start when it holds the lock", CanTakeOver: true})
 	case report.Reason == "Campaigning":
-		return j.unlessStuck(Verdict{State: Ready, Why: "can take over", CanTakeOver: true})
+		return j.unlessStuck(j.withCaveat(Verdict{State: Ready, Why: "can take over", CanTakeOver: true}))
 	case report.Reason == "NoQuorum":
 		return j.notYet(report.Message, logs)
 	case cause == cluster.Stopping:
@@ -200,19 +202,43 @@ func (j judged) holds(since time.Time) Verdict {
 	if fault == "" && lacksWorker {
 		fault, next = noWorker+", and no other pod takes over; read its log, then delete the pod", j.kubectl("logs "+j.pod.Metadata.Name)
 	}
+	reported := j.lock.FaultOfHolder(j.pod.Metadata.Name)
+	if fault == "" && reported != "" {
+		fault, next = reported, j.describe()
+	}
 	// The time of a deletion is the end of the grace period.
 	switch end := j.pod.Metadata.DeletionTimestamp; {
 	case j.pod.HasLostItsMachine():
 		fault, next = j.lostMachine()
 	case end != nil && j.now.Sub(*end) >= timeToStart:
 		fault, next = "the pod should have ended "+Ago(*end, j.now)+" ago", j.describe()
-	case end != nil && !lacksWorker:
+	case end != nil && !lacksWorker && reported == "":
 		return Verdict{State: Holds, Why: held.Why + ", until the deleted pod has ended"}
 	}
 	if fault == "" {
-		return held
+		return j.withCaveat(held)
 	}
 	return Verdict{State: Holds, Why: held.Why + ", but " + fault, Next: next, NeedsPerson: true}
+}
+
+// withCaveat only repeats what the pod shows. The operator decides when that becomes a fault of the lock.
+func (j judged) withCaveat(verdict Verdict) Verdict {
+	switch name := j.lock.Metadata.Name; {
+	case j.pod.IsFailing(name):
+		verdict.Why += ", but it is failing: its containers do not run"
+	case j.lock.ExpectsRequests() && j.pod.HasNeverAsked(name):
+		verdict.Why += ", but it is idle: its application has never asked for the lock"
+	case j.lock.IsExposed() && j.pod.Condition("ContainersReady").Status == "False":
+		verdict.Why += ", but its containers are not ready"
+	case j.lock.IsExposed() && verdict.State == Holds && j.pod.Condition("Ready").Status == "False":
+		verdict.Why += ", but it is not Ready"
+	case j.lock.Condition("Degraded").Reason == "ReadinessGateMissing" && !j.pod.HasGate(name):
+		verdict.Why += ", but it lacks the readiness gate"
+	default:
+		return verdict
+	}
+	verdict.HasCaveat = true
+	return verdict
 }
 
 func (j judged) unhealthy() Verdict {

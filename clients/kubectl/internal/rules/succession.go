@@ -11,6 +11,8 @@ import (
 // would undo a hand-over. testdata/succession.json tests both.
 type Succession struct {
 	Lock cluster.Lock
+	// Pods are all that name the lock.
+	Pods []cluster.Pod
 	// Cordoned has the names of machines, and Outdated those of pods with an old revision. Both are empty if they are unknown.
 	Cordoned, Outdated []string
 }
@@ -23,7 +25,14 @@ func (s Succession) CanWork(pod cluster.Pod) bool {
 // IsFit is the part of CanWork that also applies to a holder.
 func (s Succession) IsFit(pod cluster.Pod) bool {
 	return pod.HasSidecar() && !pod.IsOver() && !pod.HasLostItsMachine() && !pod.LacksWorker(s.Lock.Metadata.Name) &&
-		(pod.Is("ContainersReady") || pod.StartsWhenHeld())
+		!s.WouldYield(pod) && (pod.Is("ContainersReady") && !pod.IsFailing(s.Lock.Metadata.Name) || pod.StartsWhenHeld())
+}
+
+// WouldYield reports whether the pod is idle, so that its sidecar would hand the lock on to a pod that asks for it.
+func (s Succession) WouldYield(pod cluster.Pod) bool {
+	name := s.Lock.Metadata.Name
+	return s.Lock.ExpectsRequests() && pod.HasNeverAsked(name) &&
+		slices.ContainsFunc(s.Pods, func(other cluster.Pod) bool { return other.IsAsking(name) })
 }
 
 // Compare is negative if a is the better holder, and 0 if the operator has no reason to prefer either.

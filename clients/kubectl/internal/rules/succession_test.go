@@ -54,6 +54,18 @@ func TestSuccessionFollowsTheTable(t *testing.T) {
 	}
 }
 
+func TestNoSuccessorIsFailingOrWouldYield(t *testing.T) {
+	var s Succession
+	s.Lock.Metadata.Name = "pay"
+	idle := podWith(t, "a", []string{"never asked"})
+	assertSame(t, "failing", s.CanWork(podWith(t, "b", []string{"failing"})), false)
+	assertSame(t, "no pod asks", s.CanWork(idle), true)
+	s.Pods = []cluster.Pod{idle, podWith(t, "c", []string{"asking"})}
+	assertSame(t, "another pod asks", s.CanWork(idle), false)
+	s.Lock.Spec.KeepIdleHolder = true
+	assertSame(t, "keepIdleHolder", s.CanWork(idle), true)
+}
+
 func podWith(t *testing.T, name string, traits []string) (pod cluster.Pod) {
 	pod.Metadata = cluster.Metadata{Name: name, OwnerReferences: []cluster.Owner{{Kind: "StatefulSet", Name: "web", Controller: true}}}
 	pod.Spec.NodeName, pod.Spec.InitContainers = name, []cluster.Container{{Name: cluster.Sidecar}}
@@ -83,6 +95,8 @@ func podWith(t *testing.T, name string, traits []string) (pod cluster.Pod) {
 			report.Message = "with holdfast-run, follows"
 		case "noWorker":
 			report.Message = "without a worker, follows"
+		case "failing", "asking", "never asked":
+			report.Message = trait + ", follows"
 		case "job":
 			pod.Metadata.OwnerReferences[0].Kind = "Job"
 		default:

@@ -129,7 +129,7 @@ func (c *handOver) run(ctx context.Context, typed, wanted string) error {
 		return err
 	}
 	able := slices.DeleteFunc(slices.Clone(pods), func(pod cluster.Pod) bool { return !rules.Judge(lock, pod, s.Now).CanTakeOver })
-	order := rules.Succession{Lock: lock, Cordoned: api.CordonedMachines(), Outdated: api.OldPods(pods)}
+	order := rules.Succession{Lock: lock, Pods: pods, Cordoned: api.CordonedMachines(), Outdated: api.OldPods(pods)}
 	chosen, err := successor(s, order, holder, able, wanted)
 	if err != nil {
 		return err

@@ -41,6 +41,8 @@ func successor(s *survey.Survey, order rules.Succession, holder cluster.Pod, abl
 func warning(order rules.Succession, next cluster.Pod, standbys []cluster.Pod) string {
 	name := next.Metadata.Name
 	switch better, cause := order.NextMove(next, standbys); {
+	case order.WouldYield(next):
+		return name + " is idle: its application has never asked for the lock, so it hands over to a pod that waits."
 	case cause == rules.Cordon:
 		return fmt.Sprintf("%s runs on %s, and the operator hands locks over from a cordoned Kubernetes node.", name, next.Spec.NodeName)
 	case cause == rules.Rollout:

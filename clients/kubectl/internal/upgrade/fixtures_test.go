@@ -145,7 +145,7 @@ func locks() []cluster.Lock {
 		case "short":
 			lock.Spec.LeaseDuration = "9s"
 		case "service":
-			lock.Spec.Exposure.Service = &struct{}{}
+			lock.Spec.Exposure.Service = &cluster.Service{}
 		case "shards":
 			lock.Spec.Mode = "Shards"
 		case "gate":

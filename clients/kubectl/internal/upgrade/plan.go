@@ -272,6 +272,9 @@ func usesSharedMemory(pod cluster.Pod) bool {
 // without the lock, and a successor's would start.
 func (r planner) successorOf(holder *member, lock cluster.Lock, members []*member) *member {
 	order := rules.Succession{Lock: lock, Cordoned: r.cordoned, Outdated: r.outdated}
+	for _, m := range members {
+		order.Pods = append(order.Pods, m.Pod)
+	}
 	able := slices.DeleteFunc(slices.Clone(members), func(m *member) bool {
 		// For these causes, the operator would return the lock at once.
 		_, cause := order.NextMove(m.Pod, []cluster.Pod{holder.Pod})

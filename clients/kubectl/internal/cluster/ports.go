@@ -1,0 +1,88 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/client-go/rest"
+)
+
+// ContainerPort is a port that a container declares.
+type ContainerPort struct {
+	Name          string
+	ContainerPort int
+}
+
+// Probe has the port to which the kubelet connects. All three are zero for a command.
+type Probe struct {
+	HTTPGet, TCPSocket, GRPC struct{ Port intstr.IntOrString }
+}
+
+// PortNumber is 0 for a name that no container has.
+func (p Pod) PortNumber(port intstr.IntOrString) int {
+	for _, container := range slices.Concat(p.Spec.Containers, p.Spec.InitContainers) {
+		for _, declared := range container.Ports {
+			if port.Type == intstr.String && declared.Name == port.StrVal {
+				return declared.ContainerPort
+			}
+		}
+	}
+	return int(port.IntVal)
+}
+
+// HasProbeOn reports whether a readiness probe connects to this port.
+func (p Pod) HasProbeOn(port int) bool {
+	return slices.ContainsFunc(slices.Concat(p.Spec.Containers, p.Spec.InitContainers), func(c Container) bool {
+		probe := c.ReadinessProbe
+		return probe != nil && port == max(p.PortNumber(probe.HTTPGet.Port), p.PortNumber(probe.TCPSocket.Port), p.PortNumber(probe.GRPC.Port))
+	})
+}
+
+// ListensOnLoopback connects to a port from inside the pod, and sends nothing. The kubelet closes the stream if it cannot
+// connect, so a greeting or silence shows a server.
+func (a API) ListensOnLoopback(pod Pod, port int) (bool, error) {
+	return Forward(a, pod, strconv.Itoa(port), func(connection io.ReadWriter) (bool, error) {
+		const silence = 2 * time.Second
+		waiting, cancel := context.WithTimeout(a.ctx, silence)
+		defer cancel()
+		n, _ := await(waiting, func() (int, error) { return connection.Read(make([]byte, 1)) })
+		return n > 0 || waiting.Err() != nil, nil
+	})
+}
+
+// RefusesConnections lets the API server send a GET request to the pod's IP address, which is what a Service leads to.
+func (a API) RefusesConnections(pod Pod, port int) (bool, error) {
+	target := pod.Metadata
+	target.Name += ":" + strconv.Itoa(port)
+	address := a.requestFor(http.MethodGet, core, "pods", target).SubResource("proxy").Suffix("holdfast-check").URL()
+	request, err := http.NewRequestWithContext(a.ctx, http.MethodGet, address.String(), nil)
+	if err != nil {
+		return false, err
+	}
+	// A client would follow the application's redirects, with the user's credentials.
+	transport, err := rest.TransportFor(a.config)
+	if err != nil {
+		return false, err
+	}
+	response, err := transport.RoundTrip(request)
+	if err != nil {
+		return false, err
+	}
+	defer response.Body.Close()
+	var status struct{ Kind, Message string }
+	switch err := json.NewDecoder(io.LimitReader(response.Body, 1<<16)).Decode(&status); {
+	case err != nil || status.Kind != "Status":
+		return false, nil // The application has responded.
+	case strings.Contains(status.Message, ":"+strconv.Itoa(port)+": connect: connection refused"):
+		return true, nil
+	}
+	return false, errors.New(status.Message)
+}

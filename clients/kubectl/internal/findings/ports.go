@@ -1,0 +1,81 @@
+package findings
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+	"holdfast.dev/kubectl-holdfast/internal/rules"
+	"holdfast.dev/kubectl-holdfast/internal/survey"
+)
+
+const portTimeout = 10 * time.Second
+
+// An endpoint is a port of a holder to which the lock's Service leads.
+type endpoint struct {
+	lock   cluster.Lock
+	pod    cluster.Pod
+	port   int
+	isHTTP bool
+}
+
+// CheckPorts finds Ready holders that do not listen where the lock's Service leads. No object shows that, and the operator
+// never connects to an application.
+func (r *Report) CheckPorts(api cluster.API, locks []cluster.Lock) {
+	var endpoints []endpoint
+	for _, lock := range locks {
+		if lock.Spec.Exposure.Service != nil && r.Assess(lock).Group == rules.Fine {
+			endpoints = append(endpoints, r.unprobedEndpoints(lock)...)
+		}
+	}
+	refused, errs := make([]bool, len(endpoints)), make([]error, len(endpoints))
+	survey.ForEach(len(endpoints), func(i int) { refused[i], errs[i] = endpoints[i].refuses(api) })
+	for i, e := range endpoints {
+		switch {
+		case refused[i]:
+			// The line about sound locks has counted this one.
+			r.Keep(func(f *Finding) bool { return f.Severity != OK || f.Subject != Locks })
+			r.addAboutLock(Fault, e.lock, fmt.Sprintf("its Service leads to port %d of %s, which refuses connections", e.port, e.pod.Metadata.Name),
+				"Correct targetPort, or let the application listen on that port on all addresses; then give the port a readiness probe")
+		case cluster.LacksRight(errs[i]):
+			r.addAboutLock(Unknown, e.lock, "whether the holder listens on the Service's port; trying that needs the rights to pods/portforward and pods/proxy", "")
+		case errs[i] != nil:
+			r.addAboutLock(Unknown, e.lock, fmt.Sprintf("whether %s listens on port %d: %v", e.pod.Metadata.Name, e.port, errs[i]), "")
+		}
+	}
+	r.sort()
+}
+
+func (r *Report) unprobedEndpoints(lock cluster.Lock) (endpoints []endpoint) {
+	for _, pod := range r.Situation(lock).Pods {
+		turn, holds := lock.TurnOf(pod.Metadata.Name)
+		if !holds || !pod.Is("Ready") || pod.IsOver() || r.Now.Sub(turn.Since) < rules.TimeToListen(lock) {
+			continue
+		}
+		for _, port := range lock.Spec.Exposure.Service.Ports {
+			number := pod.PortNumber(cmp.Or(port.TargetPort, intstr.FromInt(port.Port)))
+			if number != 0 && !pod.HasProbeOn(number) {
+				isHTTP := port.Port == 80 || slices.Contains([]string{port.Name, port.TargetPort.StrVal}, "http")
+				endpoints = append(endpoints, endpoint{lock, pod, number, isHTTP})
+			}
+		}
+	}
+	return endpoints
+}
+
+// refuses avoids sending HTTP to a server that may speak another protocol. So it does not notice if such a server listens only
+// on the loopback address.
+func (e endpoint) refuses(api cluster.API) (bool, error) {
+	api, cancel := api.WithTimeout(portTimeout)
+	defer cancel()
+	if !e.isHTTP {
+		if listens, err := api.ListensOnLoopback(e.pod, e.port); listens || err != nil {
+			return false, err
+		}
+	}
+	return api.RefusesConnections(e.pod, e.port)
+}
