@@ -97,13 +97,13 @@ class WorkingPodTest {
 
         SidecarProcess good = sidecar("shop-1", Map.of());
         good.await(PATIENCE, state -> state.getBoolean("held"));
-        awaitCondition("False/Campaigning/follows pod shop-1");
+        awaitCondition("False/Campaigning/failing, never asked, follows pod shop-1");
         SidecarProcess later = sidecar("shop-2", Map.of());
         later.await(PATIENCE, state -> TwoSidecars.holderIs(state, "shop-1"));
         try (TestPod.History history = pod.history("payments")) {
             assertThat(good.resign(new JsonObject().put("fencingToken", token(good))))
                     .isEqualTo(200);
-            awaitCondition("False/Campaigning/follows pod shop-2");
+            awaitCondition("False/Campaigning/failing, never asked, follows pod shop-2");
             assertThat(history.entries()).noneMatch(entry -> entry.startsWith("True/"));
         }
     }
