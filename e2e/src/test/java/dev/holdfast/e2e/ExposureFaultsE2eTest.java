@@ -76,7 +76,7 @@ class ExposureFaultsE2eTest {
                 scene("a good release, one that never gets ready, and no pods", this::releases),
                 scene("different pods hold two gates", this::twoGates),
                 scene("another controller's gate stays closed", this::foreignGate),
-                scene("a pod without the label ignores the gate", this::podWithoutLabel),
+                scene("the holder loses its label", this::lostLabel),
                 scene("the only pod never gets ready", this::neverReady),
                 scene("the only pod crashes", this::crashes),
                 scene("no container has the named port", this::misnamedPort),
@@ -205,12 +205,14 @@ class ExposureFaultsE2eTest {
         locks.assertLeadsNowhere("foreign");
     }
 
-    private void podWithoutLabel() {
-        locks.lock("unlabelled", GATE);
-        locks.service("unlabelled", "unlabelled");
-        locks.deploy("unlabelled", 2, "unlabelled", yaml -> yaml.replace(", holdfast.dev/inject: \"true\"", ""));
-        locks.assertServedBy("unlabelled", locks.awaitTwoServers("unlabelled"));
-        locks.assertCheck("unlabelled", 1, "lacks the label");
+    /** A new pod without the label would be refused. */
+    private void lostLabel() {
+        locks.lock("unlabelled", SERVICE);
+        locks.deploy("unlabelled", 1, "unlabelled", identity());
+        locks.assertInOrder("unlabelled");
+        locks.removeLabel(locks.holder("unlabelled"));
+        locks.assertLeadsNowhere("unlabelled");
+        locks.assertCheck("unlabelled", 1, "has lost its label");
     }
 
     private void neverReady() {
@@ -225,7 +227,7 @@ class ExposureFaultsE2eTest {
     private void crashes() {
         locks.lock("crash", SERVICE);
         locks.deploy("crash", 1, "crash", yaml -> yaml.replace("/server/name-server.pl", "-e, die"));
-        locks.assertDegraded("crash", "NoHealthyPod", "its container app");
+        locks.assertDegraded("crash", "HolderNotReady", "its container app");
         locks.assertLeadsNowhere("crash");
     }
 
@@ -255,7 +257,7 @@ class ExposureFaultsE2eTest {
     private void takenName(List<String> pods) {
         locks.service("taken", "shared");
         locks.lock("taken", SERVICE);
-        locks.assertCheck("taken", 1, "Service");
+        locks.assertCheck("taken", 1, "Service refused: another object has this name");
         locks.assertServedBy("taken", pods);
     }
 

@@ -153,6 +153,10 @@ final class ExposedLocks {
         eventually("the first minute of " + lock).until(() -> Instant.now().isAfter(end));
     }
 
+    void removeLabel(String pod) {
+        plugin.kubectl().output("label", "pod", pod, "holdfast.dev/inject-");
+    }
+
     void setReady(String pod, boolean isReady) {
         kube.exec(pod, "app", "perl", "-e", isReady ? "unlink '/tmp/unready'" : "open F, '>/tmp/unready' or die");
     }
