@@ -141,9 +141,21 @@ final class ExposedLocks {
 
     void handOver(String lock, String pod) {
         if (!holder(lock).equals(pod)) {
+            // A standby delays its reports by up to two seconds, so its containers may be ready first.
+            eventually(pod + " campaigns").until(() -> campaigns(lock, pod));
             plugin.run("hand-over", lock, pod).orThrow();
         }
         eventually(pod + " holds " + lock).until(() -> holder(lock).equals(pod));
+    }
+
+    private boolean campaigns(String lock, String name) {
+        Pod pod = kube.client()
+                .pods()
+                .inNamespace(kube.namespace())
+                .withName(name)
+                .require();
+        return pod.getStatus().getConditions().stream()
+                .anyMatch(it -> it.getType().equals("holdfast.dev/" + lock) && "Campaigning".equals(it.getReason()));
     }
 
     /** Waits until the holder no longer counts as warming up. */
