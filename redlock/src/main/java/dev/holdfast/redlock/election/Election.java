@@ -412,6 +412,15 @@ public final class Election implements AutoCloseable {
     }
 
     /**
+     * Whether this process has resigned, and leaves the lock to others for more than another second.
+     *
+     * @hidden
+     */
+    public boolean standsDown() {
+        return state.place.standsDownLong();
+    }
+
+    /**
      * Hands over if this process leads, and a candidate of a better standing waits now.
      *
      * @hidden

@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Where the contenders of an election stand in the lock's queue, and how long they stand down. Only inputs of the election
- * call its methods, except for {@link #standing}.
+ * call its methods, except for {@link #standing} and {@link #standsDownLong}.
  */
 final class QueuePlace {
 
@@ -24,7 +24,7 @@ final class QueuePlace {
     private int preference;
     private Duration standDown = Duration.ZERO;
     private Tick standDownSince;
-    private boolean standsDownLong;
+    private volatile boolean standsDownLong;
     private @Nullable Contender campaigning;
 
     QueuePlace(Redlock redlock, ElectionDriver driver) {
@@ -35,6 +35,10 @@ final class QueuePlace {
 
     Standing standing() {
         return standing;
+    }
+
+    boolean standsDownLong() {
+        return standsDownLong;
     }
 
     void stand(Standing now, boolean asks) {
@@ -72,6 +76,7 @@ final class QueuePlace {
 
     void endCampaign() {
         campaigning = null;
+        standsDownLong = false;
     }
 
     /** Starts a contender that never acquires the lock, so it must not look like a better candidate to others. */

@@ -169,6 +169,9 @@ public final class PodConditions implements OwnPod {
             flags.add(Flag.SUPERVISED);
         }
         flags.addAll(ofPriority);
+        if (election.standsDown()) {
+            flags.remove(Flag.ASKING); // Otherwise the operator would report that a worker waits in vain.
+        }
         return flags;
     }
 

@@ -89,10 +89,7 @@ class PodConditionsTest {
     @Test
     void holderWithoutAWorkerIsMarkedAndStaysTheHolder() {
         VirtualNodes nodes = new VirtualNodes(1);
-        VirtualProcess process = new VirtualProcess(nodes);
-        Lock lock = Lock.named("payments", Duration.ofSeconds(10));
-        Redlock redlock = nodes.client("pod-a", lock.leaseDuration(), process);
-        Election election = new VirtualElection(redlock, lock, process, ElectionFault.NONE).election;
+        Election election = electionOn(nodes);
         Set<Flag> flags = EnumSet.noneOf(Flag.class);
         conditions.keep(election, () -> flags);
         election.start();
@@ -118,6 +115,31 @@ class PodConditionsTest {
         time.pass(PodConditions.MESSAGE_DELAY.multipliedBy(2));
 
         assertThat(pod.last()).isEqualTo(plain);
+    }
+
+    @Test
+    void podThatStandsDownDoesNotSayThatItAsks() {
+        VirtualNodes nodes = new VirtualNodes(1);
+        Election election = electionOn(nodes);
+        conditions.keep(election, () -> Set.of(Flag.ASKING));
+        election.start();
+        nodes.pass(Duration.ofSeconds(1));
+
+        var _ = election.handOver(Optional.of(Duration.ofMinutes(1)));
+        nodes.pass(Duration.ofSeconds(1));
+        conditions.start();
+        assertThat(pod.last().message()).isEqualTo("no pod holds it");
+
+        pod.answer(PATCHED);
+        nodes.pass(Duration.ofMinutes(2));
+        assertThat(pod.last().message()).startsWith("asking, holds");
+    }
+
+    private static Election electionOn(VirtualNodes nodes) {
+        VirtualProcess process = new VirtualProcess(nodes);
+        Lock lock = Lock.named("payments", Duration.ofSeconds(10));
+        Redlock redlock = nodes.client("pod-a", lock.leaseDuration(), process);
+        return new VirtualElection(redlock, lock, process, ElectionFault.NONE).election;
     }
 
     @Test
