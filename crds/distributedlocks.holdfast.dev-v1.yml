@@ -401,10 +401,11 @@ spec:
                 type: "array"
               conditions:
                 description: "Every lock has Ready, NodeSetReady and Held. Degraded\
-                  \ appears while a holder does not work, Redis contradicts a pod,\
-                  \ or a WhenHeld pod runs without the lock. A lock also has Suspended\
-                  \ with spec.suspend, Preferred with spec.prefer, StandbyReady if\
-                  \ clusters share it, and HandedOver with the annotation holdfast.dev/hand-over."
+                  \ appears while a holder does not work or gets no traffic, pods\
+                  \ lack the readiness gate, Redis contradicts a pod, or a WhenHeld\
+                  \ pod runs without the lock. A lock also has Suspended with spec.suspend,\
+                  \ Preferred with spec.prefer, StandbyReady if clusters share it,\
+                  \ and HandedOver with the annotation holdfast.dev/hand-over."
                 items:
                   properties:
                     lastTransitionTime:
