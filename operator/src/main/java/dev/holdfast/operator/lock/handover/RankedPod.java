@@ -5,9 +5,6 @@ import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.Start;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.LockHolders.Hold;
-import io.fabric8.kubernetes.api.model.ContainerState;
-import io.fabric8.kubernetes.api.model.ContainerStateRunning;
-import io.fabric8.kubernetes.api.model.ContainerStatus;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodCondition;
 import java.time.Instant;
@@ -90,13 +87,7 @@ record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, in
      */
     Instant readySince() {
         Optional<String> time = waitsToStart()
-                ? Stream.ofNullable(pod.getStatus())
-                        .flatMap(status -> status.getInitContainerStatuses().stream())
-                        .filter(container -> container.getName().equals(PodContract.SIDECAR))
-                        .findAny()
-                        .map(ContainerStatus::getState)
-                        .map(ContainerState::getRunning)
-                        .map(ContainerStateRunning::getStartedAt)
+                ? LockHolders.sidecarStart(pod).map(Instant::toString)
                 : containersReady().map(PodCondition::getLastTransitionTime);
         return timeOrCreation(time);
     }

@@ -300,8 +300,16 @@ public record Succession(
                 .map(PodFailure::again);
     }
 
+    /**
+     * A standby does not read its pod, so it may take a free lock long after it has turned unready. That time counts. A pod that
+     * was never ready may only need the lock for that, so its time begins with its term.
+     */
     private Instant graceEnd(Hold hold, RankedPod successor) {
-        Instant unready = turnedUnready(hold).orElseGet(() -> termStart(hold));
+        Instant unready = holder(hold)
+                .unreadySince()
+                .filter(_ -> !LockHolders.wasNeverReady(hold.pod()))
+                .or(() -> turnedUnready(hold))
+                .orElseGet(() -> termStart(hold));
         return Collections.max(List.of(unready, successor.readySince())).plus(GRACE);
     }
 

@@ -382,6 +382,19 @@ public record LockHolders(
                 .anyMatch(gate -> PodContract.conditionType(lock).equals(gate.getConditionType()));
     }
 
+    /** The kubelet first writes the condition before it starts the sidecar, so such containers have never been ready. */
+    public static boolean wasNeverReady(Pod pod) {
+        return Stream.ofNullable(pod.getStatus())
+                .flatMap(status -> status.getConditions().stream())
+                .filter(condition ->
+                        "ContainersReady".equals(condition.getType()) && "False".equals(condition.getStatus()))
+                .findAny()
+                .map(PodCondition::getLastTransitionTime)
+                .map(Instant::parse)
+                .flatMap(since -> sidecarStart(pod).filter(start -> !since.isAfter(start)))
+                .isPresent();
+    }
+
     /** When the pod's running sidecar started, by the clock of its Kubernetes node. */
     public static Optional<Instant> sidecarStart(Pod pod) {
         return sidecar(pod)

@@ -71,6 +71,13 @@ class UnreadyHolderTest {
     }
 
     @Test
+    void aPodThatFailedAsAStandbyLosesTheLockAtOnce() {
+        ContestedLock lock = heldByA(EXPOSED).ready("b", false).skip(ofSeconds(15));
+
+        assertThat(lock.acquire("b").due()).containsExactly("b>a UNREADY");
+    }
+
+    @Test
     void aPodThatTurnedReadyInItsTermWaitsFiveMinutes() {
         ContestedLock lock = heldByA(EXPOSED)
                 .ready("a", true)
