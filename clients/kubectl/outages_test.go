@@ -25,7 +25,7 @@ func TestCheckFailsWithTheCauseThatTheOperatorNames(t *testing.T) {
 func TestCheckTriesThePortsThatNoProbeCovers(t *testing.T) {
 	const request = "proxy pay-a:8080"
 	lock, pods := example(t, healthy)
-	lock = edited(lock, `"spec":{`, `"spec":{"exposure":{"service":{"ports":[{"port":80,"targetPort":"web"}]}},`)
+	lock = edited(lock, `"spec":{`, `"spec":{"exposure":{"service":{"ports":[{"name":"http","port":80,"targetPort":"web"}]}},`)
 	pods = edited(pods, `"conditions":[`, `"conditions":[{"type":"Ready","status":"True"},`,
 		`"spec":{`, `"spec":{"containers":[{"ports":[{"name":"web","containerPort":8080}]}],`)
 	f := newMock(t, healthy).on("list distributedlocks*", items(lock)).on("list pods*", items(pods...))

@@ -59,7 +59,7 @@ func (r *Report) unprobedEndpoints(lock cluster.Lock) (endpoints []endpoint) {
 		for _, port := range lock.Spec.Exposure.Service.Ports {
 			number := pod.PortNumber(cmp.Or(port.TargetPort, intstr.FromInt(port.Port)))
 			if number != 0 && !pod.HasProbeOn(number) {
-				isHTTP := port.Port == 80 || slices.Contains([]string{port.Name, port.TargetPort.StrVal}, "http")
+				isHTTP := slices.Contains([]string{port.Name, port.TargetPort.StrVal}, "http")
 				endpoints = append(endpoints, endpoint{lock, pod, number, isHTTP})
 			}
 		}

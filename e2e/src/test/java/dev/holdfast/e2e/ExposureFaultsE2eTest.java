@@ -248,7 +248,7 @@ class ExposureFaultsE2eTest {
     }
 
     private void loopbackPort() {
-        locks.lock("loopback", service("{port: 80, targetPort: 8082}"));
+        locks.lock("loopback", service("{name: http, port: 80, targetPort: 8082}"));
         locks.awaitFirstMinute("loopback");
         locks.assertCheck("loopback", 1, "port 8082", "on all addresses");
         locks.assertLeadsNowhere("loopback");
