@@ -90,6 +90,10 @@ func (t *term) extendLocked(g grant, sentAt time.Duration) {
 		t.deadline, t.longest = until, max(t.longest, time.Duration(g.ValidForMs)*time.Millisecond)
 	}
 	t.scheduleLocked()
+	if report := supervision.Of(t.ctx); report != nil {
+		report.AwaitsHealth.Store(g.Unhealthy != "")
+		report.IsUnhealthy.Store(g.Unhealthy != "" && g.HandingOver)
+	}
 	if g.HandingOver && g.Unhealthy != "" {
 		t.loseLocked(fmt.Errorf("%w, because %s", errHandingOver, g.Unhealthy))
 	} else if g.HandingOver {

@@ -36,6 +36,7 @@ type pod struct {
 	token         atomic.Int64
 	validForMs    atomic.Int64
 	isHandingOver atomic.Bool
+	isUnhealthy   atomic.Bool
 	fault         atomic.Pointer[http.HandlerFunc] // runs before the body of a response
 	requests      atomic.Int64
 	promisedUntil atomic.Int64 // in milliseconds of the wall clock
@@ -81,7 +82,8 @@ func (p *pod) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			(*fault)(w, r)
 		}
 		p.promisedUntil.Store(until)
-		fmt.Fprintf(w, `{"mode":"Leader","leaseId":"a","slot":1,"fencingToken":%d,"validForMs":%d,"handingOver":%t}`, p.token.Load(), p.validForMs.Load(), p.isHandingOver.Load())
+		fmt.Fprintf(w, `{"mode":"Leader","leaseId":"a","slot":1,"fencingToken":%d,"validForMs":%d,"handingOver":%t,"unhealthy":%q}`,
+			p.token.Load(), p.validForMs.Load(), p.isHandingOver.Load(), map[bool]string{true: "its check fails"}[p.isUnhealthy.Load()])
 	}
 }
 

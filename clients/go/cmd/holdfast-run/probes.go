@@ -38,6 +38,9 @@ func probeReadiness(o options) (int, error) {
 		return 1, err
 	}
 	_ = os.Mkdir(o.statePath()+probedSuffix, 0o755) // It only silences a warning.
+	if s.IsLate {
+		return 1, errors.New("the program has not passed the lock's appHealth yet")
+	}
 	if s.HasFailed {
 		return 1, errors.New("the program failed at its last start; see kubectl logs --previous, and delete the pod if the cause has passed")
 	}

@@ -17,7 +17,8 @@ import (
 type state struct {
 	Token      int64         // of the last start
 	StartedAt  time.Duration // a reading of clock.Now; 0 in a standby
-	IsStarting bool          // the program has not run for the startup period yet
+	IsStarting bool          // the program has not run for the startup period yet, or is late
+	IsLate     bool          // it has run for that period, and has not passed appHealth yet
 	HasFailed  bool          // from a failed start until a start succeeds
 	WasKilled  bool          // the last run has ended with SIGKILL
 

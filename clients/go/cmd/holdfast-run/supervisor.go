@@ -194,8 +194,10 @@ func (s *supervisor) runUnder(ctx context.Context, lease holdfast.Lease) *result
 	}
 	if s.state.IsStarting && !r.isInterrupted && !r.isPodEnding {
 		s.state.HasFailed = r.code != 0 || (!s.once && s.keepFor == nil)
+	} else if s.state.IsLate && s.report.IsUnhealthy.Load() {
+		s.state.HasFailed = true
 	}
-	s.state.StartedAt, s.state.WasKilled = 0, r.wasKilled
+	s.state.StartedAt, s.state.IsLate, s.state.WasKilled = 0, false, r.wasKilled
 	return &r
 }
 
@@ -252,8 +254,7 @@ func (s *supervisor) watch(ctx context.Context, lease holdfast.Lease, p *program
 			continue
 		}
 		if s.state.IsStarting && !plan.isStopping && clock.Now()-s.state.StartedAt >= startupPeriod {
-			s.state.IsStarting, s.state.HasFailed = false, false
-			s.save()
+			s.afterStartupPeriod()
 		}
 		select {
 		case <-time.After(min(wait, tick)): // Timers stand still while the machine is suspended.
@@ -273,6 +274,17 @@ func (s *supervisor) watch(ctx context.Context, lease holdfast.Lease, p *program
 	r.code = p.exitCode()
 	r.wasKilled = r.wasKilled || r.code == exitSignal+int(syscall.SIGKILL)
 	return r
+}
+
+// afterStartupPeriod lets the readiness probe fail until appHealth passes, so that a release that hangs stops its rollout.
+func (s *supervisor) afterStartupPeriod() {
+	if !s.report.AwaitsHealth.Load() {
+		s.state.IsStarting, s.state.IsLate, s.state.HasFailed = false, false, false
+		s.save()
+	} else if !s.state.IsLate {
+		s.state.IsLate = true
+		s.save()
+	}
 }
 
 func reason(lease holdfast.Lease) string {

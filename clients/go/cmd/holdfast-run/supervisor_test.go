@@ -169,6 +169,27 @@ func TestShortLeaseStartsNothingAndSaysWhy(t *testing.T) {
 	p.expectStarts(0)
 }
 
+func TestProgramThatDoesNotPassAppHealthIsNotReady(t *testing.T) {
+	for name, passes := range map[string]bool{"slow": true, "hung": false} {
+		t.Run(name, func(t *testing.T) {
+			p := newPod(t)
+			p.validForMs.Store(9000)
+			p.isUnhealthy.Store(true)
+			isReady := func() bool { return p.command("--ready", "beat").Run() == nil }
+			p.start(p.script("work"), "working")
+			p.await("an unready pod", func() bool { return !isReady() })
+			if passes {
+				p.isUnhealthy.Store(false)
+				p.await("a ready pod", isReady)
+				return
+			}
+			p.isHandingOver.Store(true)
+			p.expectRelease(`true{"fencingToken":7,"standDown":"10s"}`)
+			p.expectExit(p.command("--ready", "beat"), 1)
+		})
+	}
+}
+
 func TestExitCodes(t *testing.T) {
 	p := newPod(t)
 	p.validForMs.Store(9000)

@@ -17,6 +17,10 @@ type Report struct {
 	RunsOnce  bool        // The client says so in each request.
 	WasKilled atomic.Bool // Its requests may still be running, so the next holder waits for lockDelay.
 	HasFailed atomic.Bool // It has failed to start, so other pods go first for a while.
+
+	// The client sets these from each response of the sidecar.
+	AwaitsHealth atomic.Bool // The program has not passed appHealth yet.
+	IsUnhealthy  atomic.Bool // The term ends because of appHealth.
 }
 
 // Value returns the value of [Header].

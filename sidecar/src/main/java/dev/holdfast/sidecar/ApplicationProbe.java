@@ -38,6 +38,10 @@ final class ApplicationProbe implements AutoCloseable {
     private int failures;
     private long token;
     private @Nullable Tick startingSince;
+
+    /** Of the term whose supervised program has failed each check so far; else 0. */
+    private volatile long failingToken;
+
     private boolean isClosed;
     private volatile Optional<String> whyUnhealthy = Optional.empty();
 
@@ -82,9 +86,11 @@ final class ApplicationProbe implements AutoCloseable {
         thread.interrupt();
     }
 
-    /** The check that has made the application unhealthy, and its result. Never blocks. */
+    /** The check that has made the application unhealthy, or that a starting program has not passed yet. Never blocks. */
     Optional<String> whyUnhealthy() {
-        return whyUnhealthy;
+        return whyUnhealthy.or(() -> election.term()
+                .filter(term -> term.fencingToken() == failingToken && !term.isHandingOver())
+                .map(_ -> "the program does not pass appHealth yet"));
     }
 
     private synchronized AppHealth health() {
@@ -116,6 +122,7 @@ final class ApplicationProbe implements AutoCloseable {
         if (failure.isEmpty()) {
             startingSince = null;
         }
+        failingToken = startingSince == null ? 0 : token;
         if (startingSince == null) {
             return failure;
         }

@@ -11,7 +11,6 @@ import dev.holdfast.operator.lock.pods.LockHolders.Hold;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodCondition;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
@@ -50,6 +49,10 @@ record Outage(DegradedCondition condition, Duration grace) {
         if (spec.suspends() || across.isPausedElsewhere() || across.elsewhere().isPresent() || pods.candidates() == 0) {
             return Optional.empty();
         }
+        Optional<Outage> ofPrograms = noProgramStarts(spec, pods);
+        if (ofPrograms.isPresent()) {
+            return ofPrograms;
+        }
         // A pod keeps its gate when the lock no longer asks for one.
         boolean isExposed = !spec.exposure().equals(Exposure.NONE)
                 || pods.living().stream().anyMatch(pod -> LockHolders.hasGate(pods.lock(), pod));
@@ -58,19 +61,43 @@ record Outage(DegradedCondition condition, Duration grace) {
         }
         if (isExposed
                 && pods.pods().stream().allMatch(pod -> failed("Ready", pod).isPresent())) {
-            return Optional.of(notReady(pods, whyItStays));
+            return Optional.of(notReady(spec, pods, whyItStays));
         }
         return missingPort(spec, pods).or(() -> idleHolder(pods));
     }
 
-    private static Outage notReady(LockHolders pods, Function<Hold, Optional<String>> whyItStays) {
+    /** Under holdfast-run, each term starts the program anew, so the lock always has a holder that seems to be starting. */
+    private static Optional<Outage> noProgramStarts(DistributedLockSpec spec, LockHolders pods) {
+        List<Pod> candidates =
+                pods.living().stream().filter(LockHolders::isCandidate).toList();
+        // A pod does not name holdfast-run while it hands over because of appHealth.
+        boolean failEverywhere = spec.appHealth() != null
+                && candidates.stream().anyMatch(pod -> LockHolders.isSupervised(pods.lock(), pod))
+                && candidates.stream()
+                        .allMatch(pod -> failed("ContainersReady", pod).isPresent());
+        String message = "no pod's program gets ready under holdfast-run; read the pods' logs, and raise"
+                + " appHealth.startupTimeout if the program needs longer to start";
+        return Optional.of(new Outage(new DegradedCondition(NO_HEALTHY_POD, message), startupTimeout(spec)))
+                .filter(_ -> failEverywhere);
+    }
+
+    private static Duration startupTimeout(DistributedLockSpec spec) {
+        return Optional.ofNullable(spec.appHealth())
+                .map(DistributedLockSpec.AppHealth::startupTimeout)
+                .filter(timeout -> timeout.compareTo(START) > 0)
+                .orElse(START);
+    }
+
+    private static Outage notReady(
+            DistributedLockSpec spec, LockHolders pods, Function<Hold, Optional<String>> whyItStays) {
         Hold hold = pods.holds().getFirst();
+        Duration grace = pods.pods().stream().anyMatch(LockHolders::wasNeverReady) ? START : HAND_OVER;
         return new Outage(
                 DegradedCondition.ofHolder(
                         HOLDER_NOT_READY,
                         hold.pod(),
                         "it gets no traffic, because " + whyNotReady(pods.lock(), hold, whyItStays)),
-                pods.pods().stream().anyMatch(Outage::isStarting) ? START : HAND_OVER);
+                LockHolders.isSupervised(pods.lock(), hold.pod()) ? startupTimeout(spec) : grace);
     }
 
     private static String whyNotReady(String lock, Hold hold, Function<Hold, Optional<String>> whyItStays) {
@@ -81,7 +108,7 @@ record Outage(DegradedCondition condition, Duration grace) {
         if (failed("ContainersReady", pod).isPresent()) {
             return "its containers are not ready"
                     + whyItStays.apply(hold).map(why -> "; " + why).orElse("")
-                    + "; check its readiness probe and its log";
+                    + "; check its readiness probe and its log, or hand the lock over";
         }
         return LockHolders.locksOf(pod).stream()
                 .filter(other -> !other.equals(lock) && LockHolders.hasGate(other, pod))
@@ -93,17 +120,8 @@ record Outage(DegradedCondition condition, Duration grace) {
                         "it is not Ready, although its containers are; check its other readiness gates and its Kubernetes node");
     }
 
-    /** The kubelet first writes the condition before it starts the sidecar, so such containers have never been ready. */
-    private static boolean isStarting(Pod pod) {
-        return failed("ContainersReady", pod)
-                .map(PodCondition::getLastTransitionTime)
-                .map(Instant::parse)
-                .flatMap(since -> LockHolders.sidecarStart(pod).filter(start -> !since.isAfter(start)))
-                .isPresent();
-    }
-
     private static Optional<Outage> missingPort(DistributedLockSpec spec, LockHolders pods) {
-        return Stream.ofNullable(spec.exposure().service())
+        return Optional.ofNullable(spec.exposure().service()).stream()
                 .flatMap(service -> service.ports().stream())
                 .filter(port -> LockResources.endpointPort(port, pods.pods()).isEmpty())
                 .findFirst()

@@ -37,6 +37,8 @@ class OutageTest {
             misnamed | holds                     | TargetPortMissing | 30 | port named web, so port 80
             gate     | unhealthy, failing        | NoHealthyPod      | 60 | pay-0 fails
             service  | supervised unready        | NoHealthyPod      | 60 | pay-0 is failing
+            slow     | holds supervised unready, unready | NoHealthyPod | 180 | raise appHealth.startupTimeout
+            slow     | holds gated supervised unready, supervised | HolderNotReady | 180 | containers are not ready
             service  | earlierLock               | NoHealthyPod      | 60 | an earlier lock
             plain    | holds idle, idle, asking  | HolderIdle        | 60 | waits in pod pay-2
             service  | holds idle, asking        | HolderIdle        | 60 | pod pay-0 holds the lock, but
@@ -54,6 +56,7 @@ class OutageTest {
             a standby is not ready       | service | holds, unready
             one of two holders serves    | service | holds unready, holds
             no traffic is expected       | plain   | holds unready
+            one program has not failed   | slow    | holds supervised unready, supervised
             a pause                      | paused  | holds unready
             lockDelay or standDown       | service | asking, unhealthy
             a probe passes only in terms | service | unready
@@ -137,6 +140,7 @@ class OutageTest {
             case "service" -> "exposure: {service: {ports: [{port: 80, targetPort: http}]}}";
             case "misnamed" -> "exposure: {service: {ports: [{port: 80, targetPort: web}]}}";
             case "gate" -> "exposure: {readinessGate: Holder}";
+            case "slow" -> "appHealth: {httpGet: {path: /, port: 80}, startupTimeout: 3m}";
             case "paused" -> "exposure: {readinessGate: Holder}\nsuspend: true";
             default -> "mode: Leader";
         };

@@ -1099,7 +1099,7 @@ components:
           description: Only in the response to a worker's poll. When to poll again, at most 3400. For a holder that is just after the next renewal.
         unhealthy:
           type: string
-          description: Only for `holdfast-run`, which logs it. Why the application has failed `appHealth`.
+          description: Only for `holdfast-run`. Says that its program has failed `appHealth`, or has not passed it yet.
     Polls:
       type: object
       additionalProperties: false
