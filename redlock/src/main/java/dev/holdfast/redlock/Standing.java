@@ -17,10 +17,11 @@ public enum Standing {
     DEGRADED(104, 1),
     /**
      * Its application runs, but has not shown that it would work under this lock. Older versions rank it correctly too.
+     * They leave little room, so a waiter that came 80 days earlier goes before one of the next better preference.
      *
      * @hidden
      */
-    IDLE(109, 0.5),
+    IDLE(110.0625, 0.22),
     /** Its application has given no sign of life yet. */
     STARTING(128, 8),
     /** Its application cannot start, or does not run. */
@@ -42,12 +43,12 @@ public enum Standing {
     private static final long HEAD_START = Duration.ofMillis(250).toNanos() / 32;
 
     /** Other versions read it from the queue, so it never changes. Their fronts are 16 steps ahead of a standing. */
-    private final int steps;
+    private final double steps;
 
     /** From one preference to the next. The last one stays ahead of the next standing's front. */
     private final double stepsApart;
 
-    Standing(int steps, double stepsApart) {
+    Standing(double steps, double stepsApart) {
         this.steps = steps;
         this.stepsApart = stepsApart;
     }
@@ -61,7 +62,7 @@ public enum Standing {
     long front(long wallMicros) {
         long ahead = switch (this) {
             case DEGRADED -> 4 * STEP;
-            case IDLE -> STEP / 2;
+            case IDLE -> STEP + STEP / 32;
             case WORKS, STARTING, FAILING, LEAVING -> 16 * STEP;
         };
         return place(wallMicros, 0) - ahead;

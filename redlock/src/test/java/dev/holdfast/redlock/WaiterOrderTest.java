@@ -71,12 +71,12 @@ class WaiterOrderTest {
         return IntStream.rangeClosed(0, LAST_PREFERENCE);
     }
 
-    /** Released versions compare places with the same fronts, and have the places of preference 0, except for DEGRADED. */
+    /** Released versions compare places with the same fronts, and have the places of preference 0, except for DEGRADED and IDLE. */
     @Test
     void noPreferenceCrossesTheFrontOfAStandingHoweverLongTheWaiterHasWaited() {
         Random random = new Random(37);
         for (int i = 0; i < 2000; i++) {
-            Standing standing = BEST_FIRST.get(random.nextInt(BEST_FIRST.size()));
+            Standing standing = Standing.values()[random.nextInt(Standing.values().length)];
             long place = standing.place(NOW - random.nextLong(-YEAR, YEAR), random.nextInt(-1, LAST_PREFERENCE + 3));
 
             for (Standing other : Standing.values()) {
@@ -87,7 +87,7 @@ class WaiterOrderTest {
         }
         assertThat(Standing.values())
                 .extracting(standing -> (standing.place(NOW, 0) - NOW) / 1e15)
-                .containsExactly(0.0, 3.25, 4.0, 6.0, 7.0);
+                .containsExactly(0.0, 3.25, 3.439453125, 4.0, 6.0, 7.0);
         assertThat((Standing.STARTING.front(NOW) - NOW) / 1e15).isEqualTo(3.5);
     }
 
