@@ -42,7 +42,7 @@ func probeReadiness(o options) (int, error) {
 		return 1, errors.New("the program has not passed the lock's appHealth yet")
 	}
 	if s.HasFailed {
-		return 1, errors.New("the program failed at its last start; see kubectl logs --previous, and delete the pod if the cause has passed")
+		return 1, errors.New("the program failed at its last start; see kubectl logs --previous, or the current log if the container has not restarted, and delete the pod if the cause has passed")
 	}
 	return 0, nil
 }
