@@ -1,5 +1,7 @@
 package dev.holdfast.operator.lock;
 
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.Start;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockSpec.ReadinessGate;
@@ -156,9 +158,13 @@ record DegradedCondition(String reason, String message) {
                                 + " silent, and no other pod takes over; read its log, then delete the pod"));
     }
 
-    /** The cache has them only for pods with {@code WhenHeld}. */
+    /** Empty without {@code WhenHeld}, because other pods hand the lock over if their application fails. */
     private static Stream<ContainerStatus> containers(Pod pod) {
-        return Stream.ofNullable(pod.getStatus()).flatMap(status -> status.getContainerStatuses().stream());
+        boolean startsWhenHeld =
+                Start.WhenHeld.name().equals(pod.getMetadata().getAnnotations().get(PodContract.START_ANNOTATION));
+        return Stream.ofNullable(pod.getStatus())
+                .filter(_ -> startsWhenHeld)
+                .flatMap(status -> status.getContainerStatuses().stream());
     }
 
     private static Optional<String> failure(ContainerStatus container) {

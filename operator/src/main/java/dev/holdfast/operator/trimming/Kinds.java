@@ -287,7 +287,7 @@ final class Kinds {
                                 .with(start(128), "containerID")
                                 .with(state, "state", "lastState"))
                 .where((container, _) -> isSidecar(container));
-        // Only these pods need them, and all pods are cached.
+        // Only these containers matter, and all pods are cached.
         Shape application = items(
                         8,
                         fields().with(WORD, "name", "restartCount")
@@ -296,12 +296,16 @@ final class Kinds {
                                 .path(PodContract.START_ANNOTATION)
                                 .asText()
                                 .equals(Start.WhenHeld.name())
-                        || (pod.at("/status/phase").asText().equals("Failed")
-                                && container.path("state").has("running")));
+                        || isUnusual(container, pod.at("/status/phase").asText()));
         return fields().with(WORD, "phase", "podIP")
                 .with(application, "containerStatuses")
                 .with(conditions, "conditions")
                 .with(sidecar, "initContainerStatuses");
+    }
+
+    /** Whether it runs in a pod that has failed, or is down in one that runs. */
+    private static boolean isUnusual(JsonNode container, String phase) {
+        return phase.equals(container.path("state").has("running") ? "Failed" : "Running");
     }
 
     private static boolean isOwn(JsonNode conditionType) {

@@ -7,6 +7,7 @@ import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockStatus.Holder;
 import dev.holdfast.operator.lock.clusters.AcrossClusters;
 import dev.holdfast.operator.lock.pods.LockHolders;
+import io.fabric8.kubernetes.api.model.ContainerStatus;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodCondition;
 import io.fabric8.kubernetes.api.model.PodReadinessGate;
@@ -94,6 +95,18 @@ class OutageTest {
                 .isEmpty();
         assertThat(DegradedCondition.of(spec("gate"), pods("holds gated"), Optional.empty()))
                 .isEmpty();
+    }
+
+    @Test
+    void aCrashingContainerAloneIsNoAlarm() {
+        LockHolders pods = pods("holds");
+        pods.pods()
+                .getFirst()
+                .getStatus()
+                .setContainerStatuses(List.of(Serialization.unmarshal(
+                        "restartCount: 2\nstate: {waiting: {reason: CrashLoopBackOff}}", ContainerStatus.class)));
+
+        assertThat(DegradedCondition.of(spec("plain"), pods, Optional.empty())).isEmpty();
     }
 
     @Test

@@ -54,6 +54,7 @@ class TrimmerTest {
                       "containers":[{"ports":[{"name":"web","containerPort":80}]}]},
                      "status":{"phase":"Running","podIP":"10.0.0.1",
                       "conditions":[{"type":"holdfast.dev/a","status":"True","reason":"Held","message":"holds"}],
+                      "containerStatuses":[{"name":"app","restartCount":2,"state":{"waiting":{"reason":"CrashLoopBackOff"}}}],
                       "initContainerStatuses":[{"name":"holdfast","containerID":"c",
                        "state":{"running":{"startedAt":"t"}},"lastState":{"terminated":{"finishedAt":"t"}}}]}}"""),
             Map.entry(

@@ -76,6 +76,14 @@ record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, in
                 .map(unready -> timeOrCreation(Optional.ofNullable(unready.getLastTransitionTime())));
     }
 
+    /** Whether a container that has been restarted before is down again. */
+    boolean isCrashLooping() {
+        return Stream.ofNullable(pod.getStatus())
+                .flatMap(status -> status.getContainerStatuses().stream())
+                .anyMatch(container ->
+                        !LockHolders.runs(container) && Objects.requireNonNullElse(container.getRestartCount(), 0) > 0);
+    }
+
     /** Whether its program starts only with a term, so that its readiness as a standby says nothing. */
     boolean runsOnlyAsHolder(String lock) {
         return waitsToStart() || LockHolders.isSupervised(lock, pod);

@@ -47,7 +47,7 @@ public record Succession(
      */
     private static final Duration GRACE = Duration.ofSeconds(15);
 
-    /** A holder that turns unready this early in its term may be warming up. */
+    /** A holder that turns unready this early in its term may be warming up, unless it keeps crashing. */
     private static final Duration EARLY = Duration.ofMinutes(1);
 
     private static final Duration WARM_UP = Duration.ofMinutes(10);
@@ -314,7 +314,10 @@ public record Succession(
     }
 
     private Optional<Instant> warmUpEnd(Hold hold) {
-        return turnedUnready(hold).filter(termStart(hold).plus(EARLY)::isAfter).map(since -> since.plus(WARM_UP));
+        return turnedUnready(hold)
+                .filter(termStart(hold).plus(EARLY)::isAfter)
+                .filter(_ -> !holder(hold).isCrashLooping())
+                .map(since -> since.plus(WARM_UP));
     }
 
     /** Empty if the holder is ready, or has been unready since before its term. */

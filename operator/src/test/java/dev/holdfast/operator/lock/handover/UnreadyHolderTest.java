@@ -53,6 +53,14 @@ class UnreadyHolderTest {
         assertThat(why(lock)).isEmpty();
     }
 
+    @ParameterizedTest
+    @CsvSource({"0, false, 600", "1, true, 600", "1, false, 15"})
+    void aHolderThatKeepsCrashingIsNotWarmingUp(int restarts, boolean runs, int seconds) {
+        ContestedLock lock = heldByA(EXPOSED).ready("a", false).container("a", restarts, runs);
+
+        assertMovesAfter(seconds, "a>b UNREADY", lock);
+    }
+
     @Test
     void aResumedLeaseBeginsNoNewTerm() {
         ContestedLock lock = heldByA(EXPOSED).ready("a", false).skip(ofSeconds(100));

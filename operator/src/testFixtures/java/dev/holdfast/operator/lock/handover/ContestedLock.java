@@ -7,6 +7,9 @@ import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockStatus.Turn;
 import dev.holdfast.operator.lock.handover.Revisions.PodRevision;
 import dev.holdfast.operator.lock.pods.LockHolders;
+import io.fabric8.kubernetes.api.model.ContainerState;
+import io.fabric8.kubernetes.api.model.ContainerStateRunning;
+import io.fabric8.kubernetes.api.model.ContainerStatusBuilder;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodBuilder;
 import io.fabric8.kubernetes.api.model.PodConditionBuilder;
@@ -91,6 +94,17 @@ final class ContestedLock {
 
     ContestedLock ready(String pod, boolean isReady) {
         return report(pod, "ContainersReady", isReady, "");
+    }
+
+    ContestedLock container(String pod, int restarts, boolean runs) {
+        ContainerState state = new ContainerState();
+        state.setRunning(runs ? new ContainerStateRunning() : null);
+        pod(pod).getStatus()
+                .setContainerStatuses(List.of(new ContainerStatusBuilder()
+                        .withRestartCount(restarts)
+                        .withState(state)
+                        .build()));
+        return this;
     }
 
     ContestedLock says(String pod, Flag... flags) {
