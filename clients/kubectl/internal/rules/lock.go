@@ -148,7 +148,13 @@ func (a assessed) held() Assessment {
 		return fault
 	}
 	result, holders := a.withHolder(), a.in(Holds)
-	if result.Group != Fine || len(holders) == 0 || slices.ContainsFunc(holders, func(v Verdict) bool { return !v.HasCaveat }) {
+	if result.Group != Fine || len(holders) == 0 {
+		return result
+	}
+	if standbys := filter(a.living, isStandby); !allHaveCaveats(holders) {
+		if result.Why == "" && allHaveCaveats(standbys) {
+			return Assessment{Group: Fine, Why: "no standby seems able to work: " + standbys[0].Pod + " " + standbys[0].Why, HasCaveat: true}
+		}
 		return result
 	}
 	why := holders[0].Pod + " " + Holding(a.Lock, holders[0])
@@ -159,6 +165,10 @@ func (a assessed) held() Assessment {
 		why = "no pod has asked for it yet"
 	}
 	return Assessment{Group: Fine, Why: why, HasCaveat: true}
+}
+
+func allHaveCaveats(verdicts []Verdict) bool {
+	return len(verdicts) > 0 && !slices.ContainsFunc(verdicts, func(v Verdict) bool { return !v.HasCaveat })
 }
 
 func (a assessed) withHolder() Assessment {

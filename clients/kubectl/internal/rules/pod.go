@@ -228,7 +228,8 @@ func (j judged) withCaveat(verdict Verdict) Verdict {
 		verdict.Why += ", but it is failing: its containers do not run"
 	case j.lock.ExpectsRequests() && j.pod.HasNeverAsked(name):
 		verdict.Why += ", but it is idle: its application has never asked for the lock"
-	case j.lock.IsExposed() && j.pod.Condition("ContainersReady").Status == "False":
+	// A Service of the user's may select the holder's label.
+	case (j.lock.IsExposed() || verdict.State == Holds) && j.pod.Condition("ContainersReady").Status == "False":
 		verdict.Why += ", but its containers are not ready"
 	case j.lock.IsExposed() && verdict.State == Holds && j.pod.Condition("Ready").Status == "False":
 		verdict.Why += ", but it is not Ready"
