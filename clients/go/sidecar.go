@@ -91,6 +91,9 @@ func (c *Client) open(ctx context.Context, r request) (*http.Response, error) {
 		if report.RunsOnce {
 			sent.Header.Set(supervision.OnceHeader, "true")
 		}
+		if report.HasFailed.Load() {
+			sent.Header.Set(supervision.FailedHeader, "true")
+		}
 	}
 	received, err := transport.RoundTrip(sent)
 	if err != nil && ctx.Err() != nil && !errors.Is(context.Cause(ctx), context.Canceled) {

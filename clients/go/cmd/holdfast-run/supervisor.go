@@ -194,7 +194,7 @@ func (s *supervisor) runUnder(ctx context.Context, lease holdfast.Lease) *result
 	}
 	if s.state.IsStarting && !r.isInterrupted && !r.isPodEnding {
 		s.state.HasFailed = r.code != 0 || (!s.once && s.keepFor == nil)
-	} else if s.state.IsLate && s.report.IsUnhealthy.Load() {
+	} else if s.state.IsStarting && s.report.IsUnhealthy.Load() {
 		s.state.HasFailed = true
 	}
 	s.state.StartedAt, s.state.IsLate, s.state.WasKilled = 0, false, r.wasKilled
@@ -280,6 +280,7 @@ func (s *supervisor) watch(ctx context.Context, lease holdfast.Lease, p *program
 func (s *supervisor) afterStartupPeriod() {
 	if !s.report.AwaitsHealth.Load() {
 		s.state.IsStarting, s.state.IsLate, s.state.HasFailed = false, false, false
+		s.updateReport()
 		s.save()
 	} else if !s.state.IsLate {
 		s.state.IsLate = true

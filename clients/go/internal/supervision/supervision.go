@@ -12,11 +12,14 @@ const Header = "Holdfast-Supervisor"
 // OnceHeader tells the sidecar that the supervisor ends after one term, so its end does not mean that work has stalled.
 const OnceHeader = "Holdfast-Once"
 
+// FailedHeader tells the sidecar that the program has failed at its last start, so that other pods go first.
+const FailedHeader = "Holdfast-Failed"
+
 // A Report says how the work has ended. The client sends it with the release.
 type Report struct {
 	RunsOnce  bool        // The client says so in each request.
 	WasKilled atomic.Bool // Its requests may still be running, so the next holder waits for lockDelay.
-	HasFailed atomic.Bool // It has failed to start, so other pods go first for a while.
+	HasFailed atomic.Bool // It has failed to start, so other pods go first. The client says so in each request.
 
 	// The client sets these from each response of the sidecar.
 	AwaitsHealth atomic.Bool // The program has not passed appHealth yet.

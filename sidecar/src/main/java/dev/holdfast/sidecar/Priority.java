@@ -127,7 +127,8 @@ final class Priority {
         if (awaitsRequest() || awaitsReadiness()) {
             return Standing.IDLE;
         }
-        return isStarved || (judgesApplication && workers.isCrashLooping()) ? Standing.DEGRADED : Standing.WORKS;
+        boolean isUnreliable = workers.isCrashLooping() || workers.hasFailedToStart();
+        return isStarved || (judgesApplication && isUnreliable) ? Standing.DEGRADED : Standing.WORKS;
     }
 
     private boolean shows(Flag flag) {

@@ -22,6 +22,11 @@ final class WorkerLog {
                     .log("two workers have crashed within ten minutes, so the term ends and other pods go first;"
                             + " read the application's log");
         }
+        if (now.hasFailedToStart() && !before.hasFailedToStart()) {
+            log.atWarn()
+                    .addKeyValue("lock", lock)
+                    .log("the program of holdfast-run has failed at its last start, so other pods go first");
+        }
         if (now.haveGone() != before.haveGone()) {
             String back = now.status() == WorkerReport.Status.UNUSED
                     ? "holdfast-run is done, and the application polls without a worker's id"

@@ -66,7 +66,11 @@ class ServedLeaderTest {
 
     private static WorkerReport workers(Status status, boolean isCrashLooping) {
         return new WorkerReport(
-                status, History.LASTING, isCrashLooping, status == Status.PRESENT ? Demand.STEADY : Demand.OCCASIONAL);
+                status,
+                History.LASTING,
+                isCrashLooping,
+                false,
+                status == Status.PRESENT ? Demand.STEADY : Demand.OCCASIONAL);
     }
 
     @ParameterizedTest
@@ -95,7 +99,7 @@ class ServedLeaderTest {
 
         priority.onSettings(Optional.ofNullable(until));
         priority.onPod(ofPod);
-        priority.onWorkers(new WorkerReport(Status.UNUSED, History.NONE, false, demand));
+        priority.onWorkers(new WorkerReport(Status.UNUSED, History.NONE, false, false, demand));
         priority.onReadiness(hasBeenReady);
 
         assertThat(standing()).isEqualTo(expected);

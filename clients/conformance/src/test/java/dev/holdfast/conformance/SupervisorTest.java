@@ -233,6 +233,31 @@ class SupervisorTest {
     }
 
     @Test
+    void podWhoseProgramHasFailedToStartLetsOthersGoFirst() throws Exception {
+        start("lockDelay", "0s");
+        assertThat(run("reports", "exit 1").waitFor()).isOne();
+        try (var first = sidecar("first");
+                var second = sidecar("second")) {
+            Process holder = run(first, "reports", "echo working; read line");
+            assertThat(holder.inputReader(UTF_8).readLine()).isEqualTo("working");
+            Process failed = run("reports", "exit 1");
+            // After a failed start, the pod stands down for 10 s. Then it has waited longer than the other standby.
+            await().during(Duration.ofSeconds(11))
+                    .atMost(Duration.ofSeconds(20))
+                    .until(failed::isAlive);
+            Process healthy = run(second, "reports", "echo working; read line");
+            await().during(Duration.ofSeconds(2)).until(healthy::isAlive);
+
+            holder.getOutputStream().close();
+
+            assertThat(healthy.inputReader(UTF_8).readLine()).isEqualTo("working");
+            assertThat(failed.isAlive()).as("it still waits").isTrue();
+            healthy.getOutputStream().close();
+            assertThat(failed.waitFor()).as("a low priority excludes no pod").isOne();
+        }
+    }
+
+    @Test
     void appHealthCountsOnlyOnceTheProgramHasResponded() throws Exception {
         AtomicInteger status = new AtomicInteger(503);
         Semaphore probes = new Semaphore(0);

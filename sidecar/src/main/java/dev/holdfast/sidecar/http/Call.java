@@ -50,6 +50,7 @@ final class Call {
     private final boolean endsConnection;
     private final boolean isFromSupervisor;
     private final boolean reportsKill;
+    private final boolean reportsFailedStart;
     private final boolean runsOnce;
     private final List<Runnable> atEnd = new ArrayList<>(4);
     private Optional<WorkerHeaders> worker = Optional.empty();
@@ -73,6 +74,7 @@ final class Call {
         String supervisor = request.getHeader("Holdfast-Supervisor");
         this.isFromSupervisor = supervisor != null;
         this.reportsKill = "killed".equals(supervisor);
+        this.reportsFailedStart = request.headers().contains("Holdfast-Failed");
         this.runsOnce = request.headers().contains("Holdfast-Once");
         this.endsConnection = request.version() == HttpVersion.HTTP_1_0
                 || request.headers().contains(HttpHeaders.CONNECTION, HttpHeaders.CLOSE, true);
@@ -105,6 +107,11 @@ final class Call {
     /** Whether the caller is a holdfast-run that ends after one term. */
     boolean runsOnce() {
         return runsOnce;
+    }
+
+    /** Whether the program of holdfast-run has failed at its last start. */
+    boolean reportsFailedStart() {
+        return reportsFailedStart;
     }
 
     /** Reads the worker's headers, which are dropped before a body arrives. Throws as {@link WorkerHeaders#of}. */

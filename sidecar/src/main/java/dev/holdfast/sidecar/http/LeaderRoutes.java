@@ -111,6 +111,7 @@ final class LeaderRoutes {
     private static Election electionOf(Call call, LeaderLock lock) {
         if (call.isFromSupervisor()) {
             lock.election().supervise();
+            lock.workers().state().onSupervisor(call.reportsFailedStart());
         }
         return lock.election();
     }

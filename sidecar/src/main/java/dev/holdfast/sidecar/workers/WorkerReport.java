@@ -1,10 +1,11 @@
 package dev.holdfast.sidecar.workers;
 
 /** What the rest of the sidecar needs to know of the {@link Workers} of one lock. */
-public record WorkerReport(Status status, History history, boolean isCrashLooping, Demand demand) {
+public record WorkerReport(
+        Status status, History history, boolean isCrashLooping, boolean hasFailedToStart, Demand demand) {
 
     /** The state of a new pod. {@link Workers} reports each change from here. */
-    public static final WorkerReport FIRST = new WorkerReport(Status.UNUSED, History.NONE, false, Demand.NONE);
+    public static final WorkerReport FIRST = new WorkerReport(Status.UNUSED, History.NONE, false, false, Demand.NONE);
 
     /** How the application asks for a Leader lock, with or without workers. */
     public enum Demand {

@@ -51,6 +51,7 @@ public class Workers {
     private final ShardBackOff backOff;
     private long appeared;
     private History history;
+    private boolean hasFailedToStart;
     private WorkerReport report = WorkerReport.FIRST;
 
     /** What becomes of a term whose worker has gone. */
@@ -221,6 +222,11 @@ public class Workers {
     void keep(Assignment it) {
         it.term.keep();
         it.keptUntil = after(it.term.keptFor());
+    }
+
+    /** Each request of holdfast-run says whether its program has failed at its last start. The next update reports that. */
+    public void onSupervisor(boolean hasFailed) {
+        hasFailedToStart = hasFailed;
     }
 
     /** A request without an id asks for a Leader lock. Run the result when the request ends. */
@@ -408,10 +414,11 @@ public class Workers {
             host.updateWithin(next - now);
         }
         if (isDone()) {
+            hasFailedToStart = false;
             host.endSupervision();
         }
         Status status = status(isAbsent);
-        report(new WorkerReport(status, history, now < crashes.loopEnd(), demand(status)));
+        report(new WorkerReport(status, history, now < crashes.loopEnd(), hasFailedToStart, demand(status)));
     }
 
     private Status status(boolean isAbsent) {
