@@ -151,9 +151,9 @@ func (a assessed) held() Assessment {
 	if result.Group != Fine || len(holders) == 0 {
 		return result
 	}
-	if standbys := filter(a.living, isStandby); !allHaveCaveats(holders) {
-		if result.Why == "" && allHaveCaveats(standbys) {
-			return Assessment{Group: Fine, Why: "no standby seems able to work: " + standbys[0].Pod + " " + standbys[0].Why, HasCaveat: true}
+	if !allHaveCaveats(holders) {
+		if why := a.caveatOfStandbys(holders); result.Why == "" && why != "" {
+			return Assessment{Group: Fine, Why: why, HasCaveat: true}
 		}
 		return result
 	}
@@ -165,6 +165,21 @@ func (a assessed) held() Assessment {
 		why = "no pod has asked for it yet"
 	}
 	return Assessment{Group: Fine, Why: why, HasCaveat: true}
+}
+
+// caveatOfStandbys is empty unless the standbys suggest that no holder works, or that a failover would not help.
+func (a assessed) caveatOfStandbys(holders []Verdict) string {
+	name, standbys := a.Lock.Metadata.Name, filter(a.living, isStandby)
+	mayWork := func(pod cluster.Pod) bool {
+		return !pod.HasNeverAsked(name) && slices.ContainsFunc(holders, func(v Verdict) bool { return v.Pod == pod.Metadata.Name })
+	}
+	if i := slices.IndexFunc(a.Pods, func(pod cluster.Pod) bool { return pod.IsAsking(name) }); i >= 0 && !slices.ContainsFunc(a.Pods, mayWork) {
+		return holders[0].Pod + " holds it, but has never asked for it, while a worker waits in " + a.Pods[i].Metadata.Name
+	}
+	if allHaveCaveats(standbys) {
+		return "no standby seems able to work: " + standbys[0].Pod + " " + standbys[0].Why
+	}
+	return ""
 }
 
 func allHaveCaveats(verdicts []Verdict) bool {
