@@ -245,6 +245,7 @@ public record Succession(
             case CORDON -> holder.isCordoned() && !pod.isCordoned();
             case ROLLOUT ->
                 takesOverInRollout(pod)
+                        && !awaitsRequest(pod, holder)
                         && holder.isOutdated()
                         && !pod.isOutdated()
                         && pod.workload().equals(holder.workload())
@@ -261,6 +262,13 @@ public record Succession(
         return LockHolders.isSupervised(pods.lock(), pod.pod())
                 || spec.exposure().readinessGate() != ReadinessGate.Off
                 || spec.exposure().service() != null;
+    }
+
+    /** Unlike the holder, this pod has no worker yet, and may hang. Only a gated rollout needs the hand-over all the same. */
+    private boolean awaitsRequest(RankedPod pod, RankedPod holder) {
+        return spec.exposure().readinessGate() == ReadinessGate.Off
+                && LockHolders.message(pods.lock(), holder.pod()).has(Flag.ASKING)
+                && LockHolders.message(pods.lock(), pod.pod()).has(Flag.NEVER_ASKED);
     }
 
     private boolean isDue(Hold hold, RankedPod pod, HandoverCause cause) {

@@ -38,6 +38,23 @@ class FailingSuccessorTest {
         assertThat(lock.due()).hasSize(isNamed ? 1 : 0);
     }
 
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            service: {ports: [{port: 80}]} | ASKING      | NEVER_ASKED | false
+            service: {ports: [{port: 80}]} | ASKING      | ASKING      | true
+            service: {ports: [{port: 80}]} | NEVER_ASKED | NEVER_ASKED | true
+            readinessGate: Holder          | ASKING      | NEVER_ASKED | true
+            """)
+    void onlyAGatedRolloutTakesTheLockFromAWorkerForAPodThatHasNeverAsked(
+            String exposure, Flag holder, Flag fresh, boolean isNamed) {
+        ContestedLock lock = new ContestedLock("exposure: {" + exposure + "}")
+                .add("old", "a")
+                .acquire("old")
+                .add("new", "a", 2);
+
+        assertThat(lock.says("old", holder).says("new", fresh).due()).hasSize(isNamed ? 1 : 0);
+    }
+
     @Test
     void containersThatWaitForTheLockAreNoObstacle() {
         ContestedLock lock = rolloutUnderWay().annotate("new", PodContract.START_ANNOTATION, "WhenHeld");
