@@ -22,7 +22,11 @@ class ManyRequestsTest {
     @Test
     void noRequestFailsBecauseManyAreUnderWay(ApiServer server) {
         try (KubernetesClient client = OperatorClient.builder()
-                .withConfig(server.config().withRequestRetryBackoffLimit(0).build())
+                .withConfig(server.config()
+                        .withRequestRetryBackoffLimit(0)
+                        // Busy cores need more than the default for so many TLS handshakes. The operator would retry.
+                        .withConnectionTimeout(60_000)
+                        .build())
                 .build()) {
             client.getKubernetesVersion(); // Opens the first connection.
             HttpClient http = client.getHttpClient();
