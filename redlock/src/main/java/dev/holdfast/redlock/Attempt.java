@@ -41,6 +41,7 @@ final class Attempt {
 
     private final Engine engine;
     private final RedlockObserver observer;
+    private final AttemptLimit limit;
     private final Claim claim;
     private final LeaseTiming timing;
     private final RecordWatch watch;
@@ -52,6 +53,8 @@ final class Attempt {
     private final long[] numbers;
     private final List<NodeFault> faults = new ArrayList<>(0);
     private final Tick startedAt;
+    private final BitSet askedTwice = new BitSet(0);
+    private long hint;
     private long token;
     private int heldByOthers;
     private boolean dirty;
@@ -76,6 +79,7 @@ final class Attempt {
             ObjLongConsumer<Acquisition> onRefused) {
         this.engine = contenders.engine;
         this.observer = contenders.observer;
+        this.limit = contenders.attempts;
         this.claim = claim;
         this.timing = claim.timing;
         this.watch = watch;
@@ -90,10 +94,14 @@ final class Attempt {
     }
 
     void start() {
-        long hint = engine.newHint();
+        hint = engine.newHint();
         for (int node = 0; node < votes.length; node++) {
-            ask(node, claim.acquire(watch.proof(node, startedAt), waiter, hint), startedAt);
+            acquire(node, startedAt);
         }
+    }
+
+    private void acquire(int node, Tick now) {
+        ask(node, claim.acquire(watch.proof(node, now), waiter, hint), now);
     }
 
     private void ask(int node, Request request, Tick sent) {
@@ -102,9 +110,13 @@ final class Attempt {
 
     private void onReply(int node, Tick sent, Reply reply) {
         Tick now = engine.now();
+        claim.onWriteReply(node, sent, reply);
         count(node, sent, now, reply);
         if (!decided) {
             decide(now);
+            if (decided) {
+                limit.onDecided();
+            }
         }
     }
 
@@ -124,16 +136,29 @@ final class Attempt {
                 votes[node] = Vote.COMMITTED;
             }
             case Reply.Held held -> {
-                heldByOthers++;
-                votes[node] = Vote.NONE;
-                watch.saw(node, held.record(), held.number(), now);
-                claim.releaseLeftover(node, held.record());
+                if (claim.releaseLeftover(node, held.record())) {
+                    askAgain(node, now);
+                } else {
+                    heldByOthers++;
+                    votes[node] = Vote.NONE;
+                    watch.saw(node, held.record(), held.number(), now);
+                }
             }
             case Reply.NoVote(var reason) -> fault(node, Vote.NONE, reason);
             case Reply.Unreachable(var reason) -> fault(node, Vote.SILENT, reason);
             case Reply.Overtaken _, Reply.Gone _, Reply.Stale _ -> votes[node] = Vote.NONE;
             case Reply.Observed _, Reply.Listed _, Reply.Admitted _, Reply.Forgotten _ ->
                 throw new IllegalStateException("not an answer to an acquisition: " + reply);
+        }
+    }
+
+    /** What an earlier attempt of this process has left is no holder. Its release reaches the node before this request. */
+    private void askAgain(int node, Tick now) {
+        if (decided || askedTwice.get(node)) {
+            fault(node, Vote.NONE, "it still has the entry of an earlier attempt");
+        } else {
+            askedTwice.set(node);
+            acquire(node, now);
         }
     }
 

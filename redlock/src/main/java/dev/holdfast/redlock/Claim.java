@@ -32,6 +32,12 @@ final class Claim {
     private final AtomicLong operation = new AtomicLong();
     private boolean sawReplaced;
 
+    /** The nodes that may have stored this claim. */
+    private final BitSet storing = new BitSet(0);
+
+    /** The nodes that may store it at any time, because a request to them has got no response. */
+    private final BitSet inDoubt = new BitSet(0);
+
     /** How long the nodes refuse the lock after the release, and the wall time when that ends, both in milliseconds. */
     private long keptMillis;
 
@@ -62,6 +68,8 @@ final class Claim {
             all[node] = before == null ? null : engine.rules.acknowledgedBefore(before, now);
         }
         acknowledged = all;
+        storing.set(0, all.length);
+        inDoubt.set(0, all.length);
     }
 
     private Claim(Engine engine, Claims claims, Lock lock, int slot, LeaseTiming timing, String id) {
@@ -89,6 +97,16 @@ final class Claim {
     Request commit(long token) {
         return new Request.Commit(
                 name, id, operation.incrementAndGet(), timing.leaseMillis(), lock.keepMillis(), token);
+    }
+
+    /** Notes what the reply to an acquisition, a commit or a renewal means for the release. */
+    void onWriteReply(int node, Tick sent, Reply reply) {
+        if (reply instanceof Reply.Unreachable && engine.hasSentSince(node, sent)) {
+            inDoubt.set(node);
+            storing.set(node);
+        } else if (reply instanceof Reply.Granted || reply instanceof Reply.Done || reply.equals(Reply.NoVote.STORED)) {
+            storing.set(node);
+        }
     }
 
     /**
@@ -188,9 +206,9 @@ final class Claim {
         return of == null ? Long.MIN_VALUE : of.validity() - engine.rules.heldFor(of.since(), now);
     }
 
-    /** A node showed another record of this lock. It may be that of an earlier attempt of this process. */
-    void releaseLeftover(int node, LockRecord record) {
-        claims.releaseLeftover(node, lock, slot, record);
+    /** A node showed another record of this lock. See {@link Claims#releaseLeftover}. */
+    boolean releaseLeftover(int node, LockRecord record) {
+        return claims.releaseLeftover(node, lock, slot, record);
     }
 
     /** Makes {@link #release} leave a record that makes the nodes refuse the lock for this long. */
@@ -200,8 +218,8 @@ final class Claim {
     }
 
     /**
-     * Releases the lock on the nodes. Sends the release again to a node that does not answer, until one lease has
-     * passed. The claim counts as released when each node has answered or timed out once.
+     * Releases the lock on the nodes. {@link ReleaseRetries} repeats that for a node that may keep the entry. The
+     * claim counts as released when each node has answered or timed out once.
      *
      * @param concerned the nodes that may have this claim
      * @param token 0 if the attempt has failed
@@ -209,7 +227,7 @@ final class Claim {
      * @param decided takes whether a quorum has confirmed the release, as soon as that is certain
      */
     void release(BitSet concerned, long token, Departure departure, String successor, Consumer<Boolean> decided) {
-        new RepeatedRelease(concerned, token, departure, successor, decided).start();
+        new FirstRelease(concerned, new Release(token, departure, successor), decided).start();
     }
 
     /** See {@link Lease#reserveAtLeast}. Any thread may call it. */
@@ -217,7 +235,7 @@ final class Claim {
         leastReserveMillis = millis;
     }
 
-    /** Runs a task when a release needs no more requests. That is at once if a quorum has confirmed it. */
+    /** Runs a task when no later process needs to repeat a release. That is at once if a quorum has confirmed it. */
     void afterRelease(boolean isConfirmed, Runnable task) {
         if (isConfirmed) {
             task.run();
@@ -226,81 +244,85 @@ final class Claim {
         }
     }
 
-    private final class RepeatedRelease {
-        /** Nodes that have neither answered their first release nor timed out. */
+    /** Makes the requests of one release. It may be kept for long, so it refers to no lease and no caller. */
+    private final class Release {
+        private final long token;
+        private final Departure departure;
+        private final String successor;
+        private final Tick startedAt = engine.now();
+
+        Release(long token, Departure departure, String successor) {
+            this.token = token;
+            this.departure = departure;
+            this.successor = successor;
+        }
+
+        Request first() {
+            return after(0);
+        }
+
+        Request again() {
+            return after(engine.now().leastSince(startedAt));
+        }
+
+        /** A late release must not keep the lock for longer than its caller asked, or reserve it for an old successor. */
+        private Request after(long nanos) {
+            long keepFor = keptMillis - nanos / 1_000_000;
+            if (keepFor > 0) {
+                return new Request.Keep(name, id, keptUntil, keepFor, token);
+            }
+            String next = nanos < timing.lease() ? successor : "";
+            long reserve = next.isEmpty()
+                    ? 0
+                    : Math.min(Math.max(claims.reserveMillis, leastReserveMillis), timing.leaseMillis());
+            return new Request.Release(
+                    name, id, operation.incrementAndGet(), lock.keepMillis(departure), departure, next, reserve, token);
+        }
+    }
+
+    private final class FirstRelease {
+        /** Nodes that have neither answered nor timed out. */
         private final BitSet unheard;
 
         private final BitSet confirmed = new BitSet();
         private final BitSet failed = new BitSet();
-        private final long token;
-        private final Departure departure;
-        private final String successor;
+        private final Release release;
         private final Consumer<Boolean> decided;
-        private final Tick startedAt = engine.now();
         private boolean isDecided;
 
-        RepeatedRelease(
-                BitSet concerned, long token, Departure departure, String successor, Consumer<Boolean> decided) {
+        FirstRelease(BitSet concerned, Release release, Consumer<Boolean> decided) {
             this.unheard = (BitSet) concerned.clone();
-            this.token = token;
-            this.departure = departure;
-            this.successor = successor;
+            this.release = release;
             this.decided = decided;
         }
 
         void start() {
             if (unheard.isEmpty()) {
-                claims.released(id, departure);
+                claims.released(id, release.departure);
                 decided.accept(false);
             }
-            unheard.stream().forEach(this::ask);
-        }
-
-        private void ask(int node) {
-            long reserve = successor.isEmpty()
-                    ? 0
-                    : Math.min(Math.max(claims.reserveMillis, leastReserveMillis), timing.leaseMillis());
-            Request release = keptMillis > 0
-                    ? new Request.Keep(name, id, keptUntil, keptMillis, token)
-                    : new Request.Release(
-                            name,
-                            id,
-                            operation.incrementAndGet(),
-                            lock.keepMillis(departure),
-                            departure,
-                            successor,
-                            reserve,
-                            token);
-            engine.ask(node, release, reply -> onReply(node, reply));
+            unheard.stream().forEach(node -> engine.ask(node, release.first(), reply -> onReply(node, reply)));
         }
 
         private void onReply(int node, Reply reply) {
             switch (reply) {
                 // A node without this lease is as free as after a release, but it does not refuse other holders.
                 case Reply.Gone _ when keptMillis > 0 -> failed.set(node);
-                case Reply.Done _, Reply.Gone _ -> {
-                    confirmed.set(node);
-                    failed.clear(node);
-                }
-                case Reply.NoVote _ -> failed.set(node);
-                case Reply.Unreachable _ -> {
-                    failed.set(node);
-                    if (engine.now().mostSince(startedAt) < timing.lease()) {
-                        claims.repeatRelease(node, timing.operationTimeout(), () -> ask(node));
-                    }
-                }
+                case Reply.Done _, Reply.Gone _ -> confirmed.set(node);
+                case Reply.NoVote _, Reply.Unreachable _ -> failed.set(node);
                 default -> throw new IllegalStateException("not an answer to a release: " + reply);
+            }
+            if (storing.get(node)) {
+                claims.retries(node).add(id, timing, release::again, reply, inDoubt.get(node));
             }
             boolean isConfirmed = confirmed.cardinality() >= engine.quorum;
             if (!isDecided && (isConfirmed || engine.nodes() - failed.cardinality() < engine.quorum)) {
                 isDecided = true;
                 decided.accept(isConfirmed);
             }
-            if (unheard.get(node)) {
-                unheard.clear(node);
-                if (unheard.isEmpty()) {
-                    claims.released(id, departure);
-                }
+            unheard.clear(node);
+            if (unheard.isEmpty()) {
+                claims.released(id, release.departure);
             }
         }
     }

@@ -3,20 +3,16 @@ package dev.holdfast.redlock;
 import dev.holdfast.redlock.Lease.Departure;
 import java.util.Base64;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.IntStream;
 
 /** The ids of this process's attempts and waiters, and which of the attempts are not released yet. */
 final class Claims {
-
-    /**
-     * How many releases may wait to be sent again to one node. While a node is down, an application may release a
-     * thousand keys a second. Those that are not sent again expire on that node.
-     */
-    private static final int MOST_REPEATED = 1000;
 
     /** Long enough for a successor's round trip, and short if it has vanished. */
     private static final long RESERVE_MILLIS = 300;
@@ -48,8 +44,8 @@ final class Claims {
     private final Set<String> adopted = new HashSet<>(0);
     /** Attempts that the next process may have resumed. */
     private final Set<String> leftBehind = new HashSet<>(0);
-    /** For each node, how many releases wait to be sent again because it did not answer. */
-    private final int[] releasesToRepeat;
+    /** For each node. */
+    private final List<ReleaseRetries> retries;
 
     private boolean draining;
 
@@ -57,7 +53,9 @@ final class Claims {
         this.engine = engine;
         this.holder = holder;
         this.reserveMillis = isAcrossClusters ? RESERVE_MILLIS_ACROSS_CLUSTERS : RESERVE_MILLIS;
-        this.releasesToRepeat = new int[engine.nodes()];
+        this.retries = IntStream.range(0, engine.nodes())
+                .mapToObj(node -> new ReleaseRetries(engine, node))
+                .toList();
         byte[] bits = new byte[16];
         engine.environment.random().nextBytes(bits);
         this.process = Base64.getUrlEncoder().withoutPadding().encodeToString(bits);
@@ -173,31 +171,29 @@ final class Claims {
         engine.callBack(() -> drained.complete(null));
     }
 
-    /** Sends a release again after this many nanoseconds, unless too many wait for the node already. */
-    void repeatRelease(int node, long nanos, Runnable release) {
-        if (releasesToRepeat[node] < MOST_REPEATED) {
-            releasesToRepeat[node]++;
-            engine.after(nanos, () -> {
-                releasesToRepeat[node]--;
-                release.run();
-            });
-        }
+    ReleaseRetries retries(int node) {
+        return retries.get(node);
     }
 
-    /** Releases what an ended attempt of this process left on a node that missed its release, or got it too early. */
-    void releaseLeftover(int node, Lock lock, int slot, LockRecord record) {
-        boolean isOwn = record.attempt().startsWith(process) || adopted.contains(record.attempt());
-        if (isOwn && !unreleased.contains(record.attempt()) && !leftBehind.contains(record.attempt())) {
-            Departure departure = vanished.containsKey(record.attempt()) ? Departure.VANISHED : Departure.UNREPORTED;
-            var release = new Request.Release(
-                    lock.nameOf(slot),
-                    record.attempt(),
-                    Long.MAX_VALUE >> 11,
-                    lock.keepMillis(departure),
-                    departure,
-                    "",
-                    0);
-            engine.ask(node, release, _ -> {});
+    /**
+     * Releases what an ended attempt of this process left on a node that missed its release, or got it too early.
+     *
+     * @return whether the record is such a leftover
+     */
+    boolean releaseLeftover(int node, Lock lock, int slot, LockRecord record) {
+        String id = record.attempt();
+        Optional<Request> release = retries(node).of(id).or(() -> forgottenRelease(lock, slot, id));
+        release.ifPresent(request -> engine.ask(node, request, _ -> {}));
+        return release.isPresent();
+    }
+
+    private Optional<Request> forgottenRelease(Lock lock, int slot, String id) {
+        boolean isOwn = id.startsWith(process) || adopted.contains(id);
+        if (!isOwn || unreleased.contains(id) || leftBehind.contains(id)) {
+            return Optional.empty();
         }
+        Departure departure = vanished.containsKey(id) ? Departure.VANISHED : Departure.UNREPORTED;
+        return Optional.of(new Request.Release(
+                lock.nameOf(slot), id, Long.MAX_VALUE >> 11, lock.keepMillis(departure), departure, "", 0));
     }
 }

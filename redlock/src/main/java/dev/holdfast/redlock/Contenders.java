@@ -14,6 +14,9 @@ final class Contenders {
     final Engine engine;
     final Claims claims;
     final RedlockObserver observer;
+    final AttemptLimit attempts = new AttemptLimit();
+    final Pacing attemptsOfStandbys;
+    final Pacing pollsOfStandbys;
 
     /** Ends each contender that waits or holds. */
     private final Set<Runnable> ends = new HashSet<>();
@@ -30,6 +33,8 @@ final class Contenders {
         this.engine = engine;
         this.claims = claims;
         this.observer = observer;
+        this.attemptsOfStandbys = Pacing.ofAttempts(engine);
+        this.pollsOfStandbys = Pacing.ofPolls(engine);
     }
 
     /** Runs {@code end} when the engine is closed. False if it is closed already. */

@@ -49,6 +49,7 @@ final class Engine {
     // Only tasks use these fields.
     private boolean closed;
     private long largestNumber;
+    private final Congestion congestion;
 
     Engine(List<LockNode> nodes, Duration longestLease, Environment environment, SafetyRules rules, Answers answers) {
         this.nodes = List.copyOf(nodes);
@@ -60,6 +61,7 @@ final class Engine {
         this.servers = nodes.stream().allMatch(ExternalNode.class::isInstance)
                 ? Optional.of(new Servers(rules, nodes.size(), longestLease.toNanos()))
                 : Optional.empty();
+        this.congestion = new Congestion(nodes.size(), quorum, environment.now());
         this.tasks = new Serial(environment);
         this.rounds = new SharedRounds(environment, tasks);
     }
@@ -94,6 +96,11 @@ final class Engine {
 
     String address(int node) {
         return nodes.get(node).address();
+    }
+
+    /** See {@link LockNode#hasSentSince}. */
+    boolean hasSentSince(int node, Tick time) {
+        return nodes.get(node).hasSentSince(time);
     }
 
     Tick now() {
@@ -192,9 +199,15 @@ final class Engine {
             return;
         }
         Tick sent = now();
+        congestion.onRequest(node, sent);
         nodes.get(node).send(request, reply -> {
-            answers.answered(node, request, reply, now().mostSince(sent));
-            run(() -> deliver(node, reply, onReply));
+            Tick received = now();
+            long took = received.mostSince(sent);
+            answers.answered(node, request, reply, took);
+            run(() -> {
+                congestion.onReply(node, reply, took, received);
+                deliver(node, reply, onReply);
+            });
         });
         flushLater();
     }
@@ -213,9 +226,13 @@ final class Engine {
             run(() -> deliver(node, refusal, onReply));
             return;
         }
+        congestion.onRequest(node, sent);
         external(node).vote(request, (reply, voter) -> {
-            answers.answered(node, request, reply, now().mostSince(sent));
+            Tick received = now();
+            long took = received.mostSince(sent);
+            answers.answered(node, request, reply, took);
             run(() -> {
+                congestion.onReply(node, reply, took, received);
                 boolean counts = voter.map(all::voted).orElse(true) || !isVote;
                 // Not NoVote, because the server has carried out the request, and needs the release.
                 deliver(node, counts ? reply : new Reply.Unreachable("another server answered"), onReply);
@@ -226,6 +243,11 @@ final class Engine {
             });
         });
         flushLater();
+    }
+
+    /** See {@link Congestion#delay}. */
+    long congestion() {
+        return congestion.delay(now());
     }
 
     /** Whether the reply counts towards a quorum that a lease or a waiter relies on. */

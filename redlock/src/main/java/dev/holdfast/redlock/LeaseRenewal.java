@@ -281,6 +281,7 @@ final class LeaseRenewal {
         void onReply(int node, Reply reply) {
             Tick now = engine.now();
             unanswered[node]--;
+            claim.onWriteReply(node, sent, reply);
             switch (reply) {
                 case Reply.Done() -> renewed += acknowledge(node, sent, now, sentWith) ? 1 : 0;
                 case Reply.NoVote stored

@@ -25,6 +25,11 @@ public interface LockNode extends AutoCloseable {
     /** Sends the queued requests, now or together with later ones. */
     void flush();
 
+    /** False if no request has left for the node since that time. Then none that has failed since can still arrive. */
+    default boolean hasSentSince(Tick time) {
+        return true;
+    }
+
     /**
      * Notifies the observer of changes of a lock's record, at most once each, while the connection lasts. A
      * notification is a hint to try, never a vote.

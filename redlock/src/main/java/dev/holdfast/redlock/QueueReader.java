@@ -19,11 +19,13 @@ final class QueueReader {
 
     private final Engine engine;
     private final Claims claims;
+    private final Pacing pacing;
 
     /** Requests that leave together share one response and its limit, so each list waits for the one before it. */
     private final AtomicReference<CompletableFuture<?>> lastList = new AtomicReference<>(completedFuture(null));
 
-    QueueReader(Engine engine, Claims claims) {
+    QueueReader(Engine engine, Claims claims, Pacing pacing) {
+        this.pacing = pacing;
         this.engine = engine;
         this.claims = claims;
     }
@@ -74,7 +76,7 @@ final class QueueReader {
     /** Sends the request to all nodes, and returns the first name that the responses of a quorum show. */
     private CompletableFuture<Optional<String>> firstOfQuorum(Request request, Function<Reply, Stream<String>> names) {
         CompletableFuture<Optional<String>> result = new CompletableFuture<>();
-        engine.run(() -> {
+        engine.run(() -> pacing.submit(() -> {
             int[] awaited = {engine.nodes()};
             List<String> shown = new ArrayList<>();
             for (int node = 0; node < engine.nodes(); node++) {
@@ -88,7 +90,7 @@ final class QueueReader {
                     }
                 });
             }
-        });
+        }));
         return result;
     }
 }

@@ -110,7 +110,7 @@ public final class Redlock implements AutoCloseable {
         this.cluster = clusters.equals(Membership.ONE_CLUSTER) ? Optional.empty() : Optional.of(clusters.getFirst());
         this.claims = new Claims(engine, holder, cluster.isPresent());
         this.contenders = new Contenders(engine, claims, observer);
-        this.queues = new QueueReader(engine, claims);
+        this.queues = new QueueReader(engine, claims, contenders.pollsOfStandbys);
         this.quarantine = new Quarantine(engine, clusters, contenders::poll);
         engine.onDoubt(quarantine::recheck);
         engine.onEnd(() -> {
@@ -237,7 +237,7 @@ public final class Redlock implements AutoCloseable {
 
     /**
      * Whether a quorum of nodes shows a waiter for this slot whose standing is better than the given one. That waiter may
-     * be gone, or stand down. Completes within about half a second.
+     * be gone, or stand down. Completes within about half a second, unless the nodes are overloaded.
      *
      * @hidden
      */

@@ -39,6 +39,7 @@ final class SlotContender {
     // Only tasks of the engine use these fields.
     private final boolean onlyFromVanished;
     private final boolean onlyIfOverdue;
+    private final boolean isStandby;
     private final long arrivedAt;
     private final WaitQueue queue;
     private RecordWatch watch;
@@ -98,6 +99,7 @@ final class SlotContender {
         this.notices = notices;
         this.onlyFromVanished = patience instanceof Patience.WhileVanished;
         this.onlyIfOverdue = patience instanceof Patience.WhileVanished(var isSo) && isSo;
+        this.isStandby = patience instanceof Patience.Forever;
         this.wait = patience.longest();
         this.arrivedAt = engine.environment.wallMicros();
         String waiterId = switch (patience) {
@@ -108,7 +110,7 @@ final class SlotContender {
         this.watch = new RecordWatch(engine.rules, engine.nodes());
         this.startedAt = startedAt;
         this.backOffSince = startedAt;
-        this.queue = new WaitQueue(contenders, lock, name, timing, waiterId, onlyFromVanished, this::onObserved);
+        this.queue = new WaitQueue(contenders, lock, name, timing, waiterId, patience, this::onObserved);
     }
 
     /** See {@link Contender#start(Duration)}. */
@@ -198,13 +200,23 @@ final class SlotContender {
         takeableSince = null;
         standingDown = false;
         cancelNext();
-        if (!claims.mayAcquire()) {
+        Runnable submit = () -> contenders.attempts.submit(queue.isJoined(), this::startAttempt);
+        if (isStandby) {
+            contenders.attemptsOfStandbys.submit(submit);
+        } else {
+            submit.run();
+        }
+    }
+
+    private boolean startAttempt() {
+        if (state == State.OVER || !claims.mayAcquire()) {
             finish(new Acquisition.Cancelled());
-            return;
+            return false;
         }
         Claim claim = new Claim(engine, claims, lock, slot, timing);
         String waiter = queue.isJoined() ? queue.waiterId() : "";
         new Attempt(contenders, claim, watch, startedAt, waiter, this::onAcquired, this::onRefused).start();
+        return true;
     }
 
     private void onAcquired(Lease acquired, boolean dirty) {

@@ -58,7 +58,13 @@ final class WaitQueue implements Line.Waiter {
     private final Lock lock;
     private final String name;
     private final LeaseTiming timing;
+    /** Whether the waiter lets all others go first. */
     private final boolean comesLast;
+
+    /** Whether it waits without a deadline, so that its polls can wait too. */
+    private final boolean isStandby;
+
+    private final Runnable catchUp = this::catchUp;
     private final Observer observer;
     private final List<Subscription> subscriptions = new ArrayList<>(0);
     private final int[] ranks;
@@ -69,6 +75,10 @@ final class WaitQueue implements Line.Waiter {
     private volatile boolean joined;
     private long pollEvery;
     private String waiterId;
+
+    /** The id that the nodes have got last; empty before the first poll and after the withdrawal. */
+    private String queuedId = "";
+
     private long headStart;
     private int preference;
     private final BitSet failedPolls = new BitSet(0);
@@ -85,18 +95,18 @@ final class WaitQueue implements Line.Waiter {
 
     private Environment.@Nullable Timer nextFastPoll;
 
-    /** @param comesLast whether the waiter lets all others go first */
     WaitQueue(
             Contenders contenders,
             Lock lock,
             String name,
             LeaseTiming timing,
             String waiterId,
-            boolean comesLast,
+            Patience patience,
             Observer observer) {
         this.contenders = contenders;
         this.engine = contenders.engine;
-        this.comesLast = comesLast;
+        this.comesLast = patience instanceof Patience.WhileVanished;
+        this.isStandby = patience instanceof Patience.Forever;
         this.lock = lock;
         this.name = name;
         this.timing = timing;
@@ -127,7 +137,6 @@ final class WaitQueue implements Line.Waiter {
         if (joined) {
             contenders.left(before);
             contenders.joined(id, this::poll);
-            withdraw(before);
             refreshRank();
         }
     }
@@ -275,19 +284,13 @@ final class WaitQueue implements Line.Waiter {
         contenders.left(waiterId);
         unsubscribe();
         cancelNextPoll();
-        withdraw(waiterId);
+        pollAll();
     }
 
     private void cancelNextPoll() {
         seat.cancel();
         if (nextPoll != null) {
             nextPoll.cancel();
-        }
-    }
-
-    private void withdraw(String id) {
-        for (int node = 0; node < ranks.length; node++) {
-            engine.ask(node, new Request.Withdraw(name, id), _ -> {});
         }
     }
 
@@ -311,8 +314,10 @@ final class WaitQueue implements Line.Waiter {
         cancelNextPoll();
         double jitter = 0.75 + round.chance() / 2;
         // Each poll makes the node count all waiters, and only the first ones must notice soon that a holder has
-        // vanished.
-        pollEvery = timing.pollEvery() * (1 + Math.min(rank() / WAITERS_PER_STEP, MOST_STEPS));
+        // vanished. Overloaded nodes get fewer polls too.
+        int steps =
+                (int) Math.min(Math.max(rank() / WAITERS_PER_STEP, engine.congestion() / Congestion.LEAST), MOST_STEPS);
+        pollEvery = timing.pollEvery() * (1 + steps);
         long next = (long) (pollEvery * jitter);
         if (seesRenewals(round.began)) {
             long latest = POLLS_TO_STAY * timing.pollEvery() - EXPIRY_MARGIN;
@@ -329,17 +334,42 @@ final class WaitQueue implements Line.Waiter {
     }
 
     private void pollAll() {
+        if (isStandby) {
+            contenders.pollsOfStandbys.submit(catchUp);
+        } else {
+            catchUp();
+        }
+    }
+
+    /** Tells all nodes where the waiter stands now, however often that has changed since they heard of it. */
+    private void catchUp() {
+        withdrawOutdatedId();
         for (int node = 0; node < ranks.length; node++) {
-            poll(node);
+            poll(node, _ -> {});
+        }
+    }
+
+    private void withdrawOutdatedId() {
+        if (!queuedId.isEmpty() && !(joined && queuedId.equals(waiterId))) {
+            for (int node = 0; node < ranks.length; node++) {
+                engine.ask(node, new Request.Withdraw(name, queuedId), _ -> {});
+            }
+            queuedId = "";
         }
     }
 
     private void poll(int node) {
-        poll(node, _ -> {});
+        if (isStandby && engine.congestion() > 0) {
+            pollAll();
+        } else {
+            poll(node, _ -> {});
+        }
     }
 
     private void poll(int node, IntConsumer afterReply) {
         if (joined) {
+            withdrawOutdatedId();
+            queuedId = waiterId;
             long stays = POLLS_TO_STAY * pollEvery / 1_000_000;
             BitSet responded = refreshed;
             engine.ask(node, new Request.Observe(name, waiterId, stays), reply -> {

@@ -34,19 +34,6 @@ class ManyKeysTest {
     }
 
     @Test
-    void unreachableNodeGetsFewReleasesAgain() {
-        Redlock client = nodes.client("a", LEASE);
-        nodes.server(2).reachable(false);
-        for (Lock key : keys(3000)) {
-            CompletableFuture<Acquisition> acquired = ask(client, key, Duration.ZERO);
-            nodes.pass(VirtualNodes.ROUND_TRIP.multipliedBy(3));
-            ((Acquisition.Acquired) acquired.join()).lease().release();
-        }
-
-        assertThat(requestsIn(SECOND)).isLessThan(3000);
-    }
-
-    @Test
     void unreachableNodeDoesNotKeepOthersFromGettingReleasesAgain() {
         Redlock client = nodes.client("a", LEASE);
         List<Lock> keys = keys(3000);

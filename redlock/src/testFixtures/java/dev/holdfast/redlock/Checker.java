@@ -155,6 +155,11 @@ final class Checker {
         seen.sent.putIfAbsent(attempt, new Sent(simulation.now, seen.largestToken));
     }
 
+    boolean wasSentSince(int lock, String attempt, long time) {
+        Sent sent = observed[lock].sent.get(attempt);
+        return sent != null && sent.at >= time;
+    }
+
     void stored(String lock, int slot, long number, String owner) {
         observed[Settings.entry(lock)].stored.computeIfAbsent(owner, _ -> new long[simulation.settings.nodes])[slot] =
                 number;

@@ -60,7 +60,7 @@ final class Faults {
             case 3 -> loseSeveral();
             case 4 -> node.takeSnapshot();
             case 5 -> pause(host);
-            case 6 -> node.pausedUntil = until(Count.NODE_PAUSES, 2 * lease);
+            case 6 -> pause(node);
             case 7 -> cutHost(host);
             case 8 -> cutNode(node);
             case 9 -> crash(host);
@@ -74,6 +74,23 @@ final class Faults {
     private long until(Count count, long longest) {
         simulation.statistics.add(count);
         return simulation.now + random.below(longest);
+    }
+
+    private void pause(SimNode node) {
+        if (settings.stalls) {
+            stall(random.below(3 * lease));
+        } else {
+            node.pausedUntil = until(Count.NODE_PAUSES, 2 * lease);
+        }
+    }
+
+    /** Freezes all nodes for this many nanoseconds. */
+    void stall(long nanos) {
+        simulation.statistics.add(Count.STALLS);
+        for (SimNode node : simulation.nodes) {
+            node.pausedUntil = simulation.now + nanos;
+            node.keepsRequests = true;
+        }
     }
 
     private void crash(SimHost host) {
@@ -311,6 +328,7 @@ final class Faults {
         for (SimNode node : simulation.nodes) {
             node.up = true;
             node.pausedUntil = simulation.now;
+            node.keepsRequests = false;
         }
     }
 }

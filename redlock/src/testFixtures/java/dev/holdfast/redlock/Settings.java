@@ -95,6 +95,8 @@ final class Settings {
     final boolean resumes;
     /** Whether waiters have random standings. */
     final boolean standings;
+    /** Whether all nodes stall at times, and also while the applications stop. */
+    final boolean stalls;
 
     private Settings(long seed, Optional<Mistake> mistake, Optional<ClusterScene> scene) {
         this(seed, mistake, scene, Optional.empty(), false);
@@ -165,6 +167,7 @@ final class Settings {
         this.resumes =
                 seed / 16 % 3 != 2 && scene.filter(ClusterScene::isMistake).isEmpty();
         this.standings = seed / 16 % 5 == 3;
+        this.stalls = seed % 4 == 1 && mistake.isEmpty();
     }
 
     /** A lock with the settings of one client. */
@@ -275,7 +278,7 @@ final class Settings {
                         .maxHold()
                         .map(bound -> ", maxHold " + bound.toMillis() + " ms")
                         .orElse("")
-                + (resumes ? ", resumes" : "") + (standings ? ", standings" : "")
+                + (resumes ? ", resumes" : "") + (standings ? ", standings" : "") + (stalls ? ", stalls" : "")
                 + (admitsEarly ? ", early admissions" : "")
                 + (mixedLeases ? ", mixed leases" : "")
                 + (wrongWalls ? ", wrong wall clocks" : "")

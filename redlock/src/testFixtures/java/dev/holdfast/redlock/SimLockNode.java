@@ -15,6 +15,9 @@ import java.util.function.Supplier;
  */
 final class SimLockNode implements LockNode {
 
+    /** In nanoseconds. After a stall, a node may serve new connections for this long before it reads a closed one. */
+    private static final long LATEST_READ = 200_000_000;
+
     private final Simulation simulation;
     private final SimHost host;
     private final int slot;
@@ -48,6 +51,7 @@ final class SimLockNode implements LockNode {
         private boolean broken;
         private long lastArrival;
         private long lastReply;
+        private long readAt;
 
         Connection(SimNode node) {
             this.node = node;
@@ -191,10 +195,26 @@ final class SimLockNode implements LockNode {
             }
         } else if (!call.connection.broken) {
             reply(call, apply(call));
+        } else if (node.keepsRequests) {
+            readAfterStall(call);
         } else if (!simulation.calm && simulation.random.percent(50)) {
             simulation.statistics.add(Count.LATE);
             apply(call);
         }
+    }
+
+    /** The requests of one socket keep their order. */
+    private void readAfterStall(Call call) {
+        Connection closed = call.connection;
+        if (closed.readAt < simulation.now) {
+            closed.readAt = simulation.now + simulation.random.below(LATEST_READ);
+        }
+        simulation.at(closed.readAt, () -> {
+            if (closed.node.up && closed.node.keepsRequests) {
+                simulation.statistics.add(Count.AFTER_STALL);
+                apply(call);
+            }
+        });
     }
 
     private Answer apply(Call call) {

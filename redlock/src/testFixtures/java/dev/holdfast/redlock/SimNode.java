@@ -28,6 +28,10 @@ final class SimNode {
     private final Map<String, List<SimSubscription>> subscriptions = new HashMap<>(4);
     boolean up = true;
     long pausedUntil;
+
+    /** Whether the last pause is a stall, after which the node carries out all that waited in its sockets. */
+    boolean keepsRequests;
+
     long jumpedAt;
     private long clockOffsetMillis;
     private long lostAt = Long.MIN_VALUE / 2;

@@ -138,14 +138,42 @@ final class Simulation {
             runUntil(Math.min(now + settings.lease, recovered));
         }
         checker.checkHeldSince(healed);
+        if (settings.stalls) {
+            stopDuringStall();
+        } else {
+            stopApplications();
+        }
+        runUntil(now + 2 * settings.lease);
+        checkNothingLeft(healed);
+    }
+
+    private void stopApplications() {
         ending = true;
         for (SimHost host : hosts) {
             for (SimApp app : host.apps) {
                 app.stop();
             }
         }
-        runUntil(now + 2 * settings.lease);
-        checkNothingLeft(healed);
+    }
+
+    /** No contender comes afterwards, so each process must remove its entries by itself, within a second. */
+    private void stopDuringStall() {
+        long stalledAt = now;
+        long stall = 4 * settings.longest.toNanos();
+        faults.stall(stall);
+        runUntil(now + random.below(settings.lease));
+        stopApplications();
+        runUntil(stalledAt + stall + 1_000_000_000);
+        for (SimNode node : nodes) {
+            for (int lock = 0; lock < settings.entries(); lock++) {
+                String attempt = node.state
+                        .entry(settings.entryName(lock), node.clockMillis())
+                        .attempt();
+                if (checker.wasSentSince(lock, attempt, stalledAt)) {
+                    throw new Violation(I14, "a failed attempt stayed on node " + node.slot + " after a stall");
+                }
+            }
+        }
     }
 
     private void runUntil(long time) {

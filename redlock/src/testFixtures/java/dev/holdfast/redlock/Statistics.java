@@ -33,6 +33,8 @@ final class Statistics {
         PAUSES("client pauses"),
         CUTS("network cuts"),
         NODE_PAUSES("node pauses"),
+        STALLS("stalls of all nodes"),
+        AFTER_STALL("requests that waited in a closed socket"),
         RESTARTS("node restarts with data"),
         LOSSES("losses of memory"),
         EXTENSIONS("votes extended in a quarantine"),

@@ -4,6 +4,7 @@ import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.ExternalNode;
 import dev.holdfast.redlock.Reply;
 import dev.holdfast.redlock.Request;
+import dev.holdfast.redlock.Tick;
 import java.util.Optional;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
@@ -54,6 +55,11 @@ final class RedisExternalNode implements ExternalNode {
     @Override
     public void flush() {
         locks.flush();
+    }
+
+    @Override
+    public boolean hasSentSince(Tick time) {
+        return locks.hasSentSince(time);
     }
 
     @Override

@@ -27,8 +27,9 @@ import redis.clients.jedis.exceptions.JedisDataException;
  * answer, and then leaves together with all other queued requests. So a single caller needs no switch between threads,
  * and many callers share round trips. Renewals leave first.
  *
- * <p>Answers are matched to calls by their order. If a request is not answered in time, only that request fails. The
- * connection ends when the node stays silent. {@link Timeouts} decides both.
+ * <p>Answers are matched to calls by their order. If a request is not answered in time, only that request fails. If the
+ * node stays silent, a second connection replaces the first one, unless that responds sooner. So an overloaded node gets
+ * no subscriptions again, and its late responses show how slow it is. {@link Timeouts} has the times.
  */
 final class RedisLockNode implements LockNode {
 
@@ -43,10 +44,11 @@ final class RedisLockNode implements LockNode {
 
     private static final long LONGEST_PAUSE = 1_000_000_000;
 
+    private static final String NO_ANSWER = "no answer in time";
+
     private final NodeSet set;
     private final int node;
     private final Environment environment;
-    private final Handshake handshake;
     private final Scripts scripts;
     private final ReplyReader reader;
     private final Serial tasks;
@@ -55,6 +57,7 @@ final class RedisLockNode implements LockNode {
 
     private volatile @Nullable PolledConnection opened;
     private volatile boolean closed;
+    private volatile @Nullable Tick sentAt;
     private volatile Runnable changed = () -> {};
 
     // Only tasks use these fields.
@@ -67,12 +70,18 @@ final class RedisLockNode implements LockNode {
     private final ArrayDeque<NodeCall> inFlight = new ArrayDeque<>();
     private final Subscriptions subscriptions = new Subscriptions(this::subscribe, this::deliver);
     private @Nullable PolledConnection connection;
+    /** Of the present connection, or else of the last one. */
+    private Handshake handshake;
+
     private @Nullable Marker marker;
     /** Why requests fail at once. Null while there is a connection or one is being made. */
     private @Nullable String downReason;
 
     /** In nanoseconds. The pause before the next attempt to connect. */
     private long pause = FIRST_PAUSE;
+
+    /** Whether an attempt to connect runs, or the pause before one. */
+    private boolean isConnecting;
 
     private boolean started;
     private final Timeouts timeouts;
@@ -121,6 +130,12 @@ final class RedisLockNode implements LockNode {
     }
 
     @Override
+    public boolean hasSentSince(Tick time) {
+        Tick last = sentAt;
+        return last != null && last.mostSince(time) >= 0;
+    }
+
+    @Override
     public Subscription subscribe(String lock, Runnable missed, Consumer<Reply.Observed> observer) {
         String name = set.keys().entry(lock);
         var added = new Subscriptions.Observer(missed, observer);
@@ -155,24 +170,41 @@ final class RedisLockNode implements LockNode {
      * any exception means that the node is unreachable.
      */
     private void open() {
+        PolledConnection fresh = null;
         try {
-            PolledConnection fresh = PolledConnection.open(set.nodes().get(node), set.security(), reader);
-            opened = fresh;
-            Optional<Marker> admitted = handshake.perform(fresh.commands());
-            tasks.run(() -> begin(fresh, admitted));
+            PolledConnection connected = PolledConnection.open(set.nodes().get(node), set.security(), reader);
+            opened = connected;
+            fresh = connected;
+            Handshake checked = new Handshake(set, node);
+            Optional<Marker> admitted = checked.perform(connected.commands());
+            tasks.run(() -> begin(connected, checked, admitted));
         } catch (RuntimeException | Error e) {
-            abortOpened();
-            tasks.run(() -> fail(e));
+            Optional.ofNullable(fresh).ifPresent(PolledConnection::abort);
+            tasks.run(() -> onConnectFailure(e));
         }
     }
 
     // Everything below runs in tasks.
 
-    private void begin(PolledConnection fresh, Optional<Marker> admitted) {
-        if (closed) {
+    private void onConnectFailure(Throwable e) {
+        isConnecting = false;
+        if (connection == null) {
+            downReason = null;
+            fail(e);
+        } else {
+            connectLater();
+        }
+    }
+
+    private void begin(PolledConnection fresh, Handshake checked, Optional<Marker> admitted) {
+        isConnecting = false;
+        if (closed || (connection != null && (!isSilent(environment.now()) || connection.hasUnread()))) {
             fresh.abort();
             return;
         }
+        endConnection(NO_ANSWER);
+        downReason = null;
+        handshake = checked;
         connection = fresh;
         try {
             fresh.listen(
@@ -194,26 +226,44 @@ final class RedisLockNode implements LockNode {
         if (connection == null && downReason != null) {
             return; // It has ended already, with a better reason.
         }
+        downReason = reason;
+        endConnection(reason);
+        forEachPending(pending -> answer(pending, new Reply.Unreachable(reason)));
+        renewals.clear();
+        queued.clear();
+        deliver(changed);
+        if (!closed && !isConnecting) {
+            connectLater();
+        }
+    }
+
+    /** Fails the requests that have been sent. */
+    private void endConnection(String reason) {
         PolledConnection ended = connection;
         connection = null;
         marker = null;
-        downReason = reason;
-        urgent.forEach(call -> call.requests.forEach(pending -> answer(pending, new Reply.Unreachable(reason))));
-        forEachPending(pending -> answer(pending, new Reply.Unreachable(reason)));
-        renewals.clear();
-        inFlight.clear();
-        urgent.clear();
-        queued.clear();
+        for (ArrayDeque<NodeCall> calls : List.of(urgent, inFlight)) {
+            calls.forEach(call -> call.requests.forEach(pending -> answer(pending, new Reply.Unreachable(reason))));
+            calls.clear();
+        }
         subscriptions.onDisconnected();
         if (ended != null) {
             ended.abort();
         }
-        deliver(changed);
-        if (!closed) {
-            long jittered = (long) (pause * (0.5 + environment.random().nextDouble() / 2));
-            pause = Math.min(2 * pause, LONGEST_PAUSE);
-            environment.after(jittered, () -> tasks.run(this::connect));
-        }
+    }
+
+    private void connectLater() {
+        isConnecting = true;
+        long jittered = (long) (pause * (0.5 + environment.random().nextDouble() / 2));
+        pause = Math.min(2 * pause, LONGEST_PAUSE);
+        environment.after(
+                jittered,
+                () -> tasks.run(() -> {
+                    isConnecting = false;
+                    if (connection == null) {
+                        connect();
+                    }
+                }));
     }
 
     private void fail(Throwable e) {
@@ -257,12 +307,13 @@ final class RedisLockNode implements LockNode {
     }
 
     private void connect() {
-        if (!closed) {
+        if (!closed && !isConnecting) {
+            isConnecting = true;
             downReason = null;
             try {
                 Thread.ofPlatform().daemon().name("holdfast-connect-" + node).start(this::open);
             } catch (OutOfMemoryError noThread) {
-                fail(noThread); // Otherwise no further attempt would follow.
+                onConnectFailure(noThread); // Otherwise no further attempt would follow.
             }
         }
     }
@@ -279,8 +330,10 @@ final class RedisLockNode implements LockNode {
     }
 
     private void write(NodeConnection to, NodeCall call) {
+        Tick now = environment.now();
+        sentAt = now;
         if (inFlight.isEmpty()) {
-            timeouts.restartSilence(environment.now());
+            timeouts.restartSilence(now);
         }
         checkLater();
         try {
@@ -381,6 +434,8 @@ final class RedisLockNode implements LockNode {
     }
 
     private void onReplies(NodeCall call, Object answer) {
+        Tick now = environment.now();
+        timeouts.onResponse(call.requests.getFirst().age.elapsed(now), now);
         Object answers = answer;
         Optional<Voter> voter = Optional.empty();
         if (set.external() && call.isOnLocks() && call.marker != null && answer instanceof List<?> vote) {
@@ -440,14 +495,15 @@ final class RedisLockNode implements LockNode {
         if (!checkIsDue) {
             checkIsDue = true;
             Tick now = environment.now();
-            environment.after(Timeouts.CHECK_EVERY, () -> tasks.run(() -> check(now)));
+            long delay = timeouts.untilCheck();
+            environment.after(delay, () -> tasks.run(() -> check(now, delay)));
         }
     }
 
-    private void check(Tick setAt) {
+    private void check(Tick setAt, long delay) {
         checkIsDue = false;
         Tick now = environment.now();
-        long stalled = timeouts.onCheck(setAt, now);
+        long stalled = timeouts.onCheck(setAt, delay, now);
         if (stalled > 0) {
             forEachPending(pending -> pending.age.skip(stalled, now));
         }
@@ -461,7 +517,7 @@ final class RedisLockNode implements LockNode {
 
     private void failOverdue(Tick now) {
         boolean isConnected = connection != null;
-        String reason = isConnected ? "no answer in time" : whyNotConnected();
+        String reason = isConnected ? NO_ANSWER : whyNotConnected();
         forEachPending(pending -> {
             if (pending.age.elapsed(now) >= timeouts.of(pending.request, isConnected)) {
                 answer(pending, new Reply.Unreachable(reason));
@@ -469,10 +525,15 @@ final class RedisLockNode implements LockNode {
         });
         renewals.removeIf(pending -> pending.answered);
         queued.removeIf(pending -> pending.answered);
-        if (!inFlight.isEmpty() && timeouts.isSilent(now)) {
-            timeouts.backOff(now);
+        if (isSilent(now) && timeouts.isGone(now)) {
             disconnect(reason);
+        } else if (isSilent(now)) {
+            connect();
         }
+    }
+
+    private boolean isSilent(Tick now) {
+        return !inFlight.isEmpty() && timeouts.isSilent(now);
     }
 
     private String whyNotConnected() {

@@ -9,20 +9,23 @@ import dev.holdfast.redlock.Tick;
  */
 final class Timeouts {
 
-    /** How often unanswered requests are checked. A timeout may be noticed this much later. */
-    static final long CHECK_EVERY = 50_000_000;
+    /** How often unanswered requests are usually checked. A timeout may be noticed this much later. */
+    private static final long CHECK_EVERY = 50_000_000;
 
-    /** The connection ends when a node that owes responses has been silent for this long. */
+    /** A second connection is tried when a node that owes responses has been silent for this long. */
     private static final long SILENCE = 500_000_000;
 
-    /**
-     * Each such end doubles all timeouts, up to this factor. A node that is only overloaded would otherwise get the
-     * handshakes, subscriptions and retries of all its clients, again and again.
-     */
-    private static final int GREATEST_BACKOFF = 4;
+    /** The connection ends after this silence, even if no other one responds. */
+    private static final long LONGEST_SILENCE = 5_000_000_000L;
 
-    /** This long after the last such end, the timeouts are as at first. */
-    private static final long BACKOFF_LASTS = 60_000_000_000L;
+    /**
+     * Slow responses raise all other timeouts, up to this factor. A node that is only overloaded would otherwise do all
+     * its work in vain, and get the retries too.
+     */
+    private static final int GREATEST_BACKOFF = 8;
+
+    /** This long after the last such response, the timeouts are as at first. */
+    private static final long BACKOFF_LASTS = 20_000_000_000L;
 
     /** A reader that is later than this may have failed, and a new connection starts another. */
     private static final long LONGEST_READ_DELAY = 3_000_000_000L;
@@ -41,16 +44,22 @@ final class Timeouts {
         silence.restart(now);
     }
 
+    /** The checks of a slow node would otherwise take a good part of a small CPU share. */
+    long untilCheck() {
+        return backoff * CHECK_EVERY;
+    }
+
     /**
      * Call it first in each check.
      *
+     * @param delay for which the timer was set
      * @return how long this process was frozen or lacked CPU since the timer was set, which is not the node's fault
      */
-    long onCheck(Tick setAt, Tick now) {
+    long onCheck(Tick setAt, long delay, Tick now) {
         if (now.leastSince(backedOffAt) >= BACKOFF_LASTS) {
             backoff = 1;
         }
-        long late = now.mostSince(setAt) - CHECK_EVERY;
+        long late = now.mostSince(setAt) - delay;
         long stalled = late > 2 * CHECK_EVERY ? late : 0;
         silence.skip(stalled, now);
         return stalled;
@@ -71,9 +80,16 @@ final class Timeouts {
         return silence.elapsed(now) >= backoff * SILENCE;
     }
 
-    /** The connection ends because of the node's silence. */
-    void backOff(Tick now) {
-        backoff = Math.min(2 * backoff, GREATEST_BACKOFF);
-        backedOffAt = now;
+    boolean isGone(Tick now) {
+        return silence.elapsed(now) >= LONGEST_SILENCE;
+    }
+
+    /** A response has come this many nanoseconds after its request. The next one may take twice as long. */
+    void onResponse(long took, Tick now) {
+        int needed = (int) Math.min(Math.ceilDiv(2 * took, SILENCE), GREATEST_BACKOFF);
+        if (needed >= backoff) {
+            backoff = needed;
+            backedOffAt = now;
+        }
     }
 }

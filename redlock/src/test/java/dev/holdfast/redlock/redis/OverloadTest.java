@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.redlock.Reply;
 import dev.holdfast.redlock.Request;
+import dev.holdfast.redlock.Tick;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,19 +23,29 @@ class OverloadTest {
     private final SkippingClock clock = new SkippingClock();
     private final AtomicInteger changes = new AtomicInteger();
     private RedisCluster redis;
+    private CutProxy proxy;
     private RedisLockNode node;
 
     @BeforeEach
     void connect() throws Exception {
         redis = new RedisCluster(1, Duration.ofSeconds(10));
-        node = new RedisLockNode(redis.set(), 0, clock, new ReplyReader());
+        proxy = new CutProxy(redis.server(0).endpoint());
+        NodeSet set = NodeSet.managed(
+                "test",
+                redis.set().uid(),
+                List.of(proxy.endpoint()),
+                redis.set().maxLease(),
+                false,
+                NodeSet.Security.none());
+        node = new RedisLockNode(set, 0, clock, new ReplyReader());
         node.observe(changes::incrementAndGet);
         awaitConnection();
     }
 
     @AfterEach
-    void close() {
+    void close() throws Exception {
         node.close();
+        proxy.close();
         redis.close();
     }
 
@@ -50,23 +61,37 @@ class OverloadTest {
         return reply;
     }
 
-    /** Returns how long a request waits for a node that does not respond. */
-    private Duration timeout() throws Exception {
-        redis.server(0).freeze();
-        long begin = System.nanoTime();
+    @Test
+    void slowNodeKeepsItsConnectionAndGetsMoreTime() throws Exception {
+        proxy.delay(400);
+
         assertThat(send(new Request.Status("nonce")).get()).isEqualTo(new Reply.Unreachable("no answer in time"));
-        Duration waited = Duration.ofNanos(System.nanoTime() - begin);
-        await().until(() -> changes.get() > 0);
-        redis.server(0).thaw();
-        awaitConnection();
-        return waited;
+
+        await().until(() -> send(new Request.Status("nonce")).get() instanceof Reply.Admitted);
+        assertThat(changes).hasValue(0);
     }
 
     @Test
-    void eachReconnectionToASilentNodeDoublesItsTimeout() throws Exception {
-        assertThat(timeout()).isGreaterThanOrEqualTo(Duration.ofMillis(500));
-        assertThat(timeout()).isGreaterThanOrEqualTo(Duration.ofSeconds(1));
-        assertThat(timeout()).isGreaterThanOrEqualTo(Duration.ofSeconds(2));
+    void silentConnectionIsReplacedWithoutAnOutage() throws Exception {
+        proxy.forget();
+
+        assertThat(send(new Request.Status("nonce")).get()).isEqualTo(new Reply.Unreachable("no answer in time"));
+
+        await().until(() -> send(new Request.Status("nonce")).get() instanceof Reply.Admitted);
+        assertThat(changes).hasValue(1);
+    }
+
+    @Test
+    void requestThatFailsWithoutAConnectionCountsAsUnsent() throws Exception {
+        Tick connected = clock.now();
+        redis.server(0).freeze();
+        send(new Request.Status("nonce")).get();
+        assertThat(node.hasSentSince(connected)).isTrue();
+        await().atMost(Duration.ofSeconds(30)).until(() -> changes.get() > 0);
+
+        Tick disconnected = clock.now();
+        assertThat(send(new Request.Status("nonce")).get()).isInstanceOf(Reply.Unreachable.class);
+        assertThat(node.hasSentSince(disconnected)).isFalse();
     }
 
     @Test

@@ -19,24 +19,26 @@ class TimeoutsTest {
     }
 
     private long timeoutAt(long seconds) {
-        timeouts.onCheck(at(seconds), at(seconds));
+        timeouts.onCheck(at(seconds), 0, at(seconds));
         return timeouts.of(REQUEST, true);
     }
 
     @Test
-    void backoffIsBoundedAndEndsAMinuteAfterTheLastSilence() {
-        for (int second = 1; second <= 5; second++) {
-            timeouts.backOff(at(second));
-        }
+    void timeoutIsTwiceTheSlowestRecentResponse() {
+        timeouts.onResponse(USUAL / 2, at(1));
+        assertThat(timeoutAt(1)).isEqualTo(USUAL);
 
-        assertThat(timeoutAt(64)).isEqualTo(4 * USUAL);
-        assertThat(timeoutAt(65)).isEqualTo(USUAL);
+        timeouts.onResponse(2 * USUAL, at(2));
+        timeouts.onResponse(USUAL, at(3));
+        assertThat(timeoutAt(21)).isEqualTo(4 * USUAL);
+        assertThat(timeoutAt(22)).isEqualTo(USUAL);
     }
 
     @Test
-    void requestWithoutAConnectionKeepsItsTimeout() {
-        timeouts.backOff(at(1));
+    void backoffIsBoundedAndNeedsAConnection() {
+        timeouts.onResponse(100 * USUAL, at(1));
 
+        assertThat(timeouts.of(REQUEST, true)).isEqualTo(8 * USUAL);
         assertThat(timeouts.of(REQUEST, false)).isEqualTo(USUAL);
     }
 }

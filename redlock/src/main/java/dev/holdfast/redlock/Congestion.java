@@ -1,0 +1,79 @@
+package dev.holdfast.redlock;
+
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.stream.Stream;
+
+/**
+ * How long requests wait because the nodes or this process lack CPU. As in TCP Vegas, that is the time of a response less
+ * that of the fastest one, so a distant node does not count as slow. All times are in nanoseconds. Only tasks use it.
+ */
+final class Congestion {
+
+    /** A shorter delay counts as none. */
+    static final long LEAST = Duration.ofMillis(200).toNanos();
+
+    private static final long GREATEST = Duration.ofSeconds(2).toNanos();
+
+    /** A delay fades by this part of the time since, because the work that has waited would bring it back at once. */
+    private static final int FADING = 4;
+
+    private final Node[] nodes;
+    private final int quorum;
+
+    Congestion(int nodes, int quorum, Tick now) {
+        this.nodes = Stream.generate(() -> new Node(now)).limit(nodes).toArray(Node[]::new);
+        this.quorum = quorum;
+    }
+
+    void onRequest(int node, Tick now) {
+        Node to = nodes[node];
+        if (to.owed++ == 0) {
+            to.silentSince = now;
+        }
+    }
+
+    void onReply(int node, Reply reply, long took, Tick now) {
+        Node from = nodes[node];
+        from.owed--;
+        if (!(reply instanceof Reply.Unreachable)) {
+            from.silentSince = now;
+            // A refusal may come without a round trip.
+            from.fastest = reply instanceof Reply.NoVote ? from.fastest : Math.min(from.fastest, took);
+            long delay = Math.min(took - from.fastest, GREATEST);
+            if (delay >= LEAST && delay >= from.faded(now)) {
+                from.peak = delay;
+                from.peakAt = now;
+            }
+        }
+    }
+
+    /** The recent delay of a quorum, or 0. */
+    long delay(Tick now) {
+        long[] delays = new long[nodes.length];
+        for (int node = 0; node < delays.length; node++) {
+            Node each = nodes[node];
+            long silence = each.owed > 0 ? now.leastSince(each.silentSince) - each.fastest : 0;
+            delays[node] = Math.max(each.faded(now), Math.min(silence, GREATEST));
+        }
+        Arrays.sort(delays);
+        return delays[quorum - 1] < LEAST ? 0 : delays[quorum - 1];
+    }
+
+    private static final class Node {
+        private long fastest = Long.MAX_VALUE / 2;
+        private long peak;
+        private Tick peakAt;
+        private int owed;
+        private Tick silentSince;
+
+        Node(Tick now) {
+            this.peakAt = now;
+            this.silentSince = now;
+        }
+
+        long faded(Tick now) {
+            return peak - now.leastSince(peakAt) / FADING;
+        }
+    }
+}

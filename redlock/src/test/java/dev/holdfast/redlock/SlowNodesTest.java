@@ -1,0 +1,148 @@
+package dev.holdfast.redlock;
+
+import static dev.holdfast.redlock.Asking.ask;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+/** The engine leaves slow nodes time for renewals and releases. */
+class SlowNodesTest {
+
+    private static final Duration LEASE = Duration.ofSeconds(10);
+    private static final Duration SLOW = Duration.ofSeconds(1);
+    private static final Lock LOCK = Lock.named("payments", LEASE);
+
+    private final VirtualNodes nodes = VirtualNodes.withFixedLatency();
+    private final Redlock a = nodes.client("a", LEASE);
+    private final List<Request> sent = new ArrayList<>();
+
+    private List<CompletableFuture<Acquisition>> askForKeys(int count) {
+        return IntStream.range(0, count)
+                .mapToObj(key -> ask(a, Lock.key("orders/" + key, LEASE), Duration.ZERO))
+                .toList();
+    }
+
+    private Lease hold(Redlock client) {
+        CompletableFuture<Acquisition> held = ask(client, LOCK, Duration.ZERO);
+        nodes.pass(Duration.ofMillis(10));
+        return ((Acquisition.Acquired) held.join()).lease();
+    }
+
+    private long count(Class<? extends Request> kind) {
+        return sent.stream().filter(kind::isInstance).count();
+    }
+
+    @Test
+    void releaseWaitsBehindFewAcquisitionsAndEachKeyCostsOne() {
+        Lease lease = hold(a);
+        nodes.server(0).onCall(sent::addAll);
+        List<CompletableFuture<Acquisition>> asked = askForKeys(2000);
+        lease.release();
+
+        assertThat(sent).hasSize(AttemptLimit.MOST + 1).last().isInstanceOf(Request.Release.class);
+        nodes.pass(Duration.ofSeconds(1));
+        assertThat(asked).allMatch(result -> result.join() instanceof Acquisition.Acquired);
+        assertThat(count(Request.Acquire.class)).isEqualTo(2000);
+    }
+
+    @Test
+    void contenderThatWithdrawsBeforeItsAttemptSendsNothing() {
+        nodes.server(0).onCall(sent::addAll);
+        askForKeys(2000).reversed().forEach(result -> result.cancel(false));
+        nodes.pass(Duration.ofSeconds(1));
+
+        assertThat(count(Request.Acquire.class)).isEqualTo(AttemptLimit.MOST);
+    }
+
+    @Test
+    void waiterGoesBeforeNewContenders() {
+        Lease lease = hold(nodes.client("b", LEASE));
+        CompletableFuture<Acquisition> waiting = ask(a, LOCK, Contender.FOREVER);
+        nodes.pass(Duration.ofSeconds(1));
+        List<CompletableFuture<Acquisition>> asked = askForKeys(2000);
+
+        lease.release();
+        nodes.pass(VirtualNodes.ROUND_TRIP.multipliedBy(4));
+
+        assertThat(waiting).isCompleted();
+        assertThat(asked.getLast()).isNotDone();
+    }
+
+    /** Another process holds these locks, and this one waits for all of them. */
+    private List<CompletableFuture<Acquisition>> standBy(int locks, List<Lease> held) {
+        Redlock holder = nodes.client("b", LEASE);
+        List<Lock> all = IntStream.range(0, locks)
+                .mapToObj(lock -> Lock.named("election-" + lock, LEASE))
+                .toList();
+        all.forEach(lock ->
+                ask(holder, lock, Duration.ZERO).thenAccept(it -> held.add(((Acquisition.Acquired) it).lease())));
+        nodes.pass(Duration.ofMillis(10));
+        nodes.server(0).onCall(sent::addAll);
+        return all.stream().map(lock -> ask(a, lock, Contender.FOREVER)).toList();
+    }
+
+    private long pollsOfAMinute(Duration roundTrip) {
+        nodes.respondAfter(roundTrip);
+        nodes.pass(Duration.ofSeconds(40));
+        sent.clear();
+        nodes.pass(Duration.ofMinutes(1));
+        return count(Request.Observe.class);
+    }
+
+    @Test
+    void standbysPollSlowNodesRarelyWhileAllLeasesAreRenewed() {
+        List<Lease> held = new ArrayList<>();
+        standBy(50, held);
+
+        long usual = pollsOfAMinute(VirtualNodes.ROUND_TRIP);
+
+        assertThat(pollsOfAMinute(SLOW)).isLessThan(usual / 20);
+        assertThat(held).hasSize(50).allMatch(Lease::isHeld);
+        assertThat(pollsOfAMinute(VirtualNodes.ROUND_TRIP)).isGreaterThan(usual * 9 / 10);
+    }
+
+    @Test
+    void distantNodesAreNotSlow() {
+        nodes.respondAfter(Duration.ofMillis(400));
+        Redlock distant = nodes.client("distant", LEASE);
+        nodes.pass(Duration.ofSeconds(5));
+
+        List<CompletableFuture<Acquisition>> asked = IntStream.range(0, 50)
+                .mapToObj(lock -> ask(distant, Lock.named("election-" + lock, LEASE), Contender.FOREVER))
+                .toList();
+        nodes.pass(Duration.ofMillis(410));
+
+        assertThat(asked).allMatch(CompletableFuture::isDone);
+    }
+
+    @Test
+    void standbyOfOneLockAcquiresFromSlowNodesAtOnce() {
+        List<Lease> held = new ArrayList<>();
+        List<CompletableFuture<Acquisition>> waiting = standBy(1, held);
+        pollsOfAMinute(SLOW);
+
+        held.forEach(Lease::release);
+        nodes.pass(SLOW.plusMillis(10));
+
+        assertThat(waiting).allMatch(CompletableFuture::isDone);
+    }
+
+    @Test
+    void standbysOfManyLocksAcquireThemFromSlowNodesOneAfterAnother() {
+        List<Lease> held = new ArrayList<>();
+        List<CompletableFuture<Acquisition>> waiting = standBy(50, held);
+        pollsOfAMinute(SLOW);
+
+        held.forEach(Lease::release);
+        nodes.pass(SLOW.multipliedBy(2));
+
+        assertThat(waiting).filteredOn(CompletableFuture::isDone).hasSizeLessThan(25);
+        nodes.pass(Duration.ofSeconds(20));
+        assertThat(waiting).allMatch(result -> result.getNow(null) instanceof Acquisition.Acquired);
+    }
+}
