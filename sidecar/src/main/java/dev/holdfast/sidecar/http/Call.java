@@ -52,6 +52,7 @@ final class Call {
     private final boolean reportsKill;
     private final boolean reportsFailedStart;
     private final boolean runsOnce;
+    private final boolean cancels;
     private final List<Runnable> atEnd = new ArrayList<>(4);
     private Optional<WorkerHeaders> worker = Optional.empty();
     private @Nullable Buffer body;
@@ -76,6 +77,7 @@ final class Call {
         this.reportsKill = "killed".equals(supervisor);
         this.reportsFailedStart = request.headers().contains("Holdfast-Failed");
         this.runsOnce = request.headers().contains("Holdfast-Once");
+        this.cancels = request.headers().contains("Holdfast-Cancel");
         this.endsConnection = request.version() == HttpVersion.HTTP_1_0
                 || request.headers().contains(HttpHeaders.CONNECTION, HttpHeaders.CLOSE, true);
         request.response().endHandler(_ -> end()).closeHandler(_ -> end()).exceptionHandler(_ -> end());
@@ -107,6 +109,11 @@ final class Call {
     /** Whether the caller is a holdfast-run that ends after one term. */
     boolean runsOnce() {
         return runsOnce;
+    }
+
+    /** Whether a client cancels its earlier request for keys. An older sidecar reads it as a request without a wait. */
+    boolean cancels() {
+        return cancels;
     }
 
     /** Whether the program of holdfast-run has failed at its last start. */

@@ -59,6 +59,7 @@ final class LockWorkers implements WorkerHost {
 
     private long wakeUps;
     private int standbyChecks;
+    private boolean isChecking;
     private long timer = -1;
     private long timerAt = Long.MAX_VALUE;
 
@@ -286,9 +287,16 @@ final class LockWorkers implements WorkerHost {
 
     @Override
     public void checkForStandby(Consumer<Boolean> result) {
+        if (isChecking) {
+            return; // Overloaded nodes may take longer than the time between two checks.
+        }
+        isChecking = true;
         boolean waitsForOwn = lacksCpu.getAsBoolean() && standbyChecks++ < CHECKS_WHILE_STARVED;
         first.isBetterWaiting(waitsForOwn ? Standing.DEGRADED : Standing.FAILING)
-                .thenAccept(isWaiting -> later(() -> result.accept(isWaiting)));
+                .thenAccept(isWaiting -> later(() -> {
+                    isChecking = false;
+                    result.accept(isWaiting);
+                }));
     }
 
     @Override

@@ -119,7 +119,9 @@ final class MutexRoutes {
                 "requestId");
         Terms terms = terms(body, mutex);
         Optional<Digest> id = body.text("requestId").map(text -> Requests.id(mutex.lock(), key, text));
-        if (call.mayWait()) {
+        if (call.cancels()) {
+            cancel(call, mutex, terms, id);
+        } else if (call.mayWait()) {
             acquire(call, mutex, caller -> mutex.acquire(key, terms, caller), terms, id, mutex.now());
         }
     }
@@ -138,9 +140,27 @@ final class MutexRoutes {
                 KeyGroup.sorted(body.texts("keys").stream().map(Key::new).toList());
         Terms terms = terms(body, mutex);
         Optional<Digest> id = body.text("requestId").map(text -> Requests.id(mutex.lock(), keys, text));
-        if (call.mayWait()) {
+        if (call.cancels()) {
+            cancel(call, mutex, terms, id);
+        } else if (call.mayWait()) {
             acquire(call, mutex, caller -> mutex.acquireAll(keys, terms, caller), terms, id, mutex.now());
         }
+    }
+
+    /** The hang-up of the earlier request may come later than this one, and so may that request itself. */
+    private void cancel(Call call, Mutex mutex, Terms terms, Optional<Digest> id) {
+        Digest known = id.orElseThrow(
+                () -> new BadRequestException("Holdfast-Cancel needs the requestId of the request to cancel"));
+        requests.cancel(known, terms, mutex.now()).ifPresent(outcome -> {
+            if (!outcome.complete(new Outcome.Cancelled())) {
+                outcome.thenAccept(result -> {
+                    if (result instanceof Outcome.Acquired(var lease)) {
+                        lease.giveBack();
+                    }
+                });
+            }
+        });
+        call.response().setStatusCode(204).end();
     }
 
     /** Starts to acquire the key or the keys of a request. */
@@ -203,8 +223,11 @@ final class MutexRoutes {
                 switch (known.orElse(null)) {
                     case Outcome.Acquired(var lease)
                     when !lease.givenBack().isDone() -> answer(call, 200, lease, mutex, asked);
-                    case Outcome.Refused _, Outcome.KeyRefused _, Outcome.Full _, Outcome.Stopping _ ->
-                        call.refuse(refusal(known.orElseThrow(), mutex));
+                    case Outcome.Refused _,
+                            Outcome.KeyRefused _,
+                            Outcome.Full _,
+                            Outcome.Stopping _,
+                            Outcome.Cancelled _ -> call.refuse(refusal(known.orElseThrow(), mutex));
                     case null, default -> {
                         // The earlier caller hung up while it waited, or without reading the answer.
                         requests.forget(id, earlier);
@@ -313,6 +336,7 @@ final class MutexRoutes {
             case Outcome.Refused(Acquisition.NoQuorum none) -> Problem.unavailable(none.toString());
             case Outcome.Refused(Acquisition.Cancelled _), Outcome.Stopping _ ->
                 Problem.unavailable("the sidecar is shutting down");
+            case Outcome.Cancelled _ -> Problem.unavailable("another request has cancelled this one");
             case Outcome.KeyRefused(var key, var reason) -> {
                 Problem problem = refusal(new Outcome.Refused(reason), mutex);
                 if (problem.status() == 409) {

@@ -91,12 +91,22 @@ final class Requests {
         if (!current.remove(id, request)) {
             return false;
         }
-        ended.put(id, end);
+        add(id, end);
+        return true;
+    }
+
+    /** Refuses this id from now on, as after the end of its lease. Returns the outcome of its request, if that is current. */
+    synchronized Optional<CompletableFuture<Outcome>> cancel(Digest id, Terms terms, Tick now) {
+        add(id, new Ended(terms, now));
+        return Optional.ofNullable(current.remove(id)).map(Remembered::outcome);
+    }
+
+    private void add(Digest id, Ended end) {
+        ended.putLast(id, end);
         while (!ended.isEmpty()
                 && (ended.size() > MOST_ENDED || ended.firstEntry().getValue().isOver(end.at()))) {
             ended.pollFirstEntry();
         }
-        return true;
     }
 
     /** Forgets a request of whose outcome no caller knows, so that it can be sent again. */

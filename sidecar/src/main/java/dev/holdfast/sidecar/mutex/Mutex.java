@@ -324,5 +324,8 @@ public final class Mutex {
 
         /** This process is stopping. */
         record Stopping() implements Outcome {}
+
+        /** The caller has cancelled the request with another one. */
+        record Cancelled() implements Outcome {}
     }
 }

@@ -174,6 +174,33 @@ class UnreadAnswersTest extends TwoPods {
         return answer.toString();
     }
 
+    private String cancel(String key, String body) throws IOException {
+        try (Socket caller = ask(key, "Holdfast-Cancel: true\r\nConnection: close\r\n", body)) {
+            return new String(caller.getInputStream().readAllBytes(), StandardCharsets.US_ASCII);
+        }
+    }
+
+    @Test
+    void cancellationReleasesTheKeyOfItsRequest() throws Exception {
+        pods.take(pods.portOfA, "cancelled", "{\"requestId\":\"job-1\",\"autoRenew\":true}");
+
+        assertThat(cancel("cancelled", "{\"requestId\":\"job-2\"}")).startsWith("HTTP/1.1 204");
+        assertThat(pods.held()).isPresent();
+        assertThat(cancel("cancelled", "{\"requestId\":\"job-1\"}")).startsWith("HTTP/1.1 204");
+        assertThat(pods.held()).isEmpty();
+    }
+
+    @Test
+    void requestThatArrivesAfterItsCancellationAcquiresNothing() throws Exception {
+        String body = "{\"requestId\":\"job-3\"}";
+        cancel("overtaken", body);
+
+        assertThat(pods.post(pods.portOfA, ACQUIRE.formatted("overtaken"), body).statusCode())
+                .isEqualTo(409);
+        assertThat(pods.held()).isEmpty();
+        assertThat(cancel("overtaken", "{}")).contains(" 400 ", "needs the requestId");
+    }
+
     @Test
     void repeatedRequestGetsTheSameLease() throws Exception {
         String body = "{\"requestId\":\"job-7\",\"leaseDuration\":\"1s\"}";

@@ -169,7 +169,7 @@ public final class SidecarProcess implements AutoCloseable {
     }
 
     /** The metrics, as Prometheus scrapes them. */
-    String metrics() throws IOException, InterruptedException {
+    public String metrics() throws IOException, InterruptedException {
         URI uri = URI.create("http://127.0.0.1:" + (port + 1) + "/metrics");
         return client.send(HttpRequest.newBuilder(uri).build(), HttpResponse.BodyHandlers.ofString())
                 .body();
