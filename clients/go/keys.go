@@ -21,6 +21,7 @@ const (
 	longestKept       = 24 * time.Hour
 	pingTimeout       = 5 * time.Second
 	mostLateResponses = 3
+	mostKeys          = 16 // of one call
 )
 
 // An Option changes how keys are acquired.
@@ -116,6 +117,9 @@ func (c *Client) WithKeys(ctx context.Context, lock string, keys []string, work 
 // A heldKey finds the term of outer work in a context.
 type heldKey struct{ url, lock, name string }
 
+// A holder finds the term of the innermost work under any key.
+type holder struct{ url string }
+
 func (c *Client) hold(ctx context.Context, lock string, names []string, k keyRequest, options []Option, work func(context.Context, *term, response) error) error {
 	for _, name := range names {
 		if outer, ok := ctx.Value(heldKey{c.url, lock, name}).(*term); ok && outer.validFor() > 0 {
@@ -132,14 +136,21 @@ func (c *Client) hold(ctx context.Context, lock string, names []string, k keyReq
 		return fmt.Errorf("%w: TryWithKey does not wait; remove Wait, or call WithKey", ErrRefused)
 	}
 	k.name = lock + "/" + strings.Join(names, ",")
+	k.begun = clock.Now()
+	if outer, ok := ctx.Value(holder{c.url}).(*term); ok {
+		k.isNested = outer.validFor() > 0
+	}
 	acquire := c.acquire
 	if k.isTry {
 		acquire = c.tryAcquire
 	}
-	t, r, err := acquire(ctx, k)
-	if err != nil {
-		return err
+	q := queueOf(c.url)
+	o := q.acquire(ctx, k, acquire)
+	if o.err != nil {
+		return o.err
 	}
+	defer q.free(k.size())
+	t, r := o.term, o.response
 	deletion := r.deletion()
 	defer func() {
 		if !c.release(t, deletion) && deletion.path != r.deletion().path {
@@ -148,13 +159,13 @@ func (c *Client) hold(ctx context.Context, lock string, names []string, k keyReq
 	}()
 	renewal := request{method: http.MethodPost, path: "/v1/leases/" + r.LeaseID + "/renew"}
 	defer time.AfterFunc(t.interval(renewalsPerLease, r.pollAfter()), func() { c.renew(t, renewal) }).Stop()
-	ctx = t.ctx
+	ctx = context.WithValue(t.ctx, holder{c.url}, t)
 	if r.Slot == noSlot {
 		for _, name := range names {
 			ctx = context.WithValue(ctx, heldKey{c.url, lock, name}, t)
 		}
 	}
-	err = t.result(work(ctx, t, r))
+	err := t.result(work(ctx, t, r))
 	if err == nil && k.keepFor != nil {
 		deletion.path += fmt.Sprintf("?keepFor=%dms", k.keepFor.Milliseconds())
 	}
@@ -179,7 +190,25 @@ type keyRequest struct {
 	path, name string
 	keepFor    *time.Duration
 	longest    time.Duration
-	isTry      bool // Then tryAcquire sets Wait and WaitFor.
+	begun      time.Duration // a reading of clock.Now
+	isTry      bool          // Then tryAcquire sets Wait and WaitFor.
+	isNested   bool          // Its caller holds another key.
+	hasWaited  bool          // in the queue, so that its request must not wait
+}
+
+// size is how many of the pod's keys the call needs. The sidecar refuses a call with too many.
+func (k keyRequest) size() int {
+	return min(max(len(k.Keys), 1), mostKeys)
+}
+
+// watches reports that the call waits only until the holder shows that it lives.
+func (k keyRequest) watches() bool {
+	return k.longest <= 0 && k.Keys == nil && !k.hasWaited
+}
+
+// timeoutAt is when the call stops retrying.
+func (k keyRequest) timeoutAt() time.Duration {
+	return k.begun + min(max(k.longest, requestTimeout), forever/2)
 }
 
 // tryAcquire takes a key that is free, or whose holder has crashed.
@@ -214,7 +243,7 @@ func (c *Client) tryAcquire(ctx context.Context, k keyRequest) (*term, response,
 }
 
 func (c *Client) acquire(ctx context.Context, k keyRequest) (*term, response, error) {
-	begun, late, isPending := time.Now(), 0, false
+	q, late, isPending := queueOf(c.url), 0, false
 	for ctx.Err() == nil {
 		var r response
 		var err error
@@ -223,11 +252,11 @@ func (c *Client) acquire(ctx context.Context, k keyRequest) (*term, response, er
 		} else if isPending {
 			r, err = c.findLease(ctx, k)
 		} else {
-			left := min(max(k.longest-time.Since(begun), 0), longestWait)
+			left := min(max(k.longest-(clock.Now()-k.begun), 0), longestWait)
 			k.RequestID = strconv.FormatUint(rand.Uint64(), 36) + strconv.FormatUint(rand.Uint64(), 36)
 			switch {
 			case k.isTry:
-			case k.longest <= 0 && k.Keys == nil:
+			case k.watches():
 				k.WaitFor = "vanished"
 			default:
 				k.Wait = strconv.FormatInt(left.Milliseconds(), 10) + "ms"
@@ -235,11 +264,11 @@ func (c *Client) acquire(ctx context.Context, k keyRequest) (*term, response, er
 			r, err = c.sendWhileAlive(ctx, left, k)
 		}
 		// A refusal of a repeated try is final, because a new request could take the key on its holder's release.
-		hasWaited := (!isPending || (k.isTry && !r.isKnownRequest())) && time.Since(begun) >= k.longest
+		hasWaited := (!isPending || (k.isTry && !r.isKnownRequest())) && clock.Now()-k.begun >= k.longest
 		isPending = r.status == 0
 		switch {
-		case errors.Is(err, ErrUnavailable) && (ctx.Err() != nil || time.Since(begun) < max(k.longest, requestTimeout)):
-			sleep(ctx, retryDelay, nil)
+		case errors.Is(err, ErrUnavailable) && (ctx.Err() != nil || clock.Now() < k.timeoutAt()):
+			sleep(ctx, q.retryDelay(), nil)
 		case err != nil:
 			return nil, r, err
 		case r.status < 300:
@@ -258,7 +287,11 @@ func (c *Client) acquire(ctx context.Context, k keyRequest) (*term, response, er
 		}
 	}
 	if isPending {
-		go c.abandon(k)
+		q.occupy(k.size())
+		go func() {
+			defer q.free(k.size())
+			c.abandon(k)
+		}()
 	}
 	return nil, response{}, context.Cause(ctx)
 }
@@ -266,17 +299,27 @@ func (c *Client) acquire(ctx context.Context, k keyRequest) (*term, response, er
 // findLease returns the lease of a request whose response did not arrive, without waiting again. If the sidecar
 // knows the id, it refuses another wait, and responds to the original request at once.
 func (c *Client) findLease(ctx context.Context, k keyRequest) (response, error) {
-	r, err := c.sendWhileAlive(ctx, 0, keyRequest{path: k.path, Keys: k.Keys, RequestID: k.RequestID})
+	r, err := c.sendWhileAlive(ctx, 0, k.withoutWait())
 	if r.isKnownRequest() {
 		return c.sendWhileAlive(ctx, 0, k)
 	}
 	return r, err
 }
 
-// abandon releases the lease of a cancelled request. The transport may have read its response, and dropped it.
+func (k keyRequest) withoutWait() keyRequest {
+	return keyRequest{path: k.path, Keys: k.Keys, RequestID: k.RequestID}
+}
+
+// abandon ends a cancelled request, and releases its lease. The transport may have read its response, and dropped it.
 func (c *Client) abandon(k keyRequest) {
-	if r, _ := c.findLease(context.Background(), k); r.LeaseID != "" {
-		_, _ = c.sendWithin(context.Background(), requestTimeout, r.deletion())
+	ctx, header := context.Background(), http.Header{"Holdfast-Cancel": {"true"}}
+	r, _ := c.sendWithin(ctx, requestTimeout, request{method: http.MethodPost, path: k.path, body: k.withoutWait(), header: header})
+	// An older sidecar ignores the header. It responds to the original request at once if that has a lease.
+	if r.isKnownRequest() {
+		r, _ = c.sendWithin(ctx, time.Second, request{method: http.MethodPost, path: k.path, body: k})
+	}
+	if r.LeaseID != "" {
+		_, _ = c.sendWithin(ctx, requestTimeout, r.deletion())
 	}
 }
 

@@ -1,7 +1,7 @@
 // Requests go directly to sockets, because node:http needs more CPU for one than the sidecar and the rest of this client.
 import { connect, type Socket } from "node:net";
 
-const MOST_IDLE = 256;
+const MOST_IDLE = 1000;
 const HEAD = /^HTTP\/1\.([01]) (\d{3})/;
 
 export interface HttpResponse {

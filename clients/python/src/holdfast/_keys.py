@@ -8,12 +8,16 @@ from urllib.parse import quote
 
 from ._clock import Duration, now, to_seconds
 from ._errors import HeldError, HoldfastError, NestedError, UnavailableError
+from ._queue import Line, Outcome, Ticket, overloaded, queue_of
 from ._sidecar import PING_TIMEOUT, RETRY_DELAY, TIMEOUT, Json, Request, Response, Sidecar, lock_path
 from ._term import Term
 
 _LONGEST_WAIT = 300
 _LONGEST_KEPT = 24 * 3600
 _MOST_LATE_RESPONSES = 3
+_MOST_KEYS = 16  # The sidecar refuses a call with more.
+_CALLS_PER_KEY = 4
+_GROUPS_PER_KEY = 32
 _random = random.SystemRandom()  # Applications seed the global generator, perhaps alike in all pods.
 
 # The keys of the blocks from which a call comes.
@@ -51,6 +55,11 @@ class KeyCall:
         self._ids = [f"{lock}/{name} at {sidecar.url}" for name in names]
         self._pending: Json | None = None  # A request without a response.
         self._term: Term | None = None
+        self._queue = queue_of(sidecar)
+        self._ticket = Ticket(sidecar, min(len(set(names)), _MOST_KEYS))
+        self._begun = 0.0
+        self._is_nested = False  # Its caller holds another key.
+        self._watches = False  # It waits only until the holder shows that it lives.
 
     def __enter__(self) -> Self:
         return self
@@ -59,15 +68,19 @@ class KeyCall:
         """For the blocking client. A signal handler may raise just before a block begins, or as its release begins."""
         if self._term and not self._term.is_over:
             self._term.finish_blocking(has_failed=True)
+        self._queue.free(self._ticket)
 
     async def acquire(self) -> Term:
         outer = [(key, term) for key, term in _outer.get() if term.is_held()]
         for key, _ in outer:
             if key in self._ids:
                 raise NestedError(f"the caller holds {key}; pass its lease to the inner work")
+        self._begun, self._is_nested = now(), bool(outer)
         try:
-            term = self._term = await (self._retry() if self._blocking else self._try())
+            term = self._term = await (self._enqueue() if self._blocking else self._call())
+            term.jobs.append(lambda: self._queue.free(self._ticket))
         except BaseException:
+            self._queue.free(self._ticket)
             if pending := self._pending:
                 self._sidecar.runtime.start(lambda: self._abandon(pending))
             raise
@@ -79,8 +92,8 @@ class KeyCall:
             raise
         if self._keep_for:
             term.keeping = _deletion(term.grant, f"?keepFor={round(self._keep_for * 1000)}ms")
-        if "slot" not in term.grant:
-            _outer.set((*outer, *((key, term) for key in self._ids)))
+        # With several slots, an inner call may get the same key again.
+        _outer.set((*outer, *((key, term) for key in ([""] if "slot" in term.grant else self._ids))))
         return term
 
     async def acquire_unless_done(self) -> Term | None:
@@ -93,6 +106,69 @@ class KeyCall:
             if self._last.body.get("keptForMs"):
                 return None
             await self._sidecar.sleep(2 * RETRY_DELAY)
+
+    async def _enqueue(self) -> Term:
+        """Sends the call when it is due."""
+        # All calls for the key keep this line, so that its refusal outlasts the call that got it.
+        expired = self._line("expired", tuple(self._ids), _CALLS_PER_KEY)
+        self._watches = not self._wait and "keys" not in self._body
+        return await self._wait_in_lines() or await self._after_wait(expired)
+
+    def _line(self, kind: str, key: object, size: int) -> Line:
+        """Calls of different kinds never wait behind each other."""
+        return self._queue.line((kind, self._is_nested, key), size)
+
+    async def _wait_in_lines(self) -> Term | None:
+        """Returns None if the call's wait ends before it is sent."""
+        if "keys" in self._body:  # In sorted order, groups never wait in a cycle.
+            lines = [self._line("group", key, _GROUPS_PER_KEY) for key in sorted(set(self._ids))]
+        else:
+            lines = [self._line("watch" if self._watches else "wait", self._ids[0], _CALLS_PER_KEY)]
+        try:
+            for line in lines:
+                if not await line.enter(self._ticket, math.inf if self._watches else self._begun + self._wait):
+                    return None
+            if not self._watches:
+                return await self._call()
+            # This call has no deadline of its own. The calls ahead of it have watched the holder for it.
+            refusal, failure = lines[0].refusal, lines[0].failure
+            if refusal and refusal.at >= self._begun:
+                return None
+            if failure and failure.at >= self._timeout_at():
+                raise UnavailableError(failure.detail)
+            return await self._call(lines[0])
+        finally:
+            for line in lines:
+                line.exit(self._ticket)
+
+    async def _after_wait(self, expired: Line) -> Term:
+        """Only the sidecar knows whether the key is held. Calls whose waits end together share one response."""
+        ended_at, self._watches = now(), False
+        try:
+            if not await expired.enter(self._ticket, max(self._timeout_at(), ended_at + 1)):
+                raise overloaded()
+            refusal = expired.refusal
+            if refusal and refusal.response.sent_at >= max(self._begun, ended_at - RETRY_DELAY):
+                self._last = refusal.response
+                raise HeldError(refusal.detail)
+            return await self._call(expired)
+        finally:
+            expired.exit(self._ticket)
+
+    def _timeout_at(self) -> float:
+        return self._begun + max(self._wait, TIMEOUT)
+
+    async def _call(self, line: Line | None = None) -> Term:
+        """The line learns why the call has not got its keys."""
+        try:
+            await self._queue.reserve(self._ticket, self._timeout_at(), is_urgent=self._is_nested or not self._blocking)
+            return await (self._retry() if self._blocking else self._try())
+        except (HeldError, UnavailableError) as error:
+            if line and isinstance(error, HeldError):
+                line.refusal = Outcome(str(error), self._last, now())
+            elif line:
+                line.failure = Outcome(str(error), self._last, now())
+            raise
 
     async def _try(self) -> Term:
         """Takes a key that is free, or whose holder has crashed."""
@@ -121,15 +197,15 @@ class KeyCall:
 
     async def _retry(self, step: Json | None = None) -> Term:
         """A step of ``_try`` replaces the wait."""
-        begun, late = now(), 0
+        late = 0
         while late < _MOST_LATE_RESPONSES:
             self._sidecar.require_open()
             earlier = self._pending
             if earlier and step:
                 response = await self._sidecar.send(Request("POST", self._path, earlier), PING_TIMEOUT, waits=True)
             else:
-                response = await (self._find_lease(earlier, waits=True) if earlier else self._request(begun, step))
-            self._last, elapsed = response, now() - begun
+                response = await (self._find_lease(earlier) if earlier else self._request(step))
+            self._last, elapsed = response, now() - self._begun
             if response.status:
                 self._pending = None
             if "leaseId" in response.body:
@@ -145,32 +221,44 @@ class KeyCall:
             elif not response.may_retry() or elapsed >= max(self._wait, TIMEOUT):
                 raise response.error()
             elif earlier or response.status:  # At first the sidecar may only have closed an idle connection.
-                await self._sidecar.sleep(RETRY_DELAY)
+                await self._sidecar.sleep(self._queue.retry_delay())
         raise UnavailableError("each lease was over when its response came; raise leaseDuration")
 
-    async def _request(self, begun: float, step: Json | None) -> Response:
-        left = min(max(begun + self._wait - now(), 0), _LONGEST_WAIT)
-        wait = step or (
-            {"wait": f"{math.ceil(left * 1000)}ms"} if self._wait or "keys" in self._body else {"waitFor": "vanished"}
-        )
+    async def _request(self, step: Json | None) -> Response:
+        left = min(max(self._begun + self._wait - now(), 0), _LONGEST_WAIT)
+        wait = step or ({"waitFor": "vanished"} if self._watches else {"wait": f"{math.ceil(left * 1000)}ms"})
         self._body["requestId"] = os.urandom(16).hex()
         self._pending = self._body | wait
         return await self._sidecar.send(Request("POST", self._path, self._pending), left + PING_TIMEOUT, waits=True)
 
-    async def _find_lease(self, original: Json, *, waits: bool) -> Response:
+    async def _find_lease(self, original: Json) -> Response:
         """Returns the lease of a request whose response did not arrive, without waiting again.
 
         If the sidecar knows the id, it refuses another wait, and responds to the original request at once.
         """
-        response = await self._sidecar.send(Request("POST", self._path, self._body), PING_TIMEOUT, waits=waits)
-        if response.status == 409 and "holder" not in response.body:
-            return await self._sidecar.send(Request("POST", self._path, original), PING_TIMEOUT, waits=waits)
+        response = await self._sidecar.send(Request("POST", self._path, self._body), PING_TIMEOUT, waits=True)
+        if _is_known_request(response):
+            return await self._sidecar.send(Request("POST", self._path, original), PING_TIMEOUT, waits=True)
         return response
 
     async def _abandon(self, original: Json) -> None:
-        response = await self._find_lease(original, waits=False)
-        if "leaseId" in response.body:
-            await self._sidecar.send(_deletion(response.body))
+        """Ends a cancelled request, and releases its lease."""
+        ticket = Ticket(self._sidecar, self._ticket.keys)
+        try:
+            self._queue.occupy(ticket)
+            response = await self._sidecar.send(Request("POST", self._path, self._body, "Holdfast-Cancel: true\r\n"))
+            # An older sidecar ignores the header. It responds to the original request at once if that has a lease.
+            if _is_known_request(response):
+                response = await self._sidecar.send(Request("POST", self._path, original), 1)
+            if "leaseId" in response.body:
+                await self._sidecar.send(_deletion(response.body))
+        finally:
+            self._queue.free(ticket)
+
+
+def _is_known_request(response: Response) -> bool:
+    """Returns whether the sidecar knows the request's id with another wait, or its lease has ended."""
+    return response.status == 409 and "holder" not in response.body
 
 
 def _deletion(grant: Json, query: str = "") -> Request:

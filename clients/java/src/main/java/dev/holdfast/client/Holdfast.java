@@ -2,8 +2,6 @@ package dev.holdfast.client;
 
 import dev.holdfast.client.Sidecar.Answer;
 import dev.holdfast.client.Sidecar.Answer.Held;
-import dev.holdfast.client.Sidecar.Answer.NotHeld;
-import dev.holdfast.client.Sidecar.Wait;
 import java.io.IOException;
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
@@ -42,6 +40,8 @@ public final class Holdfast implements AutoCloseable {
     private static final Duration LONGEST_KEPT = Duration.ofHours(24);
     static final Duration RETRY = Duration.ofMillis(200);
 
+    final KeyLines lines = new KeyLines();
+    final PodKeys podKeys = new PodKeys();
     private final Sidecar sidecar;
     private final ScheduledThreadPoolExecutor timer;
     private final Map<String, Leader> leaders = new ConcurrentHashMap<>();
@@ -148,8 +148,8 @@ public final class Holdfast implements AutoCloseable {
         List<String> sent = keys.stream().map(Keys::of).distinct().toList();
         sent.forEach(key -> refuseNesting(lock, key));
         Optional<Lease> acquired = new KeyCall(
-                        this, sidecar, lock, lock + '/' + sent, terms -> sidecar.acquireAll(lock, sent, terms))
-                .acquire(wait);
+                        this, sidecar, lock, lock + '/' + sent, sent, terms -> sidecar.acquireAll(lock, sent, terms))
+                .acquireAll(wait);
         if (acquired.isEmpty()) {
             return false;
         }
@@ -169,6 +169,10 @@ public final class Holdfast implements AutoCloseable {
                         + ", and would wait for itself; pass the lease to the inner work");
             }
         }
+    }
+
+    boolean hasKeyOfThisThread() {
+        return open.stream().anyMatch(Lease::isKeyOfThisThread);
     }
 
     /**
@@ -198,7 +202,13 @@ public final class Holdfast implements AutoCloseable {
 
     private KeyCall call(String lock, String key) {
         String sent = Keys.of(key);
-        return new KeyCall(this, sidecar, lock, Keys.fence(lock, sent), terms -> sidecar.acquire(lock, sent, terms));
+        return new KeyCall(
+                this,
+                sidecar,
+                lock,
+                Keys.fence(lock, sent),
+                List.of(sent),
+                terms -> sidecar.acquire(lock, sent, terms));
     }
 
     /**
@@ -222,10 +232,9 @@ public final class Holdfast implements AutoCloseable {
             throws E, InterruptedException {
         check(keepFor);
         refuseNesting(lock, Keys.of(key));
-        KeyCall call = call(lock, key);
         while (true) {
-            TimedAnswer reply = call.send(Wait.forVanished());
-            Optional<Lease> acquired = call.lease(reply);
+            QueuedCall.Result result = call(lock, key).watchOnce();
+            Optional<Lease> acquired = result.lease();
             if (acquired.isPresent()) {
                 try (Lease lease = acquired.get()) {
                     lease.run(work);
@@ -239,7 +248,8 @@ public final class Holdfast implements AutoCloseable {
                 }
                 return true;
             }
-            if (reply.answer() instanceof NotHeld refused && refused.isKept()) {
+            KeyLines.Refusal refusal = result.refusal();
+            if (refusal != null && refusal.answer().isKept()) {
                 return false;
             }
             Thread.sleep(RETRY.toMillis()); // Another process is doing the work.
@@ -334,7 +344,7 @@ public final class Holdfast implements AutoCloseable {
 
     /** Repeats a request until the sidecar answers, for ten seconds. */
     TimedAnswer ask(String lock, Supplier<CompletableFuture<Answer>> question) throws InterruptedException {
-        return ask(lock, question, PATIENCE, CompletableFuture::get);
+        return ask(lock, question, PATIENCE, () -> RETRY, CompletableFuture::get);
     }
 
     /** Waits for one response. */
@@ -343,7 +353,12 @@ public final class Holdfast implements AutoCloseable {
     }
 
     /** @param patience how long to retry. A quick failure gets one retry in any case, since an idle connection may have closed */
-    TimedAnswer ask(String lock, Supplier<CompletableFuture<Answer>> question, Duration patience, Awaiter awaiter)
+    TimedAnswer ask(
+            String lock,
+            Supplier<CompletableFuture<Answer>> question,
+            Duration patience,
+            Supplier<Duration> pause,
+            Awaiter awaiter)
             throws InterruptedException {
         if (lock.isEmpty()) {
             throw new HoldfastException("the name of the lock is empty; name a DistributedLock of this pod", null);
@@ -374,7 +389,7 @@ public final class Holdfast implements AutoCloseable {
                     throw new HoldfastException(String.valueOf(cause.getMessage()), cause);
                 }
             }
-            Thread.sleep(RETRY.toMillis());
+            Thread.sleep(pause.get().toMillis());
         }
     }
 

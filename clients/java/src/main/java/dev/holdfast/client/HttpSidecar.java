@@ -152,10 +152,14 @@ final class HttpSidecar implements Sidecar {
         Duration waiting = (wait.onlyForVanished() ? LONGEST_DELAY : wait.longest()).plus(LONGEST_DELAY);
         Reader<Answer> reader = (status, body) -> switch (status) {
             case 200, 201 -> held(body);
+            case 204 -> wait.cancels() ? new NotHeld("cancelled", false) : null;
             case 400 -> wait.waitFor().equals(Wait.OVERDUE) ? new Answer.UnknownWait() : null;
             case 409 -> body.has("holder") ? notHeld(body) : new Answer.KnownRequest();
             default -> null;
         };
+        if (wait.cancels()) {
+            request.header("Holdfast-Cancel", "true");
+        }
         return call(request.timeout(waiting.plus(TIMEOUT)), reader, late -> {
             if (late instanceof Held held) {
                 release(lock, held, Duration.ZERO);

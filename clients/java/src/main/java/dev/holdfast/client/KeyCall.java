@@ -1,12 +1,16 @@
 package dev.holdfast.client;
 
 import dev.holdfast.client.Holdfast.TimedAnswer;
+import dev.holdfast.client.KeyLines.Kind;
+import dev.holdfast.client.KeyLines.Refusal;
+import dev.holdfast.client.QueuedCall.Result;
 import dev.holdfast.client.Sidecar.Answer;
 import dev.holdfast.client.Sidecar.Answer.Held;
 import dev.holdfast.client.Sidecar.Answer.NotHeld;
 import dev.holdfast.client.Sidecar.Wait;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -27,10 +31,14 @@ final class KeyCall {
     private static final Duration SHORT_PING_TIMEOUT = Duration.ofSeconds(2);
     private static final int MOST_LATE_ANSWERS = 3;
 
+    /** It comes from no sidecar, so other calls must not take it for a refusal. */
+    private static final NotHeld TIMED_OUT = new NotHeld("the timeout has passed", false);
+
     private final Holdfast holdfast;
     private final Sidecar sidecar;
     private final String lock;
     private final String name;
+    private final List<String> keys;
     private final Function<Wait, CompletableFuture<Answer>> sender;
     private final long begun = System.nanoTime();
     private Duration wait = Duration.ZERO;
@@ -44,31 +52,67 @@ final class KeyCall {
             Sidecar sidecar,
             String lock,
             String name,
+            List<String> keys,
             Function<Wait, CompletableFuture<Answer>> sender) {
         this.holdfast = holdfast;
         this.sidecar = sidecar;
         this.lock = lock;
         this.name = name;
+        this.keys = keys.stream().map(key -> lock + '/' + key).sorted().toList();
         this.sender = sender;
     }
 
-    /** Waits while another process holds the keys. */
+    /** Waits while another process holds the key. */
     Optional<Lease> acquire(Duration longest) throws InterruptedException {
-        wait = longest;
+        return acquire(Kind.WAIT, longest);
+    }
+
+    /** Waits while other processes hold any of the keys. */
+    Optional<Lease> acquireAll(Duration longest) throws InterruptedException {
+        return acquire(Kind.GROUP, longest);
+    }
+
+    private Optional<Lease> acquire(Kind kind, Duration longest) throws InterruptedException {
+        wait = longest.isNegative() ? Duration.ZERO : longest;
+        return queued().await(kind, wait, this::waitForTheRest, this::waitForTheRest)
+                .lease();
+    }
+
+    private Result waitForTheRest() throws InterruptedException {
         return repeat(() -> send(Wait.atMost(left())));
     }
 
     /** Waits until the holder renews the key, or releases it. */
     Optional<Lease> acquireUnlessRenewed() throws InterruptedException {
-        return repeat(() -> send(Wait.forVanished()));
+        return queued().await(Kind.WATCH, wait, () -> repeat(() -> send(Wait.forVanished())), this::waitForTheRest)
+                .lease();
+    }
+
+    /** Like {@link #acquireUnlessRenewed}, but a lease that is over when it comes is no error. */
+    Result watchOnce() throws InterruptedException {
+        return queued().await(
+                        Kind.WATCH,
+                        wait,
+                        () -> result(send(Wait.forVanished())),
+                        () -> result(send(Wait.atMost(Duration.ZERO))));
     }
 
     /** Waits only for a holder that has crashed. */
     Optional<Lease> tryAcquire() throws InterruptedException {
-        return repeat(() -> {
+        Requester requester = () -> {
             TimedAnswer reply = send(Wait.forOverdue());
             return reply.answer() instanceof Answer.UnknownWait ? tryOnOlderSidecar() : reply;
-        });
+        };
+        return queued().tryNow(() -> repeat(requester)).lease();
+    }
+
+    private QueuedCall queued() {
+        return new QueuedCall(holdfast, keys, begun, timeout());
+    }
+
+    /** How long after its beginning the call stops retrying. */
+    private Duration timeout() {
+        return hasTimeout || wait.compareTo(Holdfast.PATIENCE) > 0 ? wait : Holdfast.PATIENCE;
     }
 
     Optional<Lease> tryAcquire(Duration timeout) throws InterruptedException {
@@ -101,14 +145,14 @@ final class KeyCall {
         TimedAnswer request() throws InterruptedException;
     }
 
-    private Optional<Lease> repeat(Requester requester) throws InterruptedException {
+    private Result repeat(Requester requester) throws InterruptedException {
         int lateAnswers = 0;
         while (true) {
             TimedAnswer reply = requester.request();
-            Optional<Lease> lease = lease(reply);
+            Result result = result(reply);
             boolean isWaitOver = left().isZero();
-            if (lease.isPresent() || (isWaitOver && reply.answer() instanceof NotHeld)) {
-                return lease;
+            if (result.lease().isPresent() || (isWaitOver && reply.answer() instanceof NotHeld)) {
+                return result;
             }
             // No other process holds the key. If this returned empty, no process would do the work.
             if (isWaitOver && ++lateAnswers == MOST_LATE_ANSWERS) {
@@ -120,8 +164,14 @@ final class KeyCall {
         }
     }
 
+    private Result result(TimedAnswer reply) {
+        return reply.answer() instanceof NotHeld refused && !refused.equals(TIMED_OUT)
+                ? new Result(Optional.empty(), new Refusal(refused, reply.asked(), System.nanoTime()))
+                : new Result(lease(reply), null);
+    }
+
     /** Returns empty if this process does not hold the keys, or must already stop. */
-    Optional<Lease> lease(TimedAnswer reply) {
+    private Optional<Lease> lease(TimedAnswer reply) {
         if (reply.answer() instanceof Held held) {
             Lease lease = holdfast.keyLease(lock, name, held, reply.asked());
             if (lease.isHeld() && !held.isHandingOver()) {
@@ -133,20 +183,25 @@ final class KeyCall {
         return Optional.empty();
     }
 
-    TimedAnswer send(Wait terms) throws InterruptedException {
+    private TimedAnswer send(Wait terms) throws InterruptedException {
         KeyRequest request = new KeyRequest(sender, terms);
         try {
             TimedAnswer reply = ask(request);
             return reply.answer() instanceof Answer.KnownRequest ? ask(request) : reply;
         } catch (InterruptedException e) {
-            request.abandon(this::release);
+            PodKeys.Reservation room = holdfast.podKeys.occupy(QueuedCall.size(keys));
+            request.abandon(this::release).whenComplete((none, failure) -> room.free());
             throw e;
         }
     }
 
     private TimedAnswer ask(KeyRequest request) throws InterruptedException {
-        Duration retries = hasTimeout ? rest() : wait.compareTo(Holdfast.PATIENCE) > 0 ? wait : Holdfast.PATIENCE;
-        return holdfast.ask(lock, request, retries, this::await);
+        return holdfast.ask(
+                lock,
+                request,
+                timeout().minusNanos(System.nanoTime() - begun),
+                holdfast.podKeys::retryDelay,
+                this::await);
     }
 
     /** After a holder has crashed, a response may take minutes longer than its wait. So this checks that the sidecar lives. */
@@ -170,7 +225,7 @@ final class KeyCall {
                         release(held);
                     }
                 });
-                return new NotHeld("the timeout has passed", false);
+                return TIMED_OUT;
             }
         }
         return call.get();

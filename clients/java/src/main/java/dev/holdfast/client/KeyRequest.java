@@ -3,7 +3,9 @@ package dev.holdfast.client;
 import dev.holdfast.client.Sidecar.Answer;
 import dev.holdfast.client.Sidecar.Answer.Held;
 import dev.holdfast.client.Sidecar.Wait;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -32,19 +34,30 @@ final class KeyRequest implements Supplier<CompletableFuture<Answer>> {
         return last;
     }
 
-    /** Finds the lease of a cancelled request in the background. The HTTP client may have read its response, and dropped it. */
-    void abandon(Consumer<Held> release) {
-        if (hasFailed()) {
-            sender.apply(wait.withoutWaiting())
-                    .thenCompose(answer -> answer instanceof Answer.KnownRequest
-                            ? sender.apply(wait)
-                            : CompletableFuture.completedFuture(answer))
-                    .thenAccept(answer -> {
-                        if (answer instanceof Held held) {
-                            release.accept(held);
-                        }
-                    });
+    /** Ends a cancelled request in the background, and finds its lease. The HTTP client may have read its response, and dropped it. */
+    CompletableFuture<Void> abandon(Consumer<Held> release) {
+        if (!hasFailed()) {
+            return CompletableFuture.completedFuture(null);
         }
+        // An older sidecar ignores the cancellation. It responds to the original request at once if that has a lease.
+        return sendWithin(wait.cancellation(), Holdfast.PATIENCE)
+                .thenCompose(answer -> answer instanceof Answer.KnownRequest
+                        ? sendWithin(wait, Duration.ofSeconds(1))
+                        : CompletableFuture.completedFuture(answer))
+                .thenAccept(answer -> {
+                    if (answer instanceof Held held) {
+                        release.accept(held);
+                    }
+                });
+    }
+
+    private CompletableFuture<Answer> sendWithin(Wait terms, Duration timeout) {
+        CompletableFuture<Answer> call = sender.apply(terms);
+        // Only a cancellation closes the connection.
+        call.copy()
+                .orTimeout(timeout.toNanos(), TimeUnit.NANOSECONDS)
+                .whenComplete((answer, failure) -> call.cancel(true));
+        return call;
     }
 
     private boolean hasFailed() {

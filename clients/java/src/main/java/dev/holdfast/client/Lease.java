@@ -51,7 +51,9 @@ public final class Lease implements AutoCloseable {
     /** Those of the lease of several keys, if this is one of them. */
     private volatile ValidityReaders readers = new ValidityReaders();
 
+    private final Thread acquirer = Thread.currentThread();
     private final AtomicBoolean isClosed = new AtomicBoolean();
+    private final CompletableFuture<Boolean> closed = new CompletableFuture<>();
     private volatile Runnable stopListening = () -> {};
     private volatile @Nullable Future<?> nextRenewal;
     private volatile @Nullable Future<?> nextCheck;
@@ -134,6 +136,15 @@ public final class Lease implements AutoCloseable {
         return worker == Thread.currentThread()
                 && !first.hasSlots()
                 && (name.equals(key) || members.stream().anyMatch(member -> member.name.equals(key)));
+    }
+
+    boolean isKeyOfThisThread() {
+        return acquirer == Thread.currentThread() && !first.leaseId().isEmpty() && !lost.isDone();
+    }
+
+    /** Runs the action when the lease is closed or lost. The application may never close a lost one. */
+    void atEnd(Runnable action) {
+        closed.runAfterEither(lost, action);
     }
 
     /** Starts to renew the lease of a key. */
@@ -284,6 +295,7 @@ public final class Lease implements AutoCloseable {
             return false;
         }
         open.remove(this);
+        closed.complete(true);
         stopListening.run();
         cancel(nextRenewal);
         cancel(nextCheck);

@@ -81,8 +81,9 @@ interface Sidecar {
      * @param longest the longest wait, from zero to five minutes
      * @param waitFor which holders to wait for, as the HTTP API names them; empty for all
      * @param requestId the same for each retry of a request
+     * @param cancels whether this request only ends the earlier one with its id
      */
-    record Wait(Duration longest, String waitFor, String requestId) {
+    record Wait(Duration longest, String waitFor, String requestId, boolean cancels) {
 
         static final String VANISHED = "vanished";
         static final String OVERDUE = "overdue";
@@ -92,15 +93,15 @@ interface Sidecar {
          * arrived. Without the id, a retry would take that key for the one of another process.
          */
         static Wait forVanished() {
-            return new Wait(Duration.ZERO, VANISHED, newId());
+            return new Wait(Duration.ZERO, VANISHED, newId(), false);
         }
 
         static Wait forOverdue() {
-            return new Wait(Duration.ZERO, OVERDUE, newId());
+            return new Wait(Duration.ZERO, OVERDUE, newId(), false);
         }
 
         static Wait atMost(Duration longest) {
-            return new Wait(longest, "", newId());
+            return new Wait(longest, "", newId(), false);
         }
 
         /** An id need not be secret, and {@code UUID.randomUUID} makes all threads wait for one generator. */
@@ -112,7 +113,11 @@ interface Sidecar {
         }
 
         Wait withoutWaiting() {
-            return new Wait(Duration.ZERO, "", requestId);
+            return new Wait(Duration.ZERO, "", requestId, false);
+        }
+
+        Wait cancellation() {
+            return new Wait(Duration.ZERO, "", requestId, true);
         }
 
         boolean onlyForVanished() {

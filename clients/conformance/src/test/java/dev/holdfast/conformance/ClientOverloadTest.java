@@ -1,0 +1,214 @@
+package dev.holdfast.conformance;
+
+import static dev.holdfast.conformance.Languages.LONG;
+import static java.time.Duration.ZERO;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.holdfast.conformance.Driver.Call;
+import dev.holdfast.conformance.Languages.Language;
+import io.vertx.core.json.JsonObject;
+import java.io.IOException;
+import java.net.http.HttpResponse;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Semaphore;
+import java.util.function.IntFunction;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Too many calls, and calls that have failed, block no other call. */
+@Tag("slice-keys")
+class ClientOverloadTest extends Scenarios {
+    private static final Duration LONGEST = Duration.ofMinutes(5);
+
+    private static List<Call> calls(int count, IntFunction<Call> call) {
+        return IntStream.range(0, count).mapToObj(call).toList();
+    }
+
+    /** The lease is long, because thousands of threads may keep a client from renewing for seconds. */
+    private static Call call(Driver process, String kind, String behavior, Duration wait, String... keys) {
+        return process.call(kind, "lasting", behavior, wait, keys);
+    }
+
+    /** Returns the bodies of pod a's requests that contain this text in their head or body, from now on. */
+    private static List<String> requests(Language each, String text) {
+        List<String> bodies = new CopyOnWriteArrayList<>();
+        each.proxy().requests = (head, body) -> {
+            if ((head + body).contains(text)) {
+                bodies.add(body);
+            }
+            return body;
+        };
+        return bodies;
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"key", "keys"})
+    void waitersForOneKeyBlockNoOtherKey(String kind) {
+        bed.run(each -> {
+            String hot = each.name() + "-hot";
+            Call holder = call(each.b(), "key", "hold", LONG, hot);
+            holder.await("start", 1);
+            List<String> sent = requests(each, hot);
+
+            List<Call> waiters = calls(1200, i -> call(each.a(), kind, "return", LONGEST, hot, each.name() + i));
+
+            assertThat(call(each.a(), "key", "return", ZERO, each.name()).result())
+                    .isEqualTo("ok");
+            assertThat(sent).hasSizeLessThanOrEqualTo(kind.equals("key") ? 4 : 32);
+            assertThat(call(each.a(), "try", "return", ZERO, hot).result()).isEqualTo("held");
+            waiters.subList(0, 1150).reversed().forEach(Call::cancel);
+            holder.cancel();
+            assertThat(waiters.subList(1150, 1200))
+                    .allMatch(waiter -> waiter.result().equals("ok"));
+        });
+    }
+
+    @Test
+    void callsWhoseWaitEndsInTheQueueLearnThatTheKeyIsHeld() {
+        bed.run(each -> {
+            each.inB("key", "hold", LONG, "hot").await("start", 1);
+            List<String> sent = requests(each, "/hot/");
+            calls(4, _ -> each.inA("key", "return", LONGEST, "hot"));
+            await().atMost(LONG).until(() -> sent.size() == 4);
+
+            for (Duration wait : List.of(ZERO, Duration.ofMillis(500))) {
+                assertThat(calls(100, _ -> each.inA("key", "return", wait, "hot")))
+                        .allMatch(call -> call.result().equals("held"));
+            }
+        });
+    }
+
+    @Test
+    void callWhoseWaitEndsBehindStuckCallsGetsAFreeKey() {
+        bed.run(each -> {
+            CountDownLatch stuck = new CountDownLatch(4);
+            CountDownLatch over = new CountDownLatch(1);
+            each.proxy().requests = (head, body) -> {
+                if (head.contains("/free/") && stuck.getCount() > 0) {
+                    stuck.countDown();
+                    over.await();
+                }
+                return body;
+            };
+            calls(4, _ -> each.inA("key", "return", LONGEST, "free"));
+            stuck.await();
+
+            String result =
+                    each.inA("key", "return", Duration.ofMillis(200), "free").result();
+
+            over.countDown();
+            assertThat(result).isEqualTo("ok");
+        });
+    }
+
+    /** The languages take turns, because each needs all keys of the pod. */
+    @Test
+    @Timeout(400)
+    void callsBeyondThePodsLimitWaitAndLeaveRoomForTriesAndFurtherKeys() {
+        Semaphore pod = new Semaphore(1);
+        bed.run(each -> {
+            pod.acquire();
+            try {
+                List<Call> holders = calls(1000, i -> call(each.b(), "key", "hold", LONGEST, each.name() + i));
+                holders.forEach(holder -> holder.await("start", 1));
+                holders.subList(900, 1000).forEach(Call::cancel);
+                holders.subList(900, 1000).forEach(Call::result);
+
+                List<Call> later = calls(
+                        400,
+                        i -> i == 150
+                                ? each.b().call("key", "pairs", "nest", LONGEST, each.name())
+                                : call(each.b(), "key", "hold", LONGEST, each.name() + "-later" + i));
+
+                assertThat(call(each.b(), "try", "return", ZERO, each.name()).result())
+                        .isEqualTo("ok");
+                holders.subList(0, 300).forEach(Call::cancel);
+                assertThat(later.get(150).result()).isEqualTo("ok");
+            } finally {
+                each.b().cancelAll();
+                pod.release();
+            }
+        });
+    }
+
+    /** The test sends the request in the client's place and never hangs up, as if the sidecar noticed that late. */
+    @ParameterizedTest
+    @ValueSource(strings = {"key", "keys"})
+    void cancelledCallNeverWaitsAgain(String kind) {
+        bed.run(each -> {
+            Call holder = each.inB("key", "hold", LONG, "hot");
+            holder.await("start", 1);
+            CompletableFuture<CompletableFuture<HttpResponse<String>>> original = new CompletableFuture<>();
+            List<String> later = new CopyOnWriteArrayList<>();
+            CountDownLatch over = new CountDownLatch(1);
+            each.proxy().requests = (head, body) -> {
+                if (original.isDone()) {
+                    later.add(body);
+                    return body;
+                }
+                original.complete(bed.a.send("POST", head.split(" ", -1)[1], body));
+                over.await();
+                throw new IOException("the client has hung up");
+            };
+            Call call = each.inA(kind, "return", LONGEST, "hot");
+            original.join();
+            await().atMost(LONG).until(() -> waiters(each.lock("key")) == 1);
+
+            assertThat(call.cancel().result()).isEqualTo("cancelled");
+
+            await().atMost(LONG).until(() -> waiters(each.lock("key")) == 0);
+            over.countDown();
+            assertThat(original.join().join().statusCode()).isEqualTo(503);
+            assertThat(later).singleElement().asString().doesNotContain("wait");
+        });
+    }
+
+    private int waiters(String lock) throws Exception {
+        String name = "holdfast_lock_waiters{lock=\"" + lock + "\"} ";
+        return bed.a
+                .metrics()
+                .lines()
+                .filter(line -> line.startsWith(name))
+                .mapToInt(line -> (int) Double.parseDouble(line.substring(name.length())))
+                .sum();
+    }
+
+    /** The freeze outlasts the lease and the connections. Only a request of pod a for these keys would remove them later. */
+    @Order(LAST)
+    @Test
+    void keysThatNobodyHoldsAreFreeAfterAFreezeOfAllNodes() {
+        bed.run(each -> {
+            Call holder = each.inA("key", "hold", LONG, "released");
+            holder.await("start", 1);
+            bed.together(() -> {
+                for (int node = 0; node < 3; node++) {
+                    bed.nodes.server(node).freeze();
+                }
+            });
+            List<Call> refused = calls(20, _ -> each.inA("key", "return", ZERO, "never-granted"));
+            holder.cancel();
+            assertThat(refused).allMatch(call -> call.result().equals("unavailable"));
+            bed.together(() -> {
+                for (int node = 0; node < 3; node++) {
+                    bed.nodes.server(node).thaw();
+                }
+            });
+
+            for (String key : List.of("released", "never-granted")) {
+                String url = each.urlOfB() + "/v1/locks/" + each.lock("key") + "/keys/" + key;
+                await().atMost(LONG).until(() -> !new JsonObject(send("GET", url)).getBoolean("held", true));
+                assertThat(each.inB("keys", "return", ZERO, key).result()).isEqualTo("ok");
+            }
+        });
+    }
+}
