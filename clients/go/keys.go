@@ -193,7 +193,7 @@ type keyRequest struct {
 	begun      time.Duration // a reading of clock.Now
 	isTry      bool          // Then tryAcquire sets Wait and WaitFor.
 	isNested   bool          // Its caller holds another key.
-	hasWaited  bool          // in the queue, so that its request must not wait
+	skipsWait  bool          // Its request must not wait, and a refusal is final.
 }
 
 // size is how many of the pod's keys the call needs. The sidecar refuses a call with too many.
@@ -203,7 +203,7 @@ func (k keyRequest) size() int {
 
 // watches reports that the call waits only until the holder shows that it lives.
 func (k keyRequest) watches() bool {
-	return k.longest <= 0 && k.Keys == nil && !k.hasWaited
+	return k.longest <= 0 && k.Keys == nil && !k.skipsWait
 }
 
 // timeoutAt is when the call stops retrying.
@@ -256,6 +256,8 @@ func (c *Client) acquire(ctx context.Context, k keyRequest) (*term, response, er
 			k.RequestID = strconv.FormatUint(rand.Uint64(), 36) + strconv.FormatUint(rand.Uint64(), 36)
 			switch {
 			case k.isTry:
+			case k.skipsWait:
+				k.Wait, left = "0ms", 0
 			case k.watches():
 				k.WaitFor = "vanished"
 			default:
@@ -264,7 +266,7 @@ func (c *Client) acquire(ctx context.Context, k keyRequest) (*term, response, er
 			r, err = c.sendWhileAlive(ctx, left, k)
 		}
 		// A refusal of a repeated try is final, because a new request could take the key on its holder's release.
-		hasWaited := (!isPending || (k.isTry && !r.isKnownRequest())) && clock.Now()-k.begun >= k.longest
+		hasWaited := (!isPending || (k.isTry && !r.isKnownRequest())) && (k.skipsWait || clock.Now()-k.begun >= k.longest)
 		isPending = r.status == 0
 		switch {
 		case errors.Is(err, ErrUnavailable) && (ctx.Err() != nil || clock.Now() < k.timeoutAt()):

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/clients/go/internal/clock"
@@ -20,6 +21,7 @@ const (
 	reservedKeys = 100  // for tries, and for the further keys of holders
 	callsPerKey  = 4
 	groupsPerKey = 32
+	mostInFlight = 64
 )
 
 const forever = time.Duration(math.MaxInt64)
@@ -27,6 +29,8 @@ const forever = time.Duration(math.MaxInt64)
 // A queue makes this process's calls for keys wait here instead of in the sidecar, where each would need a connection
 // and one of the pod's keys. All clients of a sidecar share it. Its times are readings of clock.Now.
 type queue struct {
+	asking atomic.Int32 // calls that have room, and no outcome yet
+
 	mu               sync.Mutex
 	lines            map[lineID]*line
 	used             int // keys that are held or requested
@@ -67,11 +71,13 @@ type outcome struct {
 	at       time.Duration
 }
 
+type sender func(context.Context, keyRequest) (*term, response, error)
+
 // acquire sends the call when it is due. After a success, the caller must free its keys.
-func (q *queue) acquire(ctx context.Context, k keyRequest, send func(context.Context, keyRequest) (*term, response, error)) outcome {
+func (q *queue) acquire(ctx context.Context, k keyRequest, send sender) outcome {
 	call := func() (o outcome) {
 		if o.err = q.reserve(ctx, k); o.err == nil {
-			if o.term, o.response, o.err = send(ctx, k); o.err != nil {
+			if o.term, o.response, o.err = q.ask(ctx, k, send); o.err != nil {
 				q.free(k.size())
 			}
 		}
@@ -97,8 +103,30 @@ func (q *queue) acquire(ctx context.Context, k keyRequest, send func(context.Con
 	if refusal, _ := q.latest(expired); refusal.err != nil && refusal.response.sentAt >= max(k.begun, now-retryDelay) {
 		return refusal
 	}
-	k.hasWaited = true
+	k.skipsWait = true
 	return q.record(ctx, expired, call())
+}
+
+// ask keeps renewals and releases from waiting behind many requests. A request that waits costs the sidecar nothing, but
+// only one that does not wait shows which kind a call needs. So among many calls, each first sends one of those.
+func (q *queue) ask(ctx context.Context, k keyRequest, send sender) (*term, response, error) {
+	defer q.asking.Add(-1)
+	if q.asking.Add(1) <= mostInFlight || k.isTry || k.isNested {
+		return send(ctx, k)
+	}
+	l := q.join(lineID{kind: "first"}, mostInFlight)
+	defer q.leave(l)
+	if !l.enter(ctx, max(k.timeoutAt(), clock.Now()+time.Second)) {
+		return nil, response{}, overloaded(ctx)
+	}
+	first := k
+	first.skipsWait = true
+	t, r, err := send(ctx, first)
+	l.exit()
+	if r.status != http.StatusConflict || k.skipsWait {
+		return t, r, err
+	}
+	return send(ctx, k)
 }
 
 // wait has no outcome if the call's wait ends before it is sent.

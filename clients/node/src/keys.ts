@@ -13,6 +13,7 @@ const MOST_LATE_RESPONSES = 3;
 const MOST_KEYS = 16;
 const CALLS_PER_KEY = 4;
 const GROUPS_PER_KEY = 32;
+const MOST_IN_FLIGHT = 64;
 const CANCEL = { "Holdfast-Cancel": "true" };
 
 type KeyWork<T> = (term: Term, response: Response) => T | PromiseLike<T>;
@@ -49,8 +50,8 @@ export class KeyCall {
   #begun = 0;
   /** Whether its caller holds another key. */
   #isNested = false;
-  /** Whether its wait has ended in the queue, so that its request must not wait. */
-  #hasWaited = false;
+  /** Whether its request must not wait, and a refusal is final. */
+  #skipsWait = false;
   #requestId = "";
   #body = {};
   #last: Response = { status: 0, sentAt: 0 };
@@ -111,7 +112,7 @@ export class KeyCall {
     if (nested) throw new NestedError(`the caller holds ${nested}; pass its lease to the inner work`);
     this.#begun = now();
     this.#isNested = outer.length > 0;
-    this.#hasWaited = false;
+    this.#skipsWait = false;
     if (options.ifAvailable) return await this.#call(options);
     // All calls for the key keep this line, so that its refusal outlasts the call that got it.
     const expired = this.#join("expired", JSON.stringify(this.#ids), CALLS_PER_KEY);
@@ -158,7 +159,7 @@ export class KeyCall {
     try {
       const { refusal } = expired;
       if (refusal && refusal.response.sentAt >= Math.max(this.#begun, endedAt - RETRY_MS)) this.#share(refusal);
-      this.#hasWaited = true;
+      this.#skipsWait = true;
       return await this.#call(options, expired);
     } finally {
       expired.exit();
@@ -180,7 +181,7 @@ export class KeyCall {
     try {
       await this.#queue.reserve(this.#size, this.#isNested || !!options.ifAvailable, this.#timeoutAt(options), options.signal);
       hasRoom = true;
-      return await (options.ifAvailable ? this.#try(options) : this.#acquire(options));
+      return await (options.ifAvailable ? this.#try(options) : this.#ask(options));
     } catch (error) {
       if (hasRoom) this.#queue.free(this.#size);
       if (line && !options.signal?.aborted) {
@@ -189,6 +190,38 @@ export class KeyCall {
         if (error instanceof UnavailableError) line.failure = outcome;
       }
       throw error;
+    }
+  }
+
+  /**
+   * Keeps renewals and releases from waiting behind many requests. A request that waits costs the sidecar nothing, but
+   * only one that does not wait shows which kind a call needs. So among many calls, each first sends one of those.
+   */
+  async #ask(options: KeyOptions): Promise<Acquired> {
+    try {
+      const isCrowded = ++this.#queue.asking > MOST_IN_FLIGHT && !this.#isNested;
+      return (isCrowded ? await this.#askWithoutWait(options) : undefined) ?? (await this.#acquire(options));
+    } finally {
+      this.#queue.asking--;
+    }
+  }
+
+  /** Returns nothing if the call must go on with its wait. */
+  async #askWithoutWait(options: KeyOptions): Promise<Acquired | undefined> {
+    const isLast = this.#skipsWait;
+    const line = this.#join("first", "", MOST_IN_FLIGHT);
+    const hasEntered = await line.enter(Math.max(this.#timeoutAt(options), now() + 1000), options.signal);
+    try {
+      if (!hasEntered) throw overloaded(options.signal);
+      this.#skipsWait = true;
+      return await this.#acquire(options);
+    } catch (error) {
+      if (isLast || !isRefusal(error, options)) throw error;
+      return undefined;
+    } finally {
+      this.#skipsWait = isLast;
+      if (hasEntered) line.exit();
+      this.#queue.leave(line);
     }
   }
 
@@ -228,7 +261,7 @@ export class KeyCall {
       const response = this.#last;
       const elapsed = now() - this.#begun;
       // A refusal of a repeated step is final, because a new request could take the key on its holder's release.
-      const hasWaited = (!isPending || (step && "holder" in response)) && elapsed >= waitMs;
+      const hasWaited = (!isPending || (step && "holder" in response)) && (this.#skipsWait || elapsed >= waitMs);
       isPending = response.status === 0;
       if (response.leaseId) {
         const term = new Term(this.#sidecar, this.#name, response, response.sentAt, signal);
@@ -250,10 +283,10 @@ export class KeyCall {
   }
 
   #request(waitMs: number, signal?: AbortSignal, step?: object): Promise<Response> {
-    const left = Math.ceil(Math.min(Math.max(this.#begun + waitMs - now(), 0), LONGEST_WAIT_MS));
+    const left = this.#skipsWait ? 0 : Math.ceil(Math.min(Math.max(this.#begun + waitMs - now(), 0), LONGEST_WAIT_MS));
     const requestId = (this.#requestId = randomUUID());
     const keys = this.#keys;
-    const watches = waitMs === 0 && !keys && !this.#hasWaited;
+    const watches = waitMs === 0 && !keys && !this.#skipsWait;
     this.#body = { requestId, keys, ...(step ?? (watches ? { waitFor: "vanished" } : { wait: `${left}ms` })) };
     return this.#send(this.#body, left, signal);
   }

@@ -57,6 +57,9 @@ export class Queue {
   /** All clients of a sidecar share one. */
   static readonly #byUrl = new Map<string, Queue>();
 
+  /** How many calls have room, and no outcome yet. */
+  asking = 0;
+
   readonly #lines = new Map<string, Line>();
   readonly #urgent = new Map<Sleeper, number>();
   readonly #ordinary = new Map<Sleeper, number>();

@@ -18,6 +18,7 @@ _MOST_LATE_RESPONSES = 3
 _MOST_KEYS = 16  # The sidecar refuses a call with more.
 _CALLS_PER_KEY = 4
 _GROUPS_PER_KEY = 32
+_MOST_IN_FLIGHT = 64
 _random = random.SystemRandom()  # Applications seed the global generator, perhaps alike in all pods.
 
 # The keys of the blocks from which a call comes.
@@ -59,6 +60,7 @@ class KeyCall:
         self._ticket = Ticket(sidecar, min(len(set(names)), _MOST_KEYS))
         self._begun = 0.0
         self._is_nested = False  # Its caller holds another key.
+        self._skips_wait = False  # Its request must not wait, and a refusal is final.
         self._watches = False  # It waits only until the holder shows that it lives.
 
     def __enter__(self) -> Self:
@@ -111,7 +113,7 @@ class KeyCall:
         """Sends the call when it is due."""
         # All calls for the key keep this line, so that its refusal outlasts the call that got it.
         expired = self._line("expired", tuple(self._ids), _CALLS_PER_KEY)
-        self._watches = not self._wait and "keys" not in self._body
+        self._watches, self._skips_wait = not self._wait and "keys" not in self._body, False
         return await self._wait_in_lines() or await self._after_wait(expired)
 
     def _line(self, kind: str, key: object, size: int) -> Line:
@@ -143,7 +145,7 @@ class KeyCall:
 
     async def _after_wait(self, expired: Line) -> Term:
         """Only the sidecar knows whether the key is held. Calls whose waits end together share one response."""
-        ended_at, self._watches = now(), False
+        ended_at, self._skips_wait = now(), True
         try:
             if not await expired.enter(self._ticket, max(self._timeout_at(), ended_at + 1)):
                 raise overloaded()
@@ -162,13 +164,42 @@ class KeyCall:
         """The line learns why the call has not got its keys."""
         try:
             await self._queue.reserve(self._ticket, self._timeout_at(), is_urgent=self._is_nested or not self._blocking)
-            return await (self._retry() if self._blocking else self._try())
+            return await (self._ask() if self._blocking else self._try())
         except (HeldError, UnavailableError) as error:
             if line and isinstance(error, HeldError):
                 line.refusal = Outcome(str(error), self._last, now())
             elif line:
                 line.failure = Outcome(str(error), self._last, now())
             raise
+
+    async def _ask(self) -> Term:
+        """Keeps renewals and releases from waiting behind many requests.
+
+        A request that waits costs the sidecar nothing, but only one that does not wait shows which kind a call needs.
+        So among many calls, each first sends one of those.
+        """
+        try:
+            self._queue.asking.add(self._ticket)
+            is_crowded = len(self._queue.asking) > _MOST_IN_FLIGHT and not self._is_nested
+            return (await self._ask_without_wait() if is_crowded else None) or await self._retry()
+        finally:
+            self._queue.asking.discard(self._ticket)
+
+    async def _ask_without_wait(self) -> Term | None:
+        """Returns None if the call must go on with its wait."""
+        line, is_last = self._line("first", "", _MOST_IN_FLIGHT), self._skips_wait
+        try:
+            if not await line.enter(self._ticket, max(self._timeout_at(), now() + 1)):
+                raise overloaded()
+            self._skips_wait = True
+            return await self._retry()
+        except HeldError:
+            if is_last:
+                raise
+            return None
+        finally:
+            self._skips_wait = is_last
+            line.exit(self._ticket)
 
     async def _try(self) -> Term:
         """Takes a key that is free, or whose holder has crashed."""
@@ -216,7 +247,8 @@ class KeyCall:
                 late += 1
             elif response.status == 409:
                 # A refusal of a repeated step is final, because a new request could take the key on its release.
-                if (not earlier or (step and "holder" in response.body)) and elapsed >= self._wait:
+                is_final = not earlier or (step and "holder" in response.body)
+                if is_final and (self._skips_wait or elapsed >= self._wait):
                     raise HeldError(response.body.get("detail"))
             elif not response.may_retry() or elapsed >= max(self._wait, TIMEOUT):
                 raise response.error()
@@ -225,8 +257,9 @@ class KeyCall:
         raise UnavailableError("each lease was over when its response came; raise leaseDuration")
 
     async def _request(self, step: Json | None) -> Response:
-        left = min(max(self._begun + self._wait - now(), 0), _LONGEST_WAIT)
-        wait = step or ({"waitFor": "vanished"} if self._watches else {"wait": f"{math.ceil(left * 1000)}ms"})
+        left = 0 if self._skips_wait else min(max(self._begun + self._wait - now(), 0), _LONGEST_WAIT)
+        watches = self._watches and not self._skips_wait
+        wait = step or ({"waitFor": "vanished"} if watches else {"wait": f"{math.ceil(left * 1000)}ms"})
         self._body["requestId"] = os.urandom(16).hex()
         self._pending = self._body | wait
         return await self._sidecar.send(Request("POST", self._path, self._pending), left + PING_TIMEOUT, waits=True)

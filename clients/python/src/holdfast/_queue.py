@@ -101,6 +101,7 @@ class Queue:
     """The calls to one sidecar, of all threads or of one event loop."""
 
     def __init__(self) -> None:
+        self.asking: set[Ticket] = set()  # The calls that have room, and no outcome yet.
         self._lines: WeakValueDictionary[Hashable, Line] = WeakValueDictionary()
         self._used: dict[Ticket, int] = {}  # The keys that are held or requested.
         self._wanted: dict[Ticket, int] = {}  # Those, and the keys that wait for room.

@@ -16,6 +16,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Order;
@@ -111,6 +112,36 @@ class ClientOverloadTest extends Scenarios {
         });
     }
 
+    @Test
+    void fewRequestsAreInFlightAndThoseThatWaitDelayNoOthers() {
+        bed.run(each -> {
+            List<Call> holders = calls(66, i -> call(each.b(), "key", "hold", LONG, each.name() + i));
+            holders.forEach(holder -> holder.await("start", 1));
+            List<String> waiting = requests(each, "/acquire");
+            List<Call> waiters = calls(66, i -> call(each.a(), "key", "return", LONGEST, each.name() + i));
+            await().atMost(LONG)
+                    .until(() -> waiting.stream()
+                                    .filter(body -> !body.contains("\"0ms\""))
+                                    .count()
+                            == 66);
+            AtomicInteger inFlight = new AtomicInteger();
+            CountDownLatch over = new CountDownLatch(1);
+            each.proxy().requests = (head, body) -> {
+                inFlight.addAndGet(head.contains("/acquire") ? 1 : 0);
+                over.await();
+                return body;
+            };
+
+            List<Call> others = calls(200, i -> call(each.a(), "key", "return", LONGEST, each.name() + "-free" + i));
+
+            await().atMost(LONG).during(Duration.ofSeconds(1)).until(() -> inFlight.get() == 64);
+            over.countDown();
+            assertThat(others).allMatch(call -> call.result().equals("ok"));
+            holders.forEach(Call::cancel);
+            assertThat(waiters).allMatch(call -> call.result().equals("ok"));
+        });
+    }
+
     /** The languages take turns, because each needs all keys of the pod. */
     @Test
     @Timeout(400)
@@ -169,7 +200,7 @@ class ClientOverloadTest extends Scenarios {
             await().atMost(LONG).until(() -> waiters(each.lock("key")) == 0);
             over.countDown();
             assertThat(original.join().join().statusCode()).isEqualTo(503);
-            assertThat(later).singleElement().asString().doesNotContain("wait");
+            assertThat(later).singleElement().asString().doesNotContainPattern("\"wait\":\"[1-9]");
         });
     }
 

@@ -74,17 +74,17 @@ final class KeyCall {
 
     private Optional<Lease> acquire(Kind kind, Duration longest) throws InterruptedException {
         wait = longest.isNegative() ? Duration.ZERO : longest;
-        return queued().await(kind, wait, this::waitForTheRest, this::waitForTheRest)
+        return queued().await(kind, wait, () -> repeat(() -> send(Wait.atMost(left())), false), this::withoutWait)
                 .lease();
     }
 
-    private Result waitForTheRest() throws InterruptedException {
-        return repeat(() -> send(Wait.atMost(left())));
+    private Result withoutWait() throws InterruptedException {
+        return repeat(() -> send(Wait.atMost(Duration.ZERO)), true);
     }
 
     /** Waits until the holder renews the key, or releases it. */
     Optional<Lease> acquireUnlessRenewed() throws InterruptedException {
-        return queued().await(Kind.WATCH, wait, () -> repeat(() -> send(Wait.forVanished())), this::waitForTheRest)
+        return queued().await(Kind.WATCH, wait, () -> repeat(() -> send(Wait.forVanished()), true), this::withoutWait)
                 .lease();
     }
 
@@ -103,7 +103,7 @@ final class KeyCall {
             TimedAnswer reply = send(Wait.forOverdue());
             return reply.answer() instanceof Answer.UnknownWait ? tryOnOlderSidecar() : reply;
         };
-        return queued().tryNow(() -> repeat(requester)).lease();
+        return queued().tryNow(() -> repeat(requester, true)).lease();
     }
 
     private QueuedCall queued() {
@@ -145,12 +145,12 @@ final class KeyCall {
         TimedAnswer request() throws InterruptedException;
     }
 
-    private Result repeat(Requester requester) throws InterruptedException {
+    private Result repeat(Requester requester, boolean isRefusalFinal) throws InterruptedException {
         int lateAnswers = 0;
         while (true) {
             TimedAnswer reply = requester.request();
             Result result = result(reply);
-            boolean isWaitOver = left().isZero();
+            boolean isWaitOver = isRefusalFinal || left().isZero();
             if (result.lease().isPresent() || (isWaitOver && reply.answer() instanceof NotHeld)) {
                 return result;
             }

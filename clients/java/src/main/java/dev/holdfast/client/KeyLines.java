@@ -5,6 +5,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,10 +19,12 @@ final class KeyLines {
         WAIT(4),
         WATCH(4),
         GROUP(32),
-        EXPIRED(4);
+        EXPIRED(4),
+        /** For all keys together. */
+        FIRST(64);
 
         /** How many of its calls for one key may be at the sidecar. */
-        private final int size;
+        final int size;
 
         Kind(int size) {
             this.size = size;
@@ -36,6 +39,9 @@ final class KeyLines {
 
     /** The time is a reading of {@link System#nanoTime}. */
     record Failure(HoldfastException exception, long at) {}
+
+    /** How many calls have room in the pod, and no outcome yet. */
+    final AtomicInteger asking = new AtomicInteger();
 
     private final Map<Id, Line> lines = new ConcurrentHashMap<>();
 

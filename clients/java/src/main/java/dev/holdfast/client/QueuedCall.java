@@ -62,13 +62,47 @@ final class QueuedCall {
      * Sends the call when it is at the front of its lines.
      *
      * @param wait how long after its beginning the call leaves them. That does not apply to {@link Kind#WATCH}
-     * @param withoutWait replaces the sender after that
+     * @param withoutWait sends a request that does not wait, and takes its refusal as final
      */
     Result await(Kind kind, Duration wait, Sender sender, Sender withoutWait) throws InterruptedException {
         // All calls for the key keep this line, so that its refusal outlasts the call that got it.
         try (Line expired = join(Kind.EXPIRED, String.join("\n", keys))) {
-            Result result = kind == Kind.WATCH ? watch(sender) : enter(kind, keys, wait, sender);
-            return result != null ? result : afterWait(expired, withoutWait);
+            Sender waiting = () -> ask(sender, withoutWait, false);
+            Result result = kind == Kind.WATCH ? watch(waiting) : enter(kind, keys, wait, waiting);
+            return result != null ? result : afterWait(expired, () -> ask(withoutWait, withoutWait, true));
+        }
+    }
+
+    /**
+     * Keeps renewals and releases from waiting behind many requests. A request that waits costs the sidecar nothing, but
+     * only one that does not wait shows which kind a call needs. So among many calls, each first sends one of those.
+     */
+    private Result ask(Sender sender, Sender withoutWait, boolean isLast) throws InterruptedException {
+        try {
+            if (lines.asking.incrementAndGet() <= Kind.FIRST.size || isNested) {
+                return sender.send();
+            }
+            Result first = sendFirst(withoutWait);
+            return first.lease.isPresent() || isLast ? first : sender.send();
+        } finally {
+            lines.asking.decrementAndGet();
+        }
+    }
+
+    private Result sendFirst(Sender withoutWait) throws InterruptedException {
+        try (Line line = join(Kind.FIRST, "")) {
+            enterInTime(line);
+            try {
+                return withoutWait.send();
+            } finally {
+                line.exit();
+            }
+        }
+    }
+
+    private void enterInTime(Line line) throws InterruptedException {
+        if (!line.enter(Math.max(left(timeout), LEAST_FOR_LAST_REQUEST.toNanos()))) {
+            throw PodKeys.overloaded();
         }
     }
 
@@ -120,9 +154,7 @@ final class QueuedCall {
     /** Only the sidecar knows whether the key is held. Calls whose waits end together share one response. */
     private Result afterWait(Line expired, Sender sender) throws InterruptedException {
         long endedAt = System.nanoTime();
-        if (!expired.enter(Math.max(left(timeout), LEAST_FOR_LAST_REQUEST.toNanos()))) {
-            throw PodKeys.overloaded();
-        }
+        enterInTime(expired);
         try {
             Refusal refusal = expired.refusal;
             if (refusal != null && refusal.askedAt() - begun >= 0 && endedAt - refusal.askedAt() <= SHARED_FOR) {
