@@ -201,9 +201,18 @@ final class Attempt {
         int cast = votes.length - faults.size() - pending;
         // The reason is only known when it is clear whether a quorum of nodes votes at all.
         boolean isReasonKnown = cast >= quorum || cast + pending < quorum;
-        if (possible < quorum && isReasonKnown) {
+        if ((possible < quorum && isReasonKnown) || (cast >= quorum && isSplit(possible))) {
             refuse(refusal(cast, now), now);
         }
+    }
+
+    /** Contenders that have split the other nodes would each wait for the timeout of a node that is frozen. */
+    private boolean isSplit(int possible) {
+        int unlikely = 0;
+        for (int node = 0; node < votes.length && heldByOthers > 0; node++) {
+            unlikely += votes[node] == Vote.PENDING && engine.isFailing(node) ? 1 : 0;
+        }
+        return possible - unlikely < engine.quorum;
     }
 
     /** A quorum has granted, so no other process holds the lock. A caller must not skip its work as if one did. */

@@ -36,7 +36,8 @@ final class Congestion {
     void onReply(int node, Reply reply, long took, Tick now) {
         Node from = nodes[node];
         from.owed--;
-        if (!(reply instanceof Reply.Unreachable)) {
+        from.isFailing = reply instanceof Reply.Unreachable;
+        if (!from.isFailing) {
             from.silentSince = now;
             // A refusal may come without a round trip.
             from.fastest = reply instanceof Reply.NoVote ? from.fastest : Math.min(from.fastest, took);
@@ -46,6 +47,11 @@ final class Congestion {
                 from.peakAt = now;
             }
         }
+    }
+
+    /** Whether the last request to this node got no response. */
+    boolean isFailing(int node) {
+        return nodes[node].isFailing;
     }
 
     /** The recent delay of a quorum, or 0. */
@@ -65,6 +71,7 @@ final class Congestion {
         private long peak;
         private Tick peakAt;
         private int owed;
+        private boolean isFailing;
         private Tick silentSince;
 
         Node(Tick now) {

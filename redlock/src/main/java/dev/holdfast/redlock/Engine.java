@@ -250,6 +250,11 @@ final class Engine {
         return congestion.delay(now());
     }
 
+    /** See {@link Congestion#isFailing}. */
+    boolean isFailing(int node) {
+        return congestion.isFailing(node);
+    }
+
     /** Whether the reply counts towards a quorum that a lease or a waiter relies on. */
     private static boolean isVote(Request request) {
         return request instanceof Request.Acquire

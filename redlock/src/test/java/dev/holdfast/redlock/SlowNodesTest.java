@@ -73,6 +73,19 @@ class SlowNodesTest {
         assertThat(asked.getLast()).isNotDone();
     }
 
+    @Test
+    void contendersThatSplitTheVotesDoNotWaitForAFrozenNode() {
+        nodes.server(2).reachable(false);
+        askForKeys(1);
+        nodes.pass(LEASE.dividedBy(2));
+        nodes.server(1).write(new Request.Acquire(LOCK.name(), "x.1@b", 1, 10_000, 0, Request.Witness.NOTHING, "", 5));
+
+        CompletableFuture<Acquisition> result = ask(a, LOCK, Duration.ZERO);
+        nodes.pass(VirtualNodes.ROUND_TRIP.multipliedBy(2));
+
+        assertThat(result).isCompletedWithValueMatching(Acquisition.Contended.class::isInstance);
+    }
+
     /** Another process holds these locks, and this one waits for all of them. */
     private List<CompletableFuture<Acquisition>> standBy(int locks, List<Lease> held) {
         Redlock holder = nodes.client("b", LEASE);
