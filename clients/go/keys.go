@@ -289,11 +289,7 @@ func (c *Client) acquire(ctx context.Context, k keyRequest) (*term, response, er
 		}
 	}
 	if isPending {
-		q.occupy(k.size())
-		go func() {
-			defer q.free(k.size())
-			c.abandon(k)
-		}()
+		q.cancel(k.size(), func() { c.abandon(k) })
 	}
 	return nil, response{}, context.Cause(ctx)
 }

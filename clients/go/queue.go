@@ -17,11 +17,12 @@ import (
 
 // clients/conformance/README.md explains these limits, which all clients share.
 const (
-	podKeys      = 1000 // The sidecar holds or awaits no more.
-	reservedKeys = 100  // for tries, and for the further keys of holders
-	callsPerKey  = 4
-	groupsPerKey = 32
-	mostInFlight = 64
+	podKeys        = 1000 // The sidecar holds or awaits no more.
+	reservedKeys   = 100  // for tries, and for the further keys of holders
+	callsPerKey    = 4
+	groupsPerKey   = 32
+	mostInFlight   = 64
+	mostCancelling = 4
 )
 
 const forever = time.Duration(math.MaxInt64)
@@ -35,6 +36,7 @@ type queue struct {
 	lines            map[lineID]*line
 	used             int // keys that are held or requested
 	wanted           int // those, and the keys that wait for room
+	cancelling       int // requests
 	urgent, ordinary list.List
 }
 
@@ -260,7 +262,7 @@ func (q *queue) reserve(ctx context.Context, k keyRequest) error {
 func (q *queue) admitLocked() {
 	for q.admitFirstLocked(&q.urgent, podKeys) {
 	}
-	for q.urgent.Len() == 0 && q.admitFirstLocked(&q.ordinary, podKeys-reservedKeys) {
+	for q.urgent.Len() == 0 && q.cancelling < mostCancelling && q.admitFirstLocked(&q.ordinary, podKeys-reservedKeys) {
 	}
 }
 
@@ -274,16 +276,25 @@ func (q *queue) admitFirstLocked(waiting *list.List, most int) bool {
 	return true
 }
 
-// occupy counts keys even beyond the limit.
-func (q *queue) occupy(keys int) {
-	q.free(-keys)
+// cancel ends a request in the background. That costs the sidecar more than a call, so further calls wait for it.
+func (q *queue) cancel(keys int, abandon func()) {
+	q.count(keys, 1)
+	go func() {
+		defer q.count(-keys, -1)
+		abandon()
+	}()
 }
 
 func (q *queue) free(keys int) {
+	q.count(-keys, 0)
+}
+
+func (q *queue) count(keys, cancelling int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.used -= keys
-	q.wanted -= keys
+	q.used += keys
+	q.wanted += keys
+	q.cancelling += cancelling
 	q.admitLocked()
 }
 

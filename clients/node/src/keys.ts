@@ -278,7 +278,7 @@ export class KeyCall {
         throw errorOf(response);
       }
     }
-    if (isPending) void this.#abandon();
+    if (isPending) void this.#queue.cancel(this.#size, () => this.#abandon());
     throw signal.reason;
   }
 
@@ -307,11 +307,9 @@ export class KeyCall {
 
   /** Ends an aborted request, and releases its lease. Node may have read its response, and dropped it. */
   async #abandon(): Promise<void> {
-    this.#queue.occupy(this.#size);
     let response = await this.#sidecar.send(["POST", this.#path, { keys: this.#keys, requestId: this.#requestId }, CANCEL]);
     // An older sidecar ignores the header. It responds to the original request at once if that has a lease.
     if (isKnownRequest(response)) response = await this.#sidecar.send(["POST", this.#path, this.#body], 1000);
     if (response.leaseId) await this.#sidecar.send(["DELETE", `/v1/leases/${response.leaseId}`]);
-    this.#queue.free(this.#size);
   }
 }

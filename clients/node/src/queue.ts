@@ -8,6 +8,7 @@ import { Sleeper } from "./sleeper.js";
 const POD_KEYS = 1000;
 /** For tries, and for the further keys of holders. */
 const RESERVED_KEYS = 100;
+const MOST_CANCELLING = 4;
 const LONGEST_SLEEP_MS = 3_600_000;
 
 /** How a call has ended without its keys. */
@@ -67,6 +68,7 @@ export class Queue {
   #used = 0;
   /** Those, and the keys that wait for room. */
   #wanted = 0;
+  #cancelling = 0;
 
   static of(url: string): Queue {
     let queue = Queue.#byUrl.get(url);
@@ -103,9 +105,14 @@ export class Queue {
     throw overloaded(signal);
   }
 
-  /** Counts keys even beyond the limit. */
-  occupy(keys: number): void {
-    this.free(-keys);
+  /** Ending a request costs the sidecar more than a call, so further calls wait for that. */
+  async cancel(keys: number, abandon: () => Promise<void>): Promise<void> {
+    this.#cancelling++;
+    this.#used += keys;
+    this.#wanted += keys;
+    await abandon();
+    this.#cancelling--;
+    this.free(keys);
   }
 
   free(keys: number): void {
@@ -120,7 +127,7 @@ export class Queue {
   }
 
   #admit(): void {
-    if (this.#admitAll(this.#urgent, POD_KEYS)) this.#admitAll(this.#ordinary, POD_KEYS - RESERVED_KEYS);
+    if (this.#admitAll(this.#urgent, POD_KEYS) && this.#cancelling < MOST_CANCELLING) this.#admitAll(this.#ordinary, POD_KEYS - RESERVED_KEYS);
   }
 
   #admitAll(waiting: Map<Sleeper, number>, most: number): boolean {

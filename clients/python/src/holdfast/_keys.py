@@ -278,7 +278,7 @@ class KeyCall:
         """Ends a cancelled request, and releases its lease."""
         ticket = Ticket(self._sidecar, self._ticket.keys)
         try:
-            self._queue.occupy(ticket)
+            self._queue.cancel(ticket)
             response = await self._sidecar.send(Request("POST", self._path, self._body, "Holdfast-Cancel: true\r\n"))
             # An older sidecar ignores the header. It responds to the original request at once if that has a lease.
             if _is_known_request(response):

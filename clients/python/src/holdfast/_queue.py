@@ -23,6 +23,7 @@ from ._sidecar import RETRY_DELAY, TIMEOUT, Response, Sidecar
 
 _POD_KEYS = 1000  # The sidecar holds or awaits no more.
 _RESERVED_KEYS = 100  # For tries, and for the further keys of holders.
+_MOST_CANCELLING = 4
 _random = random.SystemRandom()
 
 
@@ -105,6 +106,7 @@ class Queue:
         self._lines: WeakValueDictionary[Hashable, Line] = WeakValueDictionary()
         self._used: dict[Ticket, int] = {}  # The keys that are held or requested.
         self._wanted: dict[Ticket, int] = {}  # Those, and the keys that wait for room.
+        self._cancelling: set[Ticket] = set()
         self._urgent: Tickets = OrderedDict()
         self._ordinary: Tickets = OrderedDict()
 
@@ -115,25 +117,27 @@ class Queue:
     async def reserve(self, ticket: Ticket, until: float, *, is_urgent: bool) -> None:
         """Waits for room among the pod's keys. Call ``free`` in any case."""
         self._wanted[ticket] = ticket.keys
-        if self._urgent or self._ordinary or not self._has_room(ticket, is_urgent=is_urgent):
-            if not is_urgent and self._fits_all():
+        if self._urgent or self._ordinary or not self._may_pass(ticket, is_urgent=is_urgent):
+            if not is_urgent and not self._has_room(ticket, is_urgent=False) and self._fits_all():
                 # Any call may use the reserve, unless more calls follow than the pod has room for.
                 await ticket.wait(lambda: False, now() + RETRY_DELAY)
                 is_urgent = self._fits_all()
             waiting = self._urgent if is_urgent else self._ordinary
             waiting[ticket] = None
             if not await ticket.wait(
-                lambda: self._next() == [ticket] and self._has_room(ticket, is_urgent=is_urgent), until
+                lambda: self._next() == [ticket] and self._may_pass(ticket, is_urgent=is_urgent), until
             ):
                 raise overloaded()
-        self.occupy(ticket)
-
-    def occupy(self, ticket: Ticket) -> None:
-        """Counts keys even beyond the limit."""
-        self._used[ticket] = self._wanted[ticket] = ticket.keys
+        self._used[ticket] = ticket.keys
         self._stop_waiting(ticket)
 
+    def cancel(self, ticket: Ticket) -> None:
+        """Ending a request costs the sidecar more than a call, so further calls wait for ``free``."""
+        self._cancelling.add(ticket)
+        self._used[ticket] = self._wanted[ticket] = ticket.keys
+
     def free(self, ticket: Ticket) -> None:
+        self._cancelling.discard(ticket)
         self._used.pop(ticket, None)
         self._wanted.pop(ticket, None)
         self._stop_waiting(ticket)
@@ -151,6 +155,9 @@ class Queue:
 
     def _next(self) -> list[Ticket]:
         return _first(self._urgent, 1) or _first(self._ordinary, 1)
+
+    def _may_pass(self, ticket: Ticket, *, is_urgent: bool) -> bool:
+        return (is_urgent or len(self._cancelling) < _MOST_CANCELLING) and self._has_room(ticket, is_urgent=is_urgent)
 
     def _has_room(self, ticket: Ticket, *, is_urgent: bool) -> bool:
         return sum(self._used.copy().values()) + ticket.keys <= _POD_KEYS - (0 if is_urgent else _RESERVED_KEYS)

@@ -204,6 +204,31 @@ class ClientOverloadTest extends Scenarios {
         });
     }
 
+    @Test
+    void callsWaitWhileEarlierOnesAreBeingCancelled() {
+        bed.run(each -> {
+            List<String> heads = new CopyOnWriteArrayList<>();
+            CountDownLatch over = new CountDownLatch(1);
+            each.proxy().requests = (head, body) -> {
+                if (head.contains("/acquire")) {
+                    heads.add(head);
+                }
+                over.await();
+                return body;
+            };
+            List<Call> cancelled = calls(4, i -> each.inA("key", "return", LONG, "cancelled" + i));
+            await().atMost(LONG).until(() -> heads.size() == 4);
+            cancelled.forEach(Call::cancel);
+            await().atMost(LONG).until(() -> heads.size() == 8);
+
+            Call next = each.inA("key", "return", LONG, "next");
+
+            await().during(Duration.ofSeconds(1)).until(() -> heads.size() == 8);
+            over.countDown();
+            assertThat(next.result()).isEqualTo("ok");
+        });
+    }
+
     private int waiters(String lock) throws Exception {
         String name = "holdfast_lock_waiters{lock=\"" + lock + "\"} ";
         return bed.a

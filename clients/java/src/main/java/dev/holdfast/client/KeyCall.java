@@ -189,7 +189,7 @@ final class KeyCall {
             TimedAnswer reply = ask(request);
             return reply.answer() instanceof Answer.KnownRequest ? ask(request) : reply;
         } catch (InterruptedException e) {
-            PodKeys.Reservation room = holdfast.podKeys.occupy(QueuedCall.size(keys));
+            PodKeys.Reservation room = holdfast.podKeys.cancel(QueuedCall.size(keys));
             request.abandon(this::release).whenComplete((none, failure) -> room.free());
             throw e;
         }

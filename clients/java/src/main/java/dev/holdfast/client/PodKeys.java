@@ -16,10 +16,13 @@ final class PodKeys {
     /** For tries, and for the further keys of holders. */
     private static final int RESERVED = 100;
 
+    private static final int MOST_CANCELLING = 4;
     private static final Duration BEFORE_RESERVE = Duration.ofMillis(100);
 
     private final Set<Reservation> urgent = new LinkedHashSet<>();
     private final Set<Reservation> ordinary = new LinkedHashSet<>();
+
+    private final Set<Reservation> cancelling = new LinkedHashSet<>();
 
     /** The keys that are held or requested. */
     private int used;
@@ -54,9 +57,10 @@ final class PodKeys {
         return reservation;
     }
 
-    /** Counts keys even beyond the limit. The caller must free the result. */
-    synchronized Reservation occupy(int keys) {
+    /** Ending a request costs the sidecar more than a call, so further calls wait until the caller frees the result. */
+    synchronized Reservation cancel(int keys) {
         Reservation reservation = new Reservation(keys);
+        cancelling.add(reservation);
         wanted += keys;
         admit(reservation);
         return reservation;
@@ -87,7 +91,7 @@ final class PodKeys {
 
     private void admitAll() {
         admitAll(urgent, MOST);
-        if (urgent.isEmpty()) {
+        if (urgent.isEmpty() && cancelling.size() < MOST_CANCELLING) {
             admitAll(ordinary, MOST - RESERVED);
         }
     }
@@ -122,6 +126,7 @@ final class PodKeys {
                     isFree = true;
                     wanted -= keys;
                     used -= admitted.getCount() == 0 ? keys : 0;
+                    cancelling.remove(this);
                     urgent.remove(this);
                     ordinary.remove(this);
                     admitAll();
