@@ -17,12 +17,12 @@ record BenchmarkOptions(
         Path home) {
     /** These rows look at one part in detail, and have reports of their own. */
     private static final Set<String> ON_REQUEST =
-            Set.of("releases", "clients", "busy", "tuning", "cpu", "pod", "elections");
+            Set.of("releases", "clients", "busy", "tuning", "cpu", "overload", "pod", "elections");
 
     static final String USAGE = """
             usage: benchmarks/run [--quick] [--only ROW]... [--contestant NAME]... [--redis-server PATH] [--report FILE]
               ROW    pair, callers, http, releases, clients, busy, hand-over, waiters, renewals, take-over, application-dies, footprint,
-                     tuning, cpu, operator, pod or elections
+                     tuning, cpu, operator, overload, pod or elections
               NAME   as in the report, or the start of it""";
 
     static BenchmarkOptions parse(List<String> arguments) {

@@ -50,6 +50,7 @@ final class Contestants {
                 new Footprint(this, image),
                 new Tuning(this, image),
                 new CpuLimits(this, home),
+                new Overload(this, home),
                 new PodCost(this),
                 new ManyElections(cluster));
     }

@@ -3,7 +3,6 @@ package dev.holdfast.benchmarks;
 import dev.holdfast.kit.CommandLine;
 import dev.holdfast.kit.Executables;
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Optional;
 
 /**
@@ -14,17 +13,7 @@ import java.util.Optional;
 record Elector(String name, String namespace, String flag) implements Contestant {
     static final Elector HOLDFAST = new Elector("Holdfast", "benchmark-holdfast", "holdfast");
 
-    /** Its Redis nodes request the CPU that docs/sizing.md asks for. */
-    static final Elector SIZED_REDIS = new Elector("Holdfast, Redis with 250m", "benchmark-sized", "holdfast");
-
-    /** Its sidecars request only 10m, so that the scheduler finds room for more than 1,000 elections. */
-    static final Elector CROWDED =
-            new Elector("Holdfast, Redis with 250m, sidecars with 10m", "benchmark-crowded", "holdfast");
-
     static final Elector DEFAULTS = new Elector("client-go, its defaults", "benchmark-defaults", "client-go");
-    static final Elector EQUAL = new Elector("client-go, equal timings", "benchmark-equal", "client-go-equal");
-
-    static final List<Contestant> ALL = List.of(DEFAULTS, EQUAL, HOLDFAST);
 
     /** Returns the path of the program. */
     static Path build(Path home) {
@@ -35,14 +24,6 @@ record Elector(String name, String namespace, String flag) implements Contestant
 
     boolean hasSidecar() {
         return flag.equals("holdfast");
-    }
-
-    boolean hasSmallRequest() {
-        return equals(CROWDED);
-    }
-
-    boolean hasOwnRedis() {
-        return equals(SIZED_REDIS) || equals(CROWDED);
     }
 
     @Override

@@ -14,16 +14,6 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster) {
             {apiVersion: holdfast.dev/v1alpha1, kind: DistributedLock, metadata: {name: NAME}, spec: {}}
             """;
 
-    private static final String NODE_SET = """
-            apiVersion: holdfast.dev/v1alpha1
-            kind: RedisNodeSet
-            metadata: {name: sized}
-            spec:
-              image: holdfast-e2e/redis:local
-              scheduling: {spread: Required}
-              resources: {requests: {cpu: 250m, memory: 64Mi}}
-            """;
-
     static ElectorPods create(BenchmarkCluster cluster, Elector elector, String row) throws IOException {
         Elector.build(cluster.home);
         var kubectl = cluster.kubectl(elector.namespace() + "-" + row);
@@ -37,10 +27,6 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster) {
                     "--role=leases",
                     "--serviceaccount=" + kubectl.namespace() + ":default");
         }
-        if (elector.hasOwnRedis()) {
-            kubectl.create(NODE_SET);
-            kubectl.output("wait", "redisnodeset/sized", "--for=condition=Ready", "--timeout=5m");
-        }
         var pods = new ElectorPods(elector, kubectl, cluster);
         Files.deleteIfExists(pods.logFile());
         return pods;
@@ -49,11 +35,9 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster) {
     /** A leader logs only once a day, so each line of the log is a new term. */
     void deploy(String name, List<String> elections) {
         var hasSidecar = elector.hasSidecar();
-        var request = elector.hasSmallRequest() ? ", holdfast.dev/sidecar-cpu-request: 10m" : "";
         if (hasSidecar) {
-            var lock = elector.hasOwnRedis() ? LOCK.replace("{}", "{nodeSet: sized}") : LOCK;
             kubectl.create(elections.stream()
-                    .map(election -> lock.replace("NAME", election))
+                    .map(election -> LOCK.replace("NAME", election))
                     .collect(Collectors.joining()));
         }
         var options = "-step=24h -elector=" + elector.flag();
@@ -82,7 +66,7 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster) {
             """.formatted(
                         name,
                         hasSidecar ? ", holdfast.dev/inject: 'true'" : "",
-                        hasSidecar ? "holdfast.dev/locks: '" + String.join(",", elections) + "'" + request : "",
+                        hasSidecar ? "holdfast.dev/locks: '" + String.join(",", elections) + "'" : "",
                         logFile().getParent(),
                         options,
                         "/shared/" + logFile().getFileName(),

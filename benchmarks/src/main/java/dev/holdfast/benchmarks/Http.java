@@ -21,7 +21,8 @@ record Http(String name, Contestants all, List<Contestant> contestants) implemen
 
     /** Ratios to a peer differ between processors, so only this row shows whether a version has become slower. */
     static Http withReleases(Contestants all, Path home) {
-        var released = Stream.of("6b8e1d52", "fe749976", "eaf571bc").map(commit -> new ReleasedSidecar(commit, home));
+        var released = Stream.of("6b8e1d52", "fe749976", "eaf571bc", "bfff8980")
+                .map(commit -> new ReleasedSidecar(commit, home));
         return new Http(
                 "releases",
                 all,

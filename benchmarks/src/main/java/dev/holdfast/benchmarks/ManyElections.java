@@ -3,7 +3,6 @@ package dev.holdfast.benchmarks;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
@@ -15,26 +14,20 @@ import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** Measures on real pods what many elections cost while nothing happens, with Holdfast and with client-go. */
+/** Measures on real pods whether many elections get a leader and keep it, and what they cost, with Holdfast and with client-go. */
 record ManyElections(BenchmarkCluster cluster) implements Row {
-    private static final int DEPLOYMENTS = 20;
+    /** With the default requests, the scheduler finds no room for many more pods. */
+    private static final List<Integer> DEPLOYMENTS = List.of(2, 10, 20);
+
     private static final int EACH = 50;
     private static final Duration SETTLE = Duration.ofSeconds(30);
     private static final Duration MEASURE = Duration.ofSeconds(30);
 
-    /** The steps in which the elections rise beyond 1,000. Each kubelet runs 110 pods at most. */
-    private static final List<Integer> BEYOND = List.of(30, 40, 60, 80);
-
     /** More rollouts at once would overload the machines, and each takes long alone. */
     private static final int ROLLOUTS_AT_ONCE = 3;
 
-    /** What kubectl says on overloaded machines, and what the report then says. */
-    private static final Map<String, String> TIMEOUTS = Map.of(
-            "timed out waiting for the condition", "a rollout timed out",
-            "Error from server (Timeout)", "the API server timed out");
-
     /** @param cells of the report */
-    private record Measured(List<String> cells, boolean hasFailed) {}
+    private record Measured(List<String> cells, StepLog terms) {}
 
     private enum Part {
         CONTROL_PLANE("API server and etcd", "(kube-apiserver|etcd) --"),
@@ -61,7 +54,7 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
 
     @Override
     public List<Contestant> contestants() {
-        return Elector.ALL;
+        return List.of(Elector.DEFAULTS, Elector.HOLDFAST);
     }
 
     @Override
@@ -69,54 +62,47 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
         var lines = new ArrayList<Measured>();
         cluster.awaitNoPods();
         lines.add(measure("none", 0, () -> StepLog.parse("")));
-        for (var deployments : quick ? List.of(DEPLOYMENTS / 10) : List.of(DEPLOYMENTS / 10, DEPLOYMENTS)) {
+        var last = new HashMap<Contestant, StepLog>();
+        for (var deployments : quick ? DEPLOYMENTS.subList(0, 1) : DEPLOYMENTS) {
             for (var contestant : present) {
                 lines.addAll(elect((Elector) contestant, deployments));
+                last.put(contestant, lines.getLast().terms);
             }
         }
-        if (!quick && present.containsAll(Elector.ALL)) {
-            lines.addAll(elect(Elector.SIZED_REDIS, DEPLOYMENTS));
-            var hasFailed = lines.getLast().hasFailed;
-            for (var more = BEYOND.iterator(); more.hasNext() && !hasFailed; ) {
-                var deployments = more.next();
-                for (var contestant : List.of(Elector.EQUAL, Elector.CROWDED)) {
-                    lines.add(electOrFail(contestant, deployments));
-                    hasFailed |= lines.getLast().hasFailed;
-                }
-            }
-        }
-        var columns = new ArrayList<>(
-                List.of("contestant", "elections", "ever led", "API writes/s", "API reads/s", "new terms"));
+        var columns = new ArrayList<>(List.of(
+                "contestant",
+                "elections",
+                "ever led",
+                "kept their first term",
+                "API writes/s",
+                "API reads/s",
+                "new terms"));
         Stream.of(Part.values()).forEach(part -> columns.add(part.title));
         return new Section(
-                "The cost of many elections",
+                "Many elections",
                 "Each election has a leader and a standby. A pod takes part in " + EACH
                         + " elections, so that all pods fit on one machine."
                         + " This favors Holdfast, which needs a sidecar for each pod. The contestants run one after the other. Each is measured for "
                         + MEASURE.toSeconds()
                         + " s, from " + SETTLE.toSeconds()
-                        + " s after all pods run. A new term in that time means that an election lacked a leader. Each Redis node requests the default of 50m, unless the row names more. Beyond 1,000, the elections rise until Holdfast or client-go with equal timings fails. Those sidecars request only 10m, because the scheduler would find no room for more. Requests are those of the whole cluster, from the API server's metrics."
+                        + " s after all applications have begun at once. The columns \"ever led\" and \"kept their first term\" cover both times. Holdfast has the defaults of its chart. Requests are those of the whole cluster, from the API server's metrics."
                         + " With no client, the applications make no calls, as behind a Service or a readiness gate, and the terms are those in the locks' status."
                         + " The last columns have the CPU in percent of a core, and the anonymous memory. Redis and the operators also run beside client-go, which does not need them.",
                 columns,
                 lines.stream().map(Measured::cells).toList(),
-                List.of());
+                quick ? List.of() : judge(last));
     }
 
-    /** So many pods may overload the machines before any application begins. */
-    private Measured electOrFail(Elector elector, int deployments) throws Exception {
-        try {
-            return elect(elector, deployments).getLast();
-        } catch (IllegalStateException e) {
-            var timeout = TIMEOUTS.entrySet().stream()
-                    .filter(each -> String.valueOf(e.getMessage()).contains(each.getKey()))
-                    .findAny()
-                    .orElseThrow(() -> e);
-            var cells =
-                    new ArrayList<>(List.of(elector.name(), Integer.toString(deployments * EACH), timeout.getValue()));
-            cells.addAll(Collections.nCopies(3 + Part.values().length, "-"));
-            return new Measured(cells, true);
+    /** @param last the terms of each contestant's largest run */
+    private static List<Verdict> judge(Map<Contestant, StepLog> last) {
+        var own = last.get(Elector.HOLDFAST);
+        var rival = last.get(Elector.DEFAULTS);
+        if (own == null || rival == null) {
+            return List.of();
         }
+        return List.of(
+                Target.ELECTIONS_LED.judge((double) own.elections() / rival.elections()),
+                Target.ELECTIONS_KEPT.judge((double) own.electionsWithOneStep() / (DEPLOYMENTS.getLast() * EACH)));
     }
 
     private List<Measured> elect(Elector elector, int deployments) throws Exception {
@@ -163,6 +149,7 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
         var seconds = (System.nanoTime() - begin) / 1e9;
         var termsAfter = terms.call();
         var line = new ArrayList<>(List.of(name, Integer.toString(elections), Long.toString(termsAfter.elections())));
+        line.add(Long.toString(termsAfter.electionsWithOneStep()));
         for (var verbs : List.of("POST|PUT|PATCH|APPLY|DELETE", "GET|LIST")) {
             line.add(String.format(
                     Locale.ROOT, "%.1f", (requests(metrics, verbs) - requests(metricsBefore, verbs)) / seconds));
@@ -184,7 +171,7 @@ record ManyElections(BenchmarkCluster cluster) implements Row {
             line.add(String.format(Locale.ROOT, "%.1f %%, %,d MiB", 100.0 * used / nanos, kibibytes / 1024));
         }
         System.err.println(line);
-        return new Measured(line, termsAfter.elections() < elections || newTerms > 0);
+        return new Measured(line, termsAfter);
     }
 
     /** By process id. */

@@ -27,6 +27,20 @@ record ProcessFigures(long pid) {
         return new Memory(resident, dirty);
     }
 
+    long sockets() throws IOException {
+        try (var descriptors = Files.list(Path.of("/proc/" + pid + "/fd"))) {
+            return descriptors.filter(ProcessFigures::isSocket).count();
+        }
+    }
+
+    private static boolean isSocket(Path descriptor) {
+        try {
+            return Files.readSymbolicLink(descriptor).toString().startsWith("socket:");
+        } catch (IOException _) {
+            return false; // It has just been closed.
+        }
+    }
+
     /** The CPU time of the process so far. Linux counts it in steps of 10 ms. */
     long processorNanos() {
         return ProcessHandle.of(pid)

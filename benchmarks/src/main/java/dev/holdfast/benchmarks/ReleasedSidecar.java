@@ -2,6 +2,8 @@ package dev.holdfast.benchmarks;
 
 import dev.holdfast.kit.CommandLine;
 import dev.holdfast.kit.ReleasedImage;
+import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -9,6 +11,15 @@ import java.time.Duration;
 /** The sidecar of a released version, with the Java options of its own image. */
 record ReleasedSidecar(String commit, Path home) implements Contestant {
     private static final Duration LEASE = Duration.ofSeconds(30);
+
+    static ReleasedSidecar latest(Path home) {
+        try {
+            return new ReleasedSidecar(
+                    Files.readString(home.resolve("../compatibility/latest")).strip(), home);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
 
     @Override
     public String name() {
@@ -26,9 +37,17 @@ record ReleasedSidecar(String commit, Path home) implements Contestant {
 
     @Override
     public PairLoop pairs(Testbed testbed) throws Exception {
+        return new HttpPairs(start(testbed, LEASE));
+    }
+
+    MeasuredSidecar start(Testbed testbed, Duration lease) throws IOException, InterruptedException {
         var options = CommandLine.bash(home, "git show " + commit + ":sidecar/src/image/java.args")
                 .output();
-        var jar = folder().resolve(ReleasedImage.JAR).toString();
-        return new HttpPairs(MeasuredSidecar.start(testbed, commit, LEASE, options, jar));
+        return MeasuredSidecar.start(
+                testbed,
+                commit,
+                lease,
+                options,
+                folder().resolve(ReleasedImage.JAR).toString());
     }
 }

@@ -5,6 +5,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 
 /** What the leaders of many elections have logged, in the order of time. With rare steps, each step is a new term. */
 record StepLog(List<Step> steps) {
@@ -27,6 +28,11 @@ record StepLog(List<Step> steps) {
 
     long elections() {
         return steps.stream().map(Step::election).distinct().count();
+    }
+
+    long electionsWithOneStep() {
+        var counts = steps.stream().collect(Collectors.groupingBy(Step::election, Collectors.counting()));
+        return Collections.frequency(counts.values(), 1L);
     }
 
     /** In how many elections this pod has taken the last step. */

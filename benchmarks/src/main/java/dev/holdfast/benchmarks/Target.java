@@ -20,7 +20,14 @@ enum Target {
     WAITING_PODS("100 pods that wait for one key, time", Bound.AT_MOST, 12, "× 10 pods"),
     STANDBYS("5,000 locks with a standby each, CPU of a node", Bound.AT_MOST, 1.5, "× without standbys"),
     RENEWALS("5,000 locks without standbys, CPU of a node", Bound.AT_MOST, 2, "× Redisson"),
-    IDLE_LOAD("an idle sidecar, CPU", Bound.AT_MOST, 0.37, "× its request");
+    IDLE_LOAD("an idle sidecar, CPU", Bound.AT_MOST, 0.37, "× its request"),
+    OVERLOAD_OF_ONE_KEY("10,000 callers of one key, completed calls", Bound.AT_LEAST, 0.8, "× the best rate"),
+    OVERLOAD_OF_MANY_KEYS("10,000 callers with a key each, completed calls", Bound.AT_LEAST, 0.8, "× the best rate"),
+    KEYS_LOST_IN_OVERLOAD("held keys that an overload costs", Bound.AT_MOST, 0, "keys"),
+    MEMORY_IN_OVERLOAD("the sidecar in an overload, anonymous memory", Bound.AT_MOST, 160, "MiB"),
+    AFTER_OVERLOAD("a call two seconds after an overload, median time", Bound.AT_MOST, 1.1, "× before"),
+    ELECTIONS_LED("1,000 elections, those with a leader", Bound.AT_LEAST, 1, "× client-go"),
+    ELECTIONS_KEPT("1,000 elections, those that keep their first term", Bound.AT_LEAST, 1, "× all");
 
     private enum Bound {
         AT_MOST,

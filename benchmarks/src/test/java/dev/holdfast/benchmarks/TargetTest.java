@@ -23,7 +23,7 @@ class TargetTest {
     @Test
     void reportsEndWithTheTargetsOfTheProgram() throws IOException {
         Set<String> reported = new HashSet<>();
-        for (String report : List.of("peers.md", "clients.md", "busy.md")) {
+        for (String report : List.of("peers.md", "clients.md", "busy.md", "overload.md")) {
             Files.readAllLines(Path.of("reports", report)).stream()
                     .dropWhile(line -> !line.startsWith("| figure | target |"))
                     .skip(2)

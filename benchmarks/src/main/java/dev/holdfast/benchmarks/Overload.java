@@ -1,0 +1,222 @@
+package dev.holdfast.benchmarks;
+
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Executors;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.ToDoubleFunction;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
+
+/** Measures the completed work while ever more callers of one process ask for keys, up to ten times a pod's limit. */
+record Overload(Contestants all, Path home) implements Row {
+    private static final List<Integer> CALLERS = List.of(10, 100, 1000, 3000, 10_000);
+    private static final Duration LEASE = Duration.ofSeconds(10);
+    private static final Duration WARM_UP = Duration.ofSeconds(10);
+
+    /** Otherwise the first contestant would share the processors with the compiler of this process. */
+    private static final Duration WARM_UP_OF_CLIENT = Duration.ofSeconds(50);
+
+    private static final Duration RAMP = Duration.ofSeconds(2);
+    private static final Duration MEASURE = Duration.ofSeconds(4);
+    private static final Duration RECOVERY = Duration.ofSeconds(2);
+    private static final Duration PROBE = Duration.ofMillis(500);
+
+    /** The numbers of the two callers that do not belong to the load. */
+    private static final int HOLDER = 0;
+
+    private static final int PROBER = 1;
+
+    private enum Keys {
+        ONE("one key"),
+        OWN("a key each");
+
+        private final String title;
+
+        Keys(String title) {
+            this.title = title;
+        }
+    }
+
+    /** @param after the time of a call after the load, as a multiple of that before it */
+    private record Point(
+            Keys keys, int callers, double rate, long failed, boolean isKept, double after, Optional<Cost> cost) {}
+
+    /** @param requests to one Redis node, for each completed call */
+    private record Cost(double requests, long connections, long mebibytes) {}
+
+    @Override
+    public String name() {
+        return "overload";
+    }
+
+    @Override
+    public List<Contestant> contestants() {
+        return List.of(all.overHttp, ReleasedSidecar.latest(home), all.etcd);
+    }
+
+    @Override
+    public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
+        var lines = new ArrayList<List<String>>();
+        var verdicts = new ArrayList<Verdict>();
+        if (!quick) {
+            try (var service = open(testbed, present.getFirst())) {
+                measure(service, Keys.OWN, 64, WARM_UP_OF_CLIENT);
+            }
+        }
+        for (var contestant : present) {
+            var points = new ArrayList<Point>();
+            for (var keys : List.of(Keys.OWN, Keys.ONE)) {
+                try (var service = open(testbed, contestant)) {
+                    measure(service, Keys.OWN, 64, WARM_UP);
+                    measure(service, keys, 10, MEASURE);
+                    for (var callers : quick ? List.of(CALLERS.getFirst(), CALLERS.getLast()) : CALLERS) {
+                        points.add(measure(service, keys, callers, MEASURE));
+                        lines.add(line(contestant, points.getLast()));
+                        System.err.println(lines.getLast());
+                    }
+                }
+            }
+            if (contestant.equals(all.overHttp)) {
+                verdicts.addAll(judge(points));
+            }
+        }
+        return new Section(
+                "Keys under overload",
+                "Each caller is a virtual thread that acquires its key and releases it at once, again and again, with a wait of "
+                        + KeyService.WAIT.toSeconds() + " s. Both sidecars get today's Java client, and run with the"
+                        + " options of their image, without its archive. With etcd, each caller has its own lease. Each line is one"
+                        + " measurement of " + MEASURE.toSeconds() + " s, which begins " + RAMP.toSeconds()
+                        + " s after the callers. Meanwhile a further caller holds another key. Then all callers are interrupted."
+                        + " The column \"afterwards\" has the median time of one caller " + RECOVERY.toSeconds()
+                        + " s later, as a multiple of that before the load. The requests are those to one Redis node, for each"
+                        + " completed call. The sockets and the anonymous memory are those of the sidecar under the load.",
+                List.of(
+                        "contestant",
+                        "keys",
+                        "callers",
+                        "completed/s",
+                        "failed",
+                        "the holder's key",
+                        "afterwards",
+                        "requests",
+                        "sockets",
+                        "MiB"),
+                lines,
+                verdicts);
+    }
+
+    private KeyService open(Testbed testbed, Contestant contestant) throws Exception {
+        if (contestant.equals(all.etcd)) {
+            return new KeyService.OfEtcd(testbed);
+        }
+        return new KeyService.OfSidecar(
+                contestant instanceof ReleasedSidecar released
+                        ? released.start(testbed, LEASE)
+                        : MeasuredSidecar.start(testbed, "pod", LEASE));
+    }
+
+    private static Point measure(KeyService service, Keys keys, int callers, Duration time) throws Exception {
+        service.prepare(callers + 2);
+        var prefix = System.nanoTime() + "-";
+        var before = probe(service, prefix + "before");
+        var completed = new LongAdder();
+        var failed = new LongAdder();
+        var isOver = new AtomicBoolean();
+        var holds = new CountDownLatch(1);
+        var mayRelease = new CountDownLatch(1);
+        try (var holders = Executors.newVirtualThreadPerTaskExecutor();
+                var load = Executors.newVirtualThreadPerTaskExecutor()) {
+            var isKept = holders.submit(() -> service.withKey(HOLDER, prefix + "held", () -> {
+                holds.countDown();
+                mayRelease.await();
+            }));
+            holds.await();
+            IntStream.range(2, callers + 2)
+                    .forEach(caller -> load.submit(() -> {
+                        var key = prefix + (keys == Keys.ONE ? "hot" : caller + "-own");
+                        while (!isOver.get()) {
+                            (service.withKey(caller, key, () -> {}) ? completed : failed).increment();
+                        }
+                        return null;
+                    }));
+            Thread.sleep(RAMP);
+            var sidecar = service.measuredSidecar();
+            var requests = sidecar.map(KeyService.OfSidecar::requests).orElse(0.0);
+            completed.reset();
+            var begin = System.nanoTime();
+            Thread.sleep(time);
+            var calls = completed.sum();
+            var rate = calls * 1e9 / (System.nanoTime() - begin);
+            var cost = sidecar.isPresent()
+                    ? Optional.of(cost(sidecar.get(), requests, completed))
+                    : Optional.<Cost>empty();
+            var failures = failed.sum();
+            isOver.set(true);
+            load.shutdownNow();
+            Thread.sleep(RECOVERY);
+            var after = probe(service, prefix + "after");
+            mayRelease.countDown();
+            return new Point(keys, callers, rate, failures, isKept.get(), (double) after / before, cost);
+        }
+    }
+
+    private static Cost cost(MeasuredSidecar sidecar, double requestsBefore, LongAdder completed) throws IOException {
+        var requests = (KeyService.OfSidecar.requests(sidecar) - requestsBefore) / completed.sum();
+        var figures = new ProcessFigures(sidecar.process().pid());
+        return new Cost(requests, figures.sockets(), figures.memory().dirty() / 1024);
+    }
+
+    /** Returns the median nanoseconds of one caller. */
+    private static long probe(KeyService service, String key) throws InterruptedException {
+        var nanos = LongStream.builder();
+        var end = System.nanoTime() + PROBE.toNanos();
+        for (var begin = System.nanoTime(); begin - end < 0; begin = System.nanoTime()) {
+            var isDone = service.withKey(PROBER, key, () -> {});
+            nanos.add(isDone ? System.nanoTime() - begin : KeyService.WAIT.toNanos());
+        }
+        return Statistics.p50Of(nanos.build().toArray());
+    }
+
+    private List<String> line(Contestant contestant, Point point) {
+        return List.of(
+                contestant.equals(all.overHttp) ? "Holdfast" : contestant.name(),
+                point.keys.title,
+                Integer.toString(point.callers),
+                String.format(Locale.ROOT, "%.0f", point.rate),
+                Long.toString(point.failed),
+                point.isKept ? "kept" : "**lost**",
+                String.format(Locale.ROOT, "%.1f ×", point.after),
+                point.cost
+                        .map(cost -> String.format(Locale.ROOT, "%.1f", cost.requests))
+                        .orElse(""),
+                point.cost.map(cost -> Long.toString(cost.connections)).orElse(""),
+                point.cost.map(cost -> Long.toString(cost.mebibytes)).orElse(""));
+    }
+
+    private static List<Verdict> judge(List<Point> points) {
+        return List.of(
+                Target.OVERLOAD_OF_ONE_KEY.judge(shareOfBest(points, Keys.ONE)),
+                Target.OVERLOAD_OF_MANY_KEYS.judge(shareOfBest(points, Keys.OWN)),
+                Target.KEYS_LOST_IN_OVERLOAD.judge(
+                        (double) points.stream().filter(point -> !point.isKept).count()),
+                Target.MEMORY_IN_OVERLOAD.judge(most(points, point -> point.cost.orElseThrow().mebibytes)),
+                Target.AFTER_OVERLOAD.judge(Statistics.median(points, Point::after)));
+    }
+
+    private static double shareOfBest(List<Point> points, Keys keys) {
+        var own = points.stream().filter(point -> point.keys == keys).toList();
+        return own.getLast().rate / most(own, Point::rate);
+    }
+
+    private static double most(List<Point> points, ToDoubleFunction<Point> figure) {
+        return points.stream().mapToDouble(figure).max().orElseThrow();
+    }
+}
