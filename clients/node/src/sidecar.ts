@@ -1,6 +1,5 @@
 import { Agent, type ClientRequest, request } from "node:http";
 import { clearTimeout, now, setTimeout } from "./clock.js";
-import { Connection } from "./connections.js";
 import { HoldfastError, UnavailableError } from "./errors.js";
 import { Sleeper } from "./sleeper.js";
 
@@ -8,7 +7,7 @@ export const TIMEOUT_MS = 10_000;
 export const RETRY_MS = 100;
 export const PING_MS = 5000;
 
-// For streams. Unlike fetch and the global agent, this uses no proxy.
+// All clients share their connections, so that a client for each call leaks none. Unlike fetch, this uses no proxy.
 const agent = new Agent({ keepAlive: true });
 
 /** The connections of all workers. One listener serves them, because Node warns of more than ten. */
@@ -62,25 +61,21 @@ export function lockPath(lock: string): string {
 export class Sidecar {
   readonly url: string;
   readonly #host: string;
-  readonly #port: number;
-  readonly #hostHeader: string;
+  readonly #port: string;
 
   constructor(url: string) {
     if (!url.startsWith("http://") || !URL.canParse(url)) {
       throw new HoldfastError(`the sidecar's URL is "${url}"; write it as http://127.0.0.1:4040`);
     }
-    const { origin, host, hostname, port } = new URL(url);
+    const { origin, hostname, port } = new URL(url);
     this.url = origin;
     this.#host = hostname.replace(/[[\]]/g, "");
-    this.#port = Number(port || 80);
-    this.#hostHeader = `Host: ${host}\r\n`;
+    this.#port = port;
   }
 
-  #text([method, path, body, headers]: Request): string {
-    const json = body ? JSON.stringify(body) : "";
-    let head = `${method} ${path} HTTP/1.1\r\n${this.#hostHeader}Content-Length: ${Buffer.byteLength(json)}\r\n`;
-    for (const name in headers) head += `${name}: ${headers[name]}\r\n`;
-    return `${head}\r\n${json}`;
+  #open([method, path, body, headers]: Request, signal?: AbortSignal): ClientRequest {
+    const options = { host: this.#host, port: this.#port, agent, method, path, headers, signal };
+    return request(options).end(body && JSON.stringify(body));
   }
 
   /**
@@ -95,7 +90,6 @@ export class Sidecar {
       const finish = (status: number, body: Grant): void => {
         isDone = true;
         clearTimeout(timer);
-        signal?.removeEventListener("abort", onAbort);
         resolve(Object.assign(body, { status, sentAt }));
       };
       const fail = (error: Error): void => {
@@ -107,20 +101,21 @@ export class Sidecar {
         const isAlive = whileAlive && (await this.send(["GET", "/v1.0/healthz/outbound"], PING_MS)).status > 0;
         if (isDone) return;
         if (isAlive) timer = setTimeout(() => void onTimeout(), PING_MS);
-        else connection.close(new Error("timeout"));
+        else sent.destroy(new Error("timeout"));
       };
       let timer = setTimeout(() => void onTimeout(), timeoutMs);
-      const onAbort = (): void => connection.close(new Error("aborted"));
-      if (signal?.aborted) return fail(new Error("aborted"));
-      signal?.addEventListener("abort", onAbort);
-      const connection = Connection.to(this.#host, this.#port);
-      connection.send(this.#text(what), (result) => {
-        if (!("status" in result)) return fail(result);
-        try {
-          finish(result.status, result.body ? (JSON.parse(result.body) as Grant) : {});
-        } catch {
-          fail(new Error("the response is no JSON"));
-        }
+      const sent = this.#open(what, signal).on("error", fail);
+      sent.on("response", (received) => {
+        let text = "";
+        received.setEncoding("utf8").on("error", fail);
+        received.on("data", (part: string) => (text += part));
+        received.on("end", () => {
+          try {
+            finish(received.statusCode ?? 0, text ? (JSON.parse(text) as Grant) : {});
+          } catch {
+            fail(new Error("the response is no JSON"));
+          }
+        });
       });
     });
   }
@@ -141,7 +136,7 @@ export class Sidecar {
   }
 
   /** Opens a stream whenever it is wanted, until the signal aborts. Passes on the data of each event, and none at the end of a stream. */
-  async watch([, path, , headers]: Request, isWanted: () => boolean, onEvent: (data: string) => void, signal: AbortSignal): Promise<void> {
+  async watch(events: Request, isWanted: () => boolean, onEvent: (data: string) => void, signal: AbortSignal): Promise<void> {
     for (; !signal.aborted; await new Sleeper().sleep(1000, signal)) {
       if (!isWanted()) continue;
       let rest = "";
@@ -150,7 +145,7 @@ export class Sidecar {
         rest = lines.pop() ?? "";
         for (const line of lines) if (line.startsWith("data:")) onEvent(line);
       };
-      const connection = request({ host: this.#host, port: this.#port, agent, path, headers, signal }).end();
+      const connection = this.#open(events, signal);
       if (streams.add(connection).size === 1) process.on("exit", announceExit);
       await new Promise((resolve) => {
         connection
