@@ -7,14 +7,11 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.SQLFeatureNotSupportedException;
 import java.sql.SQLTransientException;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.function.BooleanSupplier;
 import java.util.logging.Logger;
-import java.util.stream.Stream;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 
@@ -42,9 +39,8 @@ public final class FencedDataSource implements DataSource {
     private final Table table;
     private final HeldConnections held = new HeldConnections();
 
-    /** The fences for the transactions that each thread begins, in {@link Fence#ORDER}. */
     @SuppressWarnings("ThreadLocalUsage") // Each DataSource has its own.
-    private final ThreadLocal<@Nullable List<Fence>> current = new ThreadLocal<>();
+    private final ThreadLocal<@Nullable Guards> current = new ThreadLocal<>();
 
     /** Wraps a DataSource, and stores tokens in the table {@code fence}. Only transactions that use this wrapper are guarded. */
     public FencedDataSource(DataSource database) {
@@ -86,7 +82,7 @@ public final class FencedDataSource implements DataSource {
      * that already guards this thread adds nothing.
      *
      * <p>If this thread holds an idle connection of this DataSource, the token is stored on that one. Otherwise this
-     * takes a connection for a moment.
+     * takes a connection for a moment. If the DataSource routes to several databases, choose one before this call.
      *
      * <p>If a transaction of the last holder keeps this token from being stored for half a second, this ends the session
      * of that transaction in PostgreSQL. In other databases, this waits some seconds and then fails.
@@ -123,37 +119,26 @@ public final class FencedDataSource implements DataSource {
         guard(leases.values().stream().map(this::wanted).toList(), work);
     }
 
-    /** A token to store, and whether its lock is still held. */
-    private record Wanted(Fence fence, BooleanSupplier isHeld) {
-
-        boolean isAmong(List<Fence> fences) {
-            return fences.stream().anyMatch(other -> Fence.ORDER.compare(fence, other) == 0);
-        }
-    }
-
     private Wanted wanted(Lease lease) {
         return new Wanted(new Fence(lease.fence(), lease.fencingToken(), table), lease::isHeld);
     }
 
     private <E extends Exception> void guard(List<Wanted> wanted, Work<E> work) throws E, SQLException {
-        List<Fence> outer = fences();
+        Guards outer = guards();
         List<Wanted> added =
-                wanted.stream().filter(each -> !each.isAmong(outer)).toList();
+                wanted.stream().filter(each -> !each.isAmong(outer.fences())).toList();
         if (added.isEmpty()) {
             work.run();
             return;
         }
-        if (!outer.isEmpty()) {
+        if (!outer.fences().isEmpty()) {
             refuseOpenTransaction(added.get(0).fence());
         }
-        current.set(Stream.concat(outer.stream(), store(added).stream())
-                .distinct()
-                .sorted(Fence.ORDER)
-                .toList());
+        current.set(store(added, outer));
         try {
             work.run();
         } finally {
-            if (outer.isEmpty()) {
+            if (outer.fences().isEmpty()) {
                 current.remove();
             } else {
                 current.set(outer);
@@ -161,8 +146,12 @@ public final class FencedDataSource implements DataSource {
         }
     }
 
+    private Guards guards() {
+        return Objects.requireNonNullElse(current.get(), Guards.NONE);
+    }
+
     private List<Fence> fences() {
-        return Objects.requireNonNullElse(current.get(), List.of());
+        return guards().fences();
     }
 
     /** Such a transaction may have read before the new token was stored, and would commit after the inner work. */
@@ -178,22 +167,22 @@ public final class FencedDataSource implements DataSource {
     }
 
     /** Stores the tokens on an idle connection of this thread, or else on one from the pool. */
-    private List<Fence> store(List<Wanted> wanted) throws SQLException {
+    private Guards store(List<Wanted> wanted, Guards outer) throws SQLException {
         SQLException unfit = null;
-        for (HeldConnection connection : held.ofThisThread()) {
+        for (HeldConnection connection : held.ofOneDatabase()) {
             try {
-                Optional<List<Fence>> stored = connection.lend(table, idle -> store(wanted, idle));
+                Optional<List<Fence>> stored = connection.lend(table, idle -> Wanted.store(wanted, idle));
                 if (stored.isPresent()) {
-                    return stored.get();
+                    return outer.withUnconfirmed(stored.get(), wanted, connection.database());
                 }
-            } catch (StaleTokenException | SQLTransientException | SQLFeatureNotSupportedException e) {
+            } catch (StaleTokenException | SQLTransientException e) {
                 throw e; // Another connection would get the same.
             } catch (SQLException e) {
-                unfit = e; // It may be broken, lead to a replica, or be streaming rows.
+                unfit = e; // It may be broken, lead to a replica or to another database, or be streaming rows.
             }
         }
         try (Connection connection = database.getConnection()) {
-            return store(wanted, connection);
+            return outer.with(Wanted.store(wanted, connection));
         } catch (SQLException e) {
             if (unfit != null && !unfit.equals(e)) {
                 e.addSuppressed(unfit);
@@ -202,19 +191,19 @@ public final class FencedDataSource implements DataSource {
         }
     }
 
-    /** Each token has a transaction of its own, which holds no row while it waits for another. */
-    private static List<Fence> store(List<Wanted> wanted, Connection connection) throws SQLException {
-        Takeover takeover = new Takeover(connection);
-        List<Fence> stored = new ArrayList<>();
-        for (Wanted each : wanted) {
-            stored.add(takeover.run(each.fence(), each.isHeld()));
-        }
-        return stored;
-    }
-
     @Override
     public Connection getConnection() throws SQLException {
-        return FencedConnection.of(database.getConnection(), this::fences, held, /* hasOtherUser= */ false);
+        Connection connection = database.getConnection();
+        if (!guards().unconfirmed().isEmpty()) {
+            try {
+                current.set(guards().confirmOn(connection));
+            } catch (SQLException e) {
+                try (connection) {
+                    throw e;
+                }
+            }
+        }
+        return FencedConnection.of(connection, this::fences, held, /* hasOtherUser= */ false);
     }
 
     @Override

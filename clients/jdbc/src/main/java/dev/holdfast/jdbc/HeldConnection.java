@@ -82,6 +82,19 @@ final class HeldConnection {
         }
     }
 
+    String database() {
+        return databaseOf(connection);
+    }
+
+    /** Tells databases apart without a statement, which could begin a transaction. Empty if the connection is broken. */
+    static String databaseOf(Connection connection) {
+        try {
+            return connection.getMetaData().getURL() + ' ' + connection.getCatalog();
+        } catch (SQLException broken) {
+            return "";
+        }
+    }
+
     boolean isInTransaction() throws SQLException {
         return transactions.isOpen();
     }

@@ -23,6 +23,15 @@ final class HeldConnections {
         return prune().stream().map(WeakReference::get).filter(Objects::nonNull).toList();
     }
 
+    /** Is empty if they lead to several databases, because only a new connection shows which one the application has chosen. */
+    List<HeldConnection> ofOneDatabase() {
+        List<HeldConnection> all = ofThisThread();
+        return all.size() < 2
+                        || all.stream().map(HeldConnection::database).distinct().count() == 1
+                ? all
+                : List.of();
+    }
+
     /** Forgets the connections that this thread no longer holds, and returns the others. */
     List<WeakReference<HeldConnection>> prune() {
         List<WeakReference<HeldConnection>> open = Objects.requireNonNullElseGet(held.get(), ArrayList::new);

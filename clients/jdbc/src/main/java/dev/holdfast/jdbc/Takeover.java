@@ -47,6 +47,20 @@ final class Takeover {
         }
     }
 
+    /** Whether an idle connection can read this token. It stays idle. */
+    @SuppressWarnings("try") // The resource only ends the read.
+    static boolean finds(Fence fence, Connection connection) {
+        try (Session.Ending end = () -> {
+            if (!connection.getAutoCommit()) {
+                connection.rollback();
+            }
+        }) {
+            return Session.of(connection).token(fence) >= fence.token();
+        } catch (SQLException e) {
+            return false; // This database has no such table.
+        }
+    }
+
     private void leaveTransaction() throws SQLException {
         boolean mayHaveLeftOver = session.mayHaveLeftOver();
         try {
