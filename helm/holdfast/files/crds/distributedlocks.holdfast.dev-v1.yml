@@ -175,6 +175,23 @@ spec:
                     - "ports"
                     type: "object"
                 type: "object"
+              handOverTimeout:
+                description: "How long a hand-over waits for work that is still stopping,\
+                  \ from 10s to 24h. The default is 30s. Set it above your longest\
+                  \ run or step. A pod's grace period, a pause and a failed appHealth\
+                  \ end the wait sooner. Only for mode Leader, and for applications\
+                  \ with a client library."
+                maxLength: 24
+                type: "string"
+                x-kubernetes-validations:
+                - message: "not a duration; write numbers with the units h, m, s or\
+                    \ ms and no spaces, such as 10s, 1.5s or 1m30s"
+                  rule: "self.matches('^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µs|ms|s|m|h))+)$')"
+                - message: "handOverTimeout must be from 10s to 24h; leave it out\
+                    \ for 30s"
+                  rule: "!self.matches('^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µ\
+                    s|ms|s|m|h))+)$') || (duration(self) >= duration('10s') && duration(self)\
+                    \ <= duration('24h'))"
               holders:
                 default: 1
                 description: "How many pods may hold the lock at once. In mode Mutex,\
@@ -361,6 +378,8 @@ spec:
             - message: "keepIdleHolder is only for locks of mode Leader; remove it"
               rule: "!has(self.keepIdleHolder) || !self.keepIdleHolder || self.mode\
                 \ == 'Leader'"
+            - message: "handOverTimeout is only for locks of mode Leader; remove it"
+              rule: "!has(self.handOverTimeout) || self.mode == 'Leader'"
           status:
             description: "The observed state, written by the operator."
             properties:

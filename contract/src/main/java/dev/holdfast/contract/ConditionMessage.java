@@ -45,7 +45,9 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
         /** The application has never asked for this Leader lock. A {@code WhenHeld} pod does not say so. */
         NEVER_ASKED("never asked, "),
         /** The pod has a worker for this Leader lock, or keeps asking for it. An idle holder hands over to such a pod. */
-        ASKING("asking, ");
+        ASKING("asking, "),
+        /** The sidecar applies a {@link LockFile#handOverTimeout}. */
+        HAND_OVER_TIMEOUT("with handOverTimeout, ");
 
         private final String text;
 
@@ -56,7 +58,8 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
         /** Released operators recognize a sidecar that starts or stops by the first word of its message. */
         private boolean isShownWith(Cause cause) {
             return switch (this) {
-                case SUPERVISED, WITHOUT_WORKER, FAILING, NEVER_ASKED, ASKING -> cause == Cause.CAMPAIGNING;
+                case SUPERVISED, WITHOUT_WORKER, FAILING, NEVER_ASKED, ASKING, HAND_OVER_TIMEOUT ->
+                    cause == Cause.CAMPAIGNING;
                 case SHORT_OF_CPU -> cause != Cause.STARTING && cause != Cause.STOPPING;
             };
         }
@@ -69,7 +72,8 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
     /** The message of a holder. It leaves out flags if operators would otherwise not read the token at the end. */
     public static ConditionMessage of(String lock, HoldReport hold, Set<Flag> flags) {
         ConditionMessage message = new ConditionMessage(0, flags, hold.message(lock));
-        for (Flag spare : List.of(Flag.SHORT_OF_CPU, Flag.FAILING, Flag.ASKING, Flag.NEVER_ASKED)) {
+        for (Flag spare :
+                List.of(Flag.SHORT_OF_CPU, Flag.FAILING, Flag.ASKING, Flag.NEVER_ASKED, Flag.HAND_OVER_TIMEOUT)) {
             message = message.text().length() <= LONGEST ? message : message.only(flag -> flag != spare);
         }
         return message;

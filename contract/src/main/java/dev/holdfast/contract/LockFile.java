@@ -24,6 +24,7 @@ import java.util.stream.Stream;
  * @param nextShards the number that the lock is about to get, which sidecars {@linkplain ConditionMessage#readyFor confirm}; else 0
  * @param leaseLimit that of a Mutex lock; absent if only the node set limits its leases
  * @param idleUntil absent if no pod counts as idle, as in the files of older operators
+ * @param handOverTimeout how long a hand-over waits for a worker; absent for the sidecar's default
  */
 public record LockFile(
         String lock,
@@ -40,7 +41,8 @@ public record LockFile(
         List<Map<String, String>> prefer,
         int nextShards,
         Optional<LeaseLimit> leaseLimit,
-        Optional<IdleUntil> idleUntil) {
+        Optional<IdleUntil> idleUntil,
+        Optional<Duration> handOverTimeout) {
 
     /** The most shards of a lock. */
     public static final int MOST_SHARDS = 64;
@@ -83,6 +85,7 @@ public record LockFile(
                 prefer,
                 nextShards,
                 leaseLimit,
+                Optional.empty(),
                 Optional.empty());
     }
 
@@ -170,7 +173,8 @@ public record LockFile(
                 prefer,
                 nextShards,
                 leaseLimit,
-                idleUntil);
+                idleUntil,
+                handOverTimeout);
     }
 
     /** The same settings, with another number of shards. */
@@ -195,7 +199,8 @@ public record LockFile(
                 prefer,
                 next,
                 leaseLimit,
-                idleUntil);
+                idleUntil,
+                handOverTimeout);
     }
 
     /** The same settings, with another {@link #leaseLimit}. */
@@ -215,7 +220,8 @@ public record LockFile(
                 prefer,
                 nextShards,
                 limit,
-                idleUntil);
+                idleUntil,
+                handOverTimeout);
     }
 
     /** The same settings, with another {@link #idleUntil}. */
@@ -235,7 +241,8 @@ public record LockFile(
                 prefer,
                 nextShards,
                 leaseLimit,
-                until);
+                until,
+                handOverTimeout);
     }
 
     /** The longest lease that today's sidecar gives to a caller of a Mutex lock. */
@@ -291,6 +298,7 @@ public record LockFile(
             json.put("prefer", prefer.stream().map(TreeMap::new).toList());
         }
         idleUntil.ifPresent(until -> json.put("idleUntil", until.name()));
+        handOverTimeout.ifPresent(timeout -> json.put("handOverTimeout", DurationText.format(timeout)));
         return json;
     }
 
@@ -320,7 +328,8 @@ public record LockFile(
                 json.has("maxLeaseDuration")
                         ? Optional.of(new LeaseLimit(json.duration("maxLeaseDuration"), requiresLeaseLimit(fields)))
                         : Optional.empty(),
-                json.textIfAny("idleUntil").flatMap(IdleUntil::named));
+                json.textIfAny("idleUntil").flatMap(IdleUntil::named),
+                json.has("handOverTimeout") ? Optional.of(json.duration("handOverTimeout")) : Optional.empty());
         if (file.mode == LockMode.Shards && (file.shards < 2 || file.shards > MOST_SHARDS)) {
             throw new IllegalArgumentException("shards is " + file.shards + "; set 2 to " + MOST_SHARDS);
         }

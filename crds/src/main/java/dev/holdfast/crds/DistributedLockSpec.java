@@ -64,6 +64,9 @@ import org.jspecify.annotations.Nullable;
 @ValidationRule(
         value = "!has(self.keepIdleHolder) || !self.keepIdleHolder || self.mode == 'Leader'",
         message = "keepIdleHolder is only for locks of mode Leader; remove it")
+@ValidationRule(
+        value = "!has(self.handOverTimeout) || self.mode == 'Leader'",
+        message = "handOverTimeout is only for locks of mode Leader; remove it")
 public record DistributedLockSpec(
         @JsonPropertyDescription(
                 "Leader: the sidecars campaign for the lock, and one pod holds it. Mutex: applications acquire keys of"
@@ -195,7 +198,19 @@ public record DistributedLockSpec(
                         + " field to true to switch both off, for example if you route traffic by the holder's label."
                         + " Only for mode Leader.")
         @Nullable
-        Boolean keepIdleHolder) {
+        Boolean keepIdleHolder,
+
+        @JsonPropertyDescription(
+                "How long a hand-over waits for work that is still stopping, from 10s to 24h. The default is 30s. Set it"
+                        + " above your longest run or step. A pod's grace period, a pause and a failed appHealth end the"
+                        + " wait sooner. Only for mode Leader, and for applications with a client library.")
+        @SchemaFrom(type = String.class)
+        @DurationField
+        @ValidationRule(
+                value = "duration(self) >= duration('10s') && duration(self) <= duration('24h')",
+                message = "handOverTimeout must be from 10s to 24h; leave it out for 30s")
+        @Nullable
+        Duration handOverTimeout) {
 
     private static final String IS_NAME = "self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')";
 
@@ -218,7 +233,7 @@ public record DistributedLockSpec(
         prefer = prefer == null ? null : List.copyOf(prefer);
     }
 
-    /** A spec without {@code keepIdleHolder}. */
+    /** A spec without {@code keepIdleHolder} and {@code handOverTimeout}. */
     public DistributedLockSpec(
             Mode mode,
             int holders,
@@ -245,6 +260,7 @@ public record DistributedLockSpec(
                 shards,
                 prefer,
                 maxLeaseDuration,
+                null,
                 null);
     }
 
@@ -344,7 +360,8 @@ public record DistributedLockSpec(
                 preferred(),
                 0,
                 Optional.ofNullable(maxLeaseDuration).map(longest -> new LockFile.LeaseLimit(longest, false)),
-                idleUntil());
+                idleUntil(),
+                Optional.ofNullable(handOverTimeout));
     }
 
     public enum Mode {

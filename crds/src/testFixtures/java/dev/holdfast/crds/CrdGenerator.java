@@ -40,6 +40,8 @@ final class CrdGenerator {
             Optional.of(DistributedLockSpec.DEFAULT_LEASE),
             "lockDelay",
             Optional.of(Duration.ZERO),
+            "handOverTimeout",
+            Optional.empty(),
             "maxHold",
             Optional.empty(),
             "maxLeaseDuration",

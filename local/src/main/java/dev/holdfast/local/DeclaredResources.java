@@ -222,6 +222,12 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
                     "spec.appHealth.startupTimeout",
                     "is " + DurationText.format(startup) + "; write at least 1s, or leave it out for 1m");
         }
+        var handOver = spec.handOverTimeout();
+        if (handOver != null && (handOver.toSeconds() < 10 || handOver.compareTo(Duration.ofHours(24)) > 0)) {
+            throw document.wrong(
+                    "spec.handOverTimeout",
+                    "is " + DurationText.format(handOver) + "; write 10s to 24h, or leave it out for 30s");
+        }
         ModeRules.require(document, spec);
         var longest = spec.maxLeaseDuration();
         if (longest != null) {

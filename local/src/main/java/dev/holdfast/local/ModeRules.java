@@ -44,6 +44,9 @@ final class ModeRules {
         if (spec.appHealth() != null) {
             throw document.wrong("spec.appHealth", "is only for locks of mode Leader; remove it");
         }
+        if (spec.handOverTimeout() != null) {
+            throw document.wrong("spec.handOverTimeout", "is only for locks of mode Leader; remove it");
+        }
         if (Boolean.TRUE.equals(spec.keepIdleHolder())) {
             throw document.wrong("spec.keepIdleHolder", "is only for locks of mode Leader; remove it");
         }

@@ -42,6 +42,7 @@ final class Priority {
     private WorkerReport workers = WorkerReport.FIRST;
     private boolean isStarved;
     private boolean wasNeverReady;
+    private boolean hasHandOverTimeout;
     private boolean isCheckPending;
     private volatile Set<Flag> flags = Set.of();
 
@@ -66,6 +67,12 @@ final class Priority {
         idleUntil = now.filter(_ -> judgesApplication);
         apply();
         checkLater();
+    }
+
+    /** This changes only the flags. */
+    synchronized void onHandOverTimeout(boolean isSet) {
+        hasHandOverTimeout = isSet;
+        apply();
     }
 
     /** What the pod's containers show. */
@@ -137,6 +144,7 @@ final class Priority {
             case FAILING -> ofPod == Standing.FAILING;
             case NEVER_ASKED -> judgesApplication && workers.demand() == Demand.NONE;
             case ASKING -> waits() || workers.status() == Status.PRESENT;
+            case HAND_OVER_TIMEOUT -> hasHandOverTimeout;
             case SUPERVISED, SHORT_OF_CPU -> false; // PodConditions adds these.
         };
     }

@@ -37,6 +37,7 @@ final class ServedLeader implements ServedLock {
         this.config = config;
         this.startPolicy = startPolicy;
         this.onHealthy = onHealthy;
+        election.limitHandOvers(config.handOverTimeout()); // A resumed hand-over goes on before the start.
     }
 
     Election election() {
@@ -68,6 +69,7 @@ final class ServedLeader implements ServedLock {
         election.suspend(config.suspend());
         rank.onPrefer(config.prefer());
         priority.onSettings(config.idleUntil());
+        priority.onHandOverTimeout(config.handOverTimeout().isPresent());
         config.appHealth().ifPresent(health -> {
             boolean presumedHealthy = startPolicy.isHealthyBeforeFirstProbe() || isResumed;
             election.allow(Condition.HEALTHY, presumedHealthy);
@@ -83,6 +85,8 @@ final class ServedLeader implements ServedLock {
         election.suspend(now.suspend());
         rank.onPrefer(now.prefer());
         priority.onSettings(now.idleUntil());
+        election.limitHandOvers(now.handOverTimeout());
+        priority.onHandOverTimeout(now.handOverTimeout().isPresent());
         if (!now.lock().equals(before.lock())) {
             election.change(now.lock());
         }

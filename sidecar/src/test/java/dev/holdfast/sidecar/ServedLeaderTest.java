@@ -46,11 +46,25 @@ class ServedLeaderTest {
     private final Election election =
             new VirtualElection(nodes.client("pod-a", LEASE, process), LOCK, process, ElectionFault.NONE).election;
 
-    private ServedLeader start(Start start) {
+    private static LockConfig config(Optional<Duration> handOverTimeout) {
         var unused = new NodeSet(
                 "set", "uid", List.of(new NodeSet.Endpoint("localhost", 1)), LEASE, false, true, Security.none());
-        var config = new LockConfig(
-                LockMode.Leader, LOCK, unused, Optional.empty(), false, 0, List.of(), 0, LEASE, Optional.empty());
+        return new LockConfig(
+                LockMode.Leader,
+                LOCK,
+                unused,
+                Optional.empty(),
+                false,
+                0,
+                List.of(),
+                0,
+                LEASE,
+                Optional.empty(),
+                handOverTimeout);
+    }
+
+    private ServedLeader start(Start start) {
+        var config = config(Optional.empty());
         StartPolicy policy = StartPolicy.of(start, Map.of());
         ServedLeader leader =
                 new ServedLeader(election, new Priority(election, policy, process, () -> {}), config, policy, () -> {});
@@ -104,6 +118,21 @@ class ServedLeaderTest {
 
         assertThat(standing()).isEqualTo(expected);
         assertThat(priority.flags()).isEqualTo(flag == null ? Set.of() : Set.of(flag));
+    }
+
+    @Test
+    void handOverTimeoutAppliesAndIsConfirmedWhileItIsSet() {
+        ServedLeader leader = start(Start.Immediately);
+        LockConfig usual = config(Optional.empty());
+        LockConfig longer = config(Optional.of(Duration.ofMinutes(5)));
+
+        leader.change(usual, longer);
+        assertThat(election.handOverTimeout()).hasMinutes(5);
+        assertThat(leader.priority().flags()).contains(Flag.HAND_OVER_TIMEOUT);
+
+        leader.change(longer, usual);
+        assertThat(election.handOverTimeout()).hasSeconds(30);
+        assertThat(leader.priority().flags()).doesNotContain(Flag.HAND_OVER_TIMEOUT);
     }
 
     @Test

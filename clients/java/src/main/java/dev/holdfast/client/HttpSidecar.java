@@ -356,6 +356,9 @@ final class HttpSidecar implements Sidecar {
     private void onPoll(String lock, Value response) {
         if (worker != null) {
             worker.onPoll(Duration.ofMillis(response.number("pollAfterMs")));
+            worker.onSettings(
+                    Duration.ofMillis(response.number("leaseDurationMs")),
+                    Duration.ofMillis(response.number("handOverTimeoutMs")));
             if (worker.isIgnored() && !hasWarned.getAndSet(true)) {
                 LOG.log(
                         Level.WARNING,

@@ -18,9 +18,6 @@ import org.jspecify.annotations.Nullable;
 /** One lock of mode Leader, or one key, of {@link InMemoryLocks}. Thread-safe. */
 final class InMemoryLock {
 
-    /** How long a sidecar waits for a leader whose work is stopping. */
-    private static final Duration LONGEST_HAND_OVER = Duration.ofSeconds(30);
-
     private final Queue<Waiter> waiters = new ArrayDeque<>();
     private volatile Runnable listener = () -> {};
     private @Nullable Held held;
@@ -123,7 +120,9 @@ final class InMemoryLock {
     void handOver() {
         synchronized (this) {
             if (held != null && !held.isHandingOver()) {
-                handOverEnd = held.leaseId().isEmpty() ? System.nanoTime() + LONGEST_HAND_OVER.toNanos() : expiresAt;
+                handOverEnd = held.leaseId().isEmpty()
+                        ? System.nanoTime() + WorkerState.DEFAULT_HAND_OVER_TIMEOUT.toNanos()
+                        : expiresAt;
                 held = new Held(held.leaseId(), held.fencingToken(), 0, Duration.ZERO, PROMISE, true);
             }
         }

@@ -31,7 +31,7 @@ public final class Leader {
     private boolean hasWarned;
 
     /** Of the present or the last call of {@link #run}. */
-    private volatile Runnable wake = () -> {};
+    private volatile WorkerState latest = new WorkerState();
 
     Leader(String lock, Holdfast holdfast, Sidecar ofPod) {
         this.lock = lock;
@@ -57,7 +57,7 @@ public final class Leader {
             throw new IllegalStateException("work for " + lock + " is already running; do both in the same run");
         }
         try (Run run = new Run()) {
-            wake = run.worker::wake;
+            latest = run.worker;
             while (!run.leadOnce(work)) {
                 // The term has ended, so this waits for the next one.
             }
@@ -66,9 +66,22 @@ public final class Leader {
         }
     }
 
+    /**
+     * Returns how long a hand-over waits for work that is still stopping, as the sidecar has last reported it to {@link #run}.
+     * Without a report, that is 30 seconds. It never blocks.
+     */
+    public Duration handOverTimeout() {
+        return latest.handOverTimeout();
+    }
+
+    /** Returns the lock's {@code leaseDuration}, like {@link #handOverTimeout}. Without a report, that is 10 seconds. */
+    public Duration leaseDuration() {
+        return latest.leaseDuration();
+    }
+
     /** Lets a standby notice at once that the client is closed. */
     void wake() {
-        wake.run();
+        latest.wake();
     }
 
     /** One call of {@link #run}. */

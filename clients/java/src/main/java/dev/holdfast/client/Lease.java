@@ -186,7 +186,7 @@ public final class Lease implements AutoCloseable {
 
     /**
      * Returns whether the work has to stop, but may finish the step that it has begun. That is so in an orderly hand-over,
-     * which waits up to 30 seconds for the work of a leader. This turns false shortly before another process can hold the lock.
+     * which waits for the work of a leader until {@link Leader#handOverTimeout}. This turns false shortly before another process can hold the lock.
      */
     public boolean isHandingOver() {
         return !isClosed.get()

@@ -15,10 +15,17 @@ import java.util.function.Supplier;
 /** One call of {@link Leader#run} or {@link ShardedLock#run}. The sidecar gives each term to one worker of its pod. Thread-safe. */
 final class WorkerState {
 
+    /** What a sidecar uses if it does not report these settings. */
+    static final Duration DEFAULT_HAND_OVER_TIMEOUT = Duration.ofSeconds(30);
+
+    private static final Duration DEFAULT_LEASE = Duration.ofSeconds(10);
+
     private final String id = UUID.randomUUID().toString();
     private final Set<Lease> leases = ConcurrentHashMap.newKeySet();
     private final Semaphore changes = new Semaphore(0);
     private volatile Duration pollAfter = Duration.ZERO;
+    private volatile Duration leaseDuration = DEFAULT_LEASE;
+    private volatile Duration handOverTimeout = DEFAULT_HAND_OVER_TIMEOUT;
 
     String id() {
         return id;
@@ -51,6 +58,20 @@ final class WorkerState {
     /** Takes the time until the next poll from a response; zero if it has none. */
     void onPoll(Duration next) {
         pollAfter = next;
+    }
+
+    /** Takes the lock's settings from a response; zero for one that it lacks. */
+    void onSettings(Duration lease, Duration handOver) {
+        leaseDuration = lease.isZero() ? DEFAULT_LEASE : lease;
+        handOverTimeout = handOver.isZero() ? DEFAULT_HAND_OVER_TIMEOUT : handOver;
+    }
+
+    Duration leaseDuration() {
+        return leaseDuration;
+    }
+
+    Duration handOverTimeout() {
+        return handOverTimeout;
     }
 
     /** Returns zero if the sidecar {@linkplain #isIgnored ignores ids}. */

@@ -61,6 +61,9 @@ record HolderStatus(
         }
         preferred.ifPresent(it -> it.addTo(conditions));
         degraded.ifPresent(it -> it.addTo(conditions));
+        if (lock.getSpec().handOverTimeout() != null) {
+            HandOverTimeoutCondition.addTo(conditions, pods);
+        }
     }
 
     @Override

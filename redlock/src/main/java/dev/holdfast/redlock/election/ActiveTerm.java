@@ -39,8 +39,8 @@ public interface ActiveTerm {
     }
 
     /**
-     * Like {@link #promise}, for a worker that is still stopping. It also extends the validity during the first 30 seconds
-     * of a hand-over, unless the lock is paused, or the application is unhealthy, supervised or ending.
+     * Like {@link #promise}, for a worker that is still stopping. It also extends the validity in a hand-over, until its
+     * timeout, unless the lock is paused, or the application is unhealthy, supervised or ending.
      */
     Duration prolong();
 
@@ -49,7 +49,7 @@ public interface ActiveTerm {
 
     /**
      * Keeps the term for its worker for one lease from now, because a step may block for longer than its validity. That is
-     * saved with the lease. A hand-over that could be {@linkplain #prolong prolonged} waits for it, within its 30 seconds.
+     * saved with the lease. A hand-over that could be {@linkplain #prolong prolonged} waits for it, until its timeout.
      */
     void keep();
 

@@ -226,7 +226,7 @@ public final class Election implements AutoCloseable {
     /**
      * Hands the lock over. This process keeps leading until its last promise has run out. After {@link #promise()}, that
      * takes up to ten seconds. In a sidecar, the hand-over also waits for a worker that is still stopping, so it can take
-     * up to 30 seconds in all.
+     * longer.
      *
      * @param standDown how long this process does not campaign afterwards; one second if absent
      * @return whether this process leads; completes when the hand-over has begun
@@ -242,6 +242,25 @@ public final class Election implements AutoCloseable {
      */
     public void handOver(long token, String successor) {
         driver.submit(() -> state.handOver(token, successor));
+    }
+
+    /**
+     * Sets how long a hand-over waits for a worker, also one that has begun.
+     *
+     * @param timeout empty for the default of 30 seconds
+     * @hidden
+     */
+    public void limitHandOvers(Optional<Duration> timeout) {
+        state.handOverTimeout = timeout.orElse(Term.HAND_OVER_TIMEOUT);
+    }
+
+    /**
+     * See {@link #limitHandOvers}.
+     *
+     * @hidden
+     */
+    public Duration handOverTimeout() {
+        return state.handOverTimeout;
     }
 
     /**

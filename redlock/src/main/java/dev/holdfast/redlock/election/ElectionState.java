@@ -73,6 +73,7 @@ class ElectionState {
     private volatile CompletionStage<?> mayRelease = CompletableFuture.completedFuture(null);
     private volatile Predicate<Lease> mayBegin = _ -> true;
     private volatile Predicate<Lease> mayProlong = _ -> true;
+    volatile Duration handOverTimeout = Term.HAND_OVER_TIMEOUT;
     private volatile boolean isStopping;
     private volatile int shards;
     private volatile long stoppedToken;
@@ -413,7 +414,8 @@ class ElectionState {
         }
         if (!term.worker().isEmpty() && mayProlong(term)) {
             Tick now = redlock.now();
-            Duration wait = Collections.min(List.of(term.keptFor(now), term.handOverLeft(now), WORKER_CHECK_PERIOD));
+            Duration wait = Collections.min(
+                    List.of(term.keptFor(now), term.handOverLeft(handOverTimeout, now), WORKER_CHECK_PERIOD));
             if (wait.isPositive() && !hasReachedMaxHold(term)) {
                 after(wait, () -> awaitWorker(term));
                 return;

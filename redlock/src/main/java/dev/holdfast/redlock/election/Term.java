@@ -20,8 +20,8 @@ final class Term {
     /** No response promises more than this, so a hand-over that waits for no worker takes no longer, even with long leases. */
     static final Duration LONGEST_PROMISE = Duration.ofSeconds(10);
 
-    /** How long a hand-over waits for a worker. Kubernetes gives a pod the same time to stop by default. */
-    private static final Duration LONGEST_HAND_OVER = Duration.ofSeconds(30);
+    /** How long a hand-over waits for a worker by default. Kubernetes gives a pod the same time to stop. */
+    static final Duration HAND_OVER_TIMEOUT = Duration.ofSeconds(30);
 
     /** Begins each note. Another form of the note needs another word. */
     private static final String FORM = "term1";
@@ -125,12 +125,12 @@ final class Term {
     }
 
     /** How long the hand-over may still wait for the worker. Older sidecars saved no start time, so the first call sets it. */
-    synchronized Duration handOverLeft(Tick now) {
+    synchronized Duration handOverLeft(Duration timeout, Tick now) {
         if (leavingSince == null) {
             leavingSince = now;
             save();
         }
-        return LONGEST_HAND_OVER.minusNanos(now.mostSince(leavingSince));
+        return timeout.minusNanos(now.mostSince(leavingSince));
     }
 
     synchronized void stopProlonging() {

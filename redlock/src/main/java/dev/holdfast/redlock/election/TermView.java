@@ -45,7 +45,7 @@ record TermView(ElectionState state, Term term) implements ActiveTerm {
     @Override
     public Duration prolong() {
         if (term.reason().isPresent() && state.mayProlong(term)) {
-            Duration left = term.handOverLeft(state.redlock.now());
+            Duration left = term.handOverLeft(state.handOverTimeout, state.redlock.now());
             term.lease.prolong(left.compareTo(Term.LONGEST_PROMISE) < 0 ? left : Term.LONGEST_PROMISE);
         }
         return promise();

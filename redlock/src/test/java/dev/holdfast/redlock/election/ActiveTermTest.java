@@ -83,6 +83,15 @@ class ActiveTermTest {
         assertThat(actual).isBetween(expected.minus(STEP), expected.plus(STEP.multipliedBy(2)));
     }
 
+    @ParameterizedTest
+    @CsvSource({"12", "50"})
+    void handOverWaitsUntilItsTimeout(int seconds) {
+        leader.limitHandOvers(Optional.of(ofSeconds(seconds)));
+        beginHandOver();
+
+        assertAbout(keepStopping(term), ofSeconds(seconds));
+    }
+
     @Test
     void handOverWaitsThirtySecondsAtMostAndThenLockDelayFollows() {
         beginHandOver();

@@ -280,7 +280,8 @@ class RestartTest {
         Duration promised = view.promisedFor();
         assertThat(view.worker()).isEqualTo("w1");
         assertThat(view.term().successor()).isEqualTo("pod-b");
-        assertThat(view.term().handOverLeft(afterBeginning)).isLessThan(Duration.ofSeconds(30));
+        assertThat(view.term().handOverLeft(Term.HAND_OVER_TIMEOUT, afterBeginning))
+                .isLessThan(Duration.ofSeconds(30));
         assertThat(view.term().keptFor(afterBeginning)).isPositive().isLessThan(LOCK.leaseDuration());
         assertThat(view.prolong()).isGreaterThan(promised);
     }

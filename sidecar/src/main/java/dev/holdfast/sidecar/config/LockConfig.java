@@ -30,6 +30,7 @@ import java.util.Optional;
  * @param nextShards see {@link LockFile#nextShards}
  * @param longestKeyLease see {@link LockFile#longestKeyLease}
  * @param idleUntil see {@link LockFile#idleUntil}
+ * @param handOverTimeout see {@link LockFile#handOverTimeout}
  */
 public record LockConfig(
         LockMode mode,
@@ -41,7 +42,8 @@ public record LockConfig(
         List<Map<String, String>> prefer,
         int nextShards,
         Duration longestKeyLease,
-        Optional<LockFile.IdleUntil> idleUntil) {
+        Optional<LockFile.IdleUntil> idleUntil,
+        Optional<Duration> handOverTimeout) {
 
     /** The clusters that share the lock; empty if only this one uses it. */
     public Optional<Sharing> sharing() {
@@ -93,7 +95,8 @@ public record LockConfig(
                 file.prefer(),
                 file.nextShards(),
                 file.longestKeyLease(),
-                file.idleUntil());
+                file.idleUntil(),
+                file.handOverTimeout());
     }
 
     private static NodeSet nodeSet(Path directory, LockFile.Nodes nodes) {

@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.http;
 
+import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Leadership;
@@ -36,6 +37,7 @@ final class LeaderRoutes {
         routes.get("/v1/locks", this::list)
                 .get("/v1/locks/:lock", locks.shardsOr(ShardRoutes::state, mutexOr(LeaderRoutes::state)))
                 .list("/v1/locks/:lock/status", locks.shardsOr(ShardRoutes::status, mutexOr(LeaderRoutes::status)))
+                .list("/v1/locks/:lock/standby", locks.leader(LeaderRoutes::standby))
                 .get("/v1/locks/:lock/held", locks.leader(LeaderRoutes::held))
                 .get("/v1/locks/:lock/events", locks.shardsOr(ShardRoutes::events, locks.leader(LeaderRoutes::events)))
                 .post(
@@ -78,6 +80,14 @@ final class LeaderRoutes {
         Input.ofQuery(call);
         call.answer(
                 200, LockState.of(lock.election(), lock.election().leadership()).put("validForMs", 0));
+    }
+
+    /** A pod whose workers have gone, or whose application has never asked, has a priority below the limit. */
+    private static void standby(Call call, LeaderLock lock) {
+        Input.ofQuery(call);
+        call.when(
+                lock.election().isBetterWaiting(Standing.IDLE),
+                isWaiting -> call.answer(200, new JsonObject().put("hasStandby", isWaiting)));
     }
 
     /**
@@ -135,7 +145,7 @@ final class LeaderRoutes {
         Leadership leadership = polled.map(it -> LockWorkers.view(lock.election(), it.validity()))
                 .orElseGet(lock::promise);
         JsonObject json = LockState.of(lock.election(), leadership);
-        polled.ifPresent(it -> json.put("pollAfterMs", it.pollAfter().toMillis()));
+        polled.ifPresent(it -> LockState.addTimings(json, lock.election(), it.pollAfter()));
         if (call.isFromSupervisor()) {
             lock.whyUnhealthy().get().ifPresent(why -> json.put("unhealthy", why));
         }

@@ -63,6 +63,13 @@ final class LockState {
         }
     }
 
+    /** Adds what each response to a worker's poll has. */
+    static JsonObject addTimings(JsonObject json, Election election, Duration pollAfter) {
+        return json.put("pollAfterMs", pollAfter.toMillis())
+                .put("leaseDurationMs", election.settings().leaseDuration().toMillis())
+                .put("handOverTimeoutMs", election.handOverTimeout().toMillis());
+    }
+
     /** The state of a lock of mode Mutex. Applications hold only its keys, never the lock itself. */
     static JsonObject of(Mutex mutex) {
         boolean hasQuorum = voting(mutex.nodes()) >= mutex.quorum();

@@ -93,9 +93,8 @@ final class ProcessRoutes {
             stream.add(lock, poll.worker());
         }
         Workers.Response polled = lock.poll(poll.worker(), poll.tokens(), false);
-        JsonObject json = new JsonObject()
-                .put("mode", "Leader")
-                .put("pollAfterMs", polled.pollAfter().toMillis());
+        JsonObject json =
+                LockState.addTimings(new JsonObject().put("mode", "Leader"), lock.election(), polled.pollAfter());
         if (!polled.validity().isEmpty()
                 && LockWorkers.view(lock.election(), polled.validity()) instanceof Leadership.Leading leading) {
             LockState.addTerm(json, lock.election(), leading);

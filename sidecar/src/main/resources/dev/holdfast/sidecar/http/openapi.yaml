@@ -74,7 +74,7 @@ tags:
       | closes its connection without resigning | The sidecar assumes a crash. A worker of this pod that first appears after the crash continues the term at once, with the same token. |
       | is the second worker of its pod to crash within ten minutes | The term ends when its validity has passed, and other pods get priority. This does not apply with `WhenHeld`. It also does not apply if the worker sent the line break, and had had the term for at least a second. |
       | is the last worker of its pod to end or to stop polling | The pod hands over when the term has ended and another pod waits. The pod gives up its shards in any case. If a request without a worker's id makes the pod take shards again, they go back to the other pods, if there are any. |
-      | still sends its token during a hand-over | Its validity is extended for up to 30 seconds. If it stops polling, the hand-over waits for one lease after its last poll, within those 30 seconds. Neither applies to a pause, `maxHold`, a failed `appHealth`, the pod's end, or `holdfast-run`. |
+      | still sends its token during a hand-over | Its validity is extended for up to `handOverTimeoutMs`, 30 seconds by default. If it stops polling, the hand-over waits for one lease after its last poll, within that time. Neither applies to a pause, `maxHold`, a failed `appHealth`, the pod's end, or `holdfast-run`. |
   - name: processes
     description: |
       A process that has workers for several Leader locks can send all their polls in one request, and receive all their events on one connection. That costs
@@ -179,6 +179,25 @@ paths:
                 oneOf:
                   - $ref: "#/components/schemas/LockState"
                   - $ref: "#/components/schemas/ShardState"
+        "400": {$ref: "#/components/responses/Mistake"}
+        "403": {$ref: "#/components/responses/ForeignHost"}
+        "404": {$ref: "#/components/responses/UnknownLock"}
+  /v1/locks/{lock}/standby:
+    parameters:
+      - $ref: "#/components/parameters/Lock"
+    get:
+      operationId: hasStandby
+      tags: [locks]
+      summary: Whether another pod could take over
+      description: |
+        A leader that cannot do its work can use this call to decide whether giving way would help. The sidecar asks the Redis nodes.
+        Only for mode Leader. An older sidecar responds with 404.
+      responses:
+        "200":
+          description: The state at the instant of the response.
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Standby"}
         "400": {$ref: "#/components/responses/Mistake"}
         "403": {$ref: "#/components/responses/ForeignHost"}
         "404": {$ref: "#/components/responses/UnknownLock"}
@@ -295,7 +314,7 @@ paths:
       summary: Hand over
       description: |
         Without `fencingToken`, this pod begins to hand over. It keeps the lock until the last `validForMs` has passed, which takes up to
-        10 seconds. If a worker reports that it is still stopping, the sidecar extends that worker's validity, and the hand-over takes up to 30 seconds.
+        10 seconds. If a worker reports that it is still stopping, the sidecar extends that worker's validity, and the hand-over can last until the lock's `handOverTimeout`.
         With `fencingToken`, the lock is released at once. So send the token only when no process of this pod works under it any more.
 
         For mode Shards, `shard` with `fencingToken` releases that shard at once. If you send neither field, this pod hands over all its shards, and
@@ -1097,9 +1116,25 @@ components:
           type: integer
           minimum: 0
           description: Only in the response to a worker's poll. When to poll again, at most 3400. For a holder that is just after the next renewal.
+        leaseDurationMs:
+          type: integer
+          minimum: 1
+          description: Only in the response to a worker's poll. The lock's `leaseDuration`. Older sidecars leave it out.
+        handOverTimeoutMs:
+          type: integer
+          minimum: 1
+          description: Only in the response to a worker's poll. How long a hand-over waits for work that is still stopping. Older sidecars leave it out, and wait for 30 s.
         unhealthy:
           type: string
           description: Only for `holdfast-run`. Says that its program has failed `appHealth`, or has not passed it yet.
+    Standby:
+      type: object
+      additionalProperties: false
+      required: [hasStandby]
+      properties:
+        hasStandby:
+          type: boolean
+          description: true if this pod holds the lock, and a pod with the [priority](leader.md#which-standby-takes-over) `works` or `degraded` waits for it.
     Polls:
       type: object
       additionalProperties: false
@@ -1120,6 +1155,8 @@ components:
       properties:
         mode: {type: string, enum: [Leader]}
         pollAfterMs: {type: integer, minimum: 0}
+        leaseDurationMs: {type: integer, minimum: 1}
+        handOverTimeoutMs: {type: integer, minimum: 1}
         fencingToken: {type: integer, minimum: 1}
         validForMs: {type: integer, minimum: 0}
         handingOver: {type: boolean}

@@ -49,7 +49,8 @@ class SettingsReachTheSidecarTest {
                 List.of(Map.of("size", "size-" + number)),
                 number + 2,
                 Optional.of(new LockFile.LeaseLimit(seconds.multipliedBy(4), flag)),
-                Optional.of(flag ? LockFile.IdleUntil.Asked : LockFile.IdleUntil.Ready));
+                Optional.of(flag ? LockFile.IdleUntil.Asked : LockFile.IdleUntil.Ready),
+                Optional.of(seconds));
     }
 
     @Test

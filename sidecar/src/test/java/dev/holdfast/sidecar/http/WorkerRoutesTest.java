@@ -21,6 +21,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
@@ -101,6 +102,36 @@ class WorkerRoutesTest {
 
     private static <T> T join(Future<T> future) throws Exception {
         return future.toCompletionStage().toCompletableFuture().get(10, TimeUnit.SECONDS);
+    }
+
+    @Test
+    void pollReportsTheSettingsThatApply() throws Exception {
+        try (LeaderPod pod = new LeaderPod(LONG)) {
+            JsonObject usual = pod.worker("a").poll();
+            pod.election.limitHandOvers(Optional.of(Duration.ofMinutes(5)));
+
+            assertThat(usual.getLong("leaseDurationMs")).isEqualTo(LONG.toMillis());
+            assertThat(usual.getLong("handOverTimeoutMs")).isEqualTo(30_000);
+            assertThat(pod.worker("a").poll().getLong("handOverTimeoutMs")).isEqualTo(300_000);
+        }
+    }
+
+    @Test
+    void leaderSeesAStandbyOnlyWhileThatCouldWork() throws Exception {
+        try (LeaderPod pod = new LeaderPod(LONG);
+                Election other = new Election(pods.cluster.client("pod-d"), pod.election.settings())) {
+            pod.worker("a").lead();
+            Callable<Boolean> hasStandby = () -> pod.withoutId("/standby").getBoolean("hasStandby");
+            assertThat(hasStandby.call()).isFalse();
+            other.start();
+
+            for (Standing unable : List.of(Standing.IDLE, Standing.FAILING)) {
+                other.stand(Standing.DEGRADED);
+                await().until(hasStandby);
+                other.stand(unable);
+                await().until(hasStandby, Boolean.FALSE::equals);
+            }
+        }
     }
 
     @Test

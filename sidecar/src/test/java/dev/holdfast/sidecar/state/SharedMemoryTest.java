@@ -47,7 +47,17 @@ class SharedMemoryTest {
 
     private static int sizeFor(LockMode mode, int shards, NodeSet nodes) {
         return SharedMemory.sizeFor(List.of(new LockConfig(
-                mode, LOCK, nodes, Optional.empty(), false, shards, List.of(), 0, nodes.maxLease(), Optional.empty())));
+                mode,
+                LOCK,
+                nodes,
+                Optional.empty(),
+                false,
+                shards,
+                List.of(),
+                0,
+                nodes.maxLease(),
+                Optional.empty(),
+                Optional.empty())));
     }
 
     @Test

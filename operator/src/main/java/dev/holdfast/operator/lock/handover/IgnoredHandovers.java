@@ -8,6 +8,7 @@ import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.LockHolders.Hold;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import java.time.Duration;
+import java.util.Objects;
 
 /**
  * Lets a rollout with {@code WhenHeld} finish without an overlap. The sidecar keeps the lock if its application never asks for it, while
@@ -34,7 +35,8 @@ record IgnoredHandovers(KubernetesClient client, EventRecorder events, LeaseExpi
         if (!waits.has(key)) {
             waits.end(key); // Forgets the waits of old terms.
         }
-        if (!waits.isOver(key, TIMEOUT)) {
+        Duration ofLock = Objects.requireNonNullElse(lock.getSpec().handOverTimeout(), TIMEOUT);
+        if (!waits.isOver(key, ofLock.compareTo(TIMEOUT) > 0 ? ofLock : TIMEOUT)) {
             return;
         }
         String why = pod

@@ -1,0 +1,36 @@
+package dev.holdfast.operator.lock;
+
+import dev.holdfast.contract.ConditionMessage.Flag;
+import dev.holdfast.operator.api.Conditions;
+import dev.holdfast.operator.lock.pods.LockHolders;
+import java.util.List;
+
+/** The condition of a lock with {@code handOverTimeout}. It names the pods whose sidecars do not confirm that setting. */
+final class HandOverTimeoutCondition {
+
+    private static final String TYPE = "HandOverTimeoutApplied";
+
+    private HandOverTimeoutCondition() {}
+
+    /** Only a pod that holds the lock or campaigns has the flag. */
+    static void addTo(Conditions conditions, LockHolders pods) {
+        List<String> ignoring = pods.living().stream()
+                .filter(pod -> pods.pods().contains(pod) || pods.isCampaigning(pod))
+                .filter(pod -> !LockHolders.message(pods.lock(), pod).has(Flag.HAND_OVER_TIMEOUT))
+                .map(pod -> pod.getMetadata().getName())
+                .sorted()
+                .toList();
+        if (ignoring.isEmpty()) {
+            conditions.set(
+                    TYPE, true, "Applied", "each sidecar that holds the lock or campaigns applies handOverTimeout");
+        } else {
+            conditions.set(
+                    TYPE,
+                    false,
+                    "SidecarsIgnoreIt",
+                    "the sidecars of these pods ignore handOverTimeout, and wait for 30s: " + ShardStatus.some(ignoring)
+                            + "; a new setting needs up to two minutes; if they stay here, restart the pods, or run"
+                            + " kubectl holdfast upgrade");
+        }
+    }
+}
