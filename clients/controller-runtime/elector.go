@@ -34,20 +34,37 @@ func (e elector) run(process context.Context, t *term) error {
 	context.AfterFunc(t.ended, cancel)
 	t.standby.begin(ctx)
 
-	e.api.awaitReturn(ctx)
+	var err error
+	for err == nil && ctx.Err() == nil {
+		e.api.awaitReturn(ctx)
+		err = e.campaign(process, ctx, t, cancel)
+	}
+	cancel()
+	<-t.stop()
+	if failure := context.Cause(t.ended); failure != errEnded {
+		return cmp.Or(err, failure)
+	}
+	return err
+}
+
+// campaign returns after the term, or when a standby cannot use the API server. That standby keeps its runnables.
+func (e elector) campaign(process, ctx context.Context, t *term, stopRunnables func()) error {
+	ctx, withdraw := context.WithCancel(ctx)
 	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer withdraw()
 	watching.Go(func() {
 		e.api.awaitOutage(ctx, t.leading.begun)
-		cancel()
+		withdraw()
 	})
 	result := make(chan error, 2)
 	go func() {
 		result <- e.client.Lead(ctx, e.lock, func(ctx context.Context, lease holdfast.Lease) error {
-			defer cancel() // Lead must not begin another term with these runnables.
+			defer withdraw() // Lead must not begin another term with these runnables.
 			if !e.api.allowsTerm(ctx) {
 				return nil
 			}
-			e.work(ctx, t, lease, cancel)
+			e.work(ctx, t, lease, stopRunnables)
 			if t.needsExit.Load() {
 				if process.Err() != nil || context.Cause(t.ended) != errEnded {
 					// The manager shuts down in order meanwhile, and the exit of the process releases the lock.
@@ -60,17 +77,10 @@ func (e elector) run(process context.Context, t *term) error {
 			return nil
 		})
 	}()
-	err := <-result
-	if ctx.Err() != nil {
-		err = nil
+	if err := <-result; ctx.Err() == nil {
+		return err
 	}
-	cancel()
-	watching.Wait()
-	<-t.stop()
-	if failure := context.Cause(t.ended); failure != errEnded {
-		return cmp.Or(err, failure)
-	}
-	return err
+	return nil
 }
 
 func (e elector) work(ctx context.Context, t *term, lease holdfast.Lease, stopWatches func()) {

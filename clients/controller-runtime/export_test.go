@@ -1,3 +1,6 @@
 package holdfastctrl
 
-var LeadInTest = lead
+var (
+	LeadInTest       = lead
+	NewManagerInTest = newManager
+)

@@ -1,14 +1,16 @@
-// Package holdfastctrl elects the leader of a controller-runtime manager with Holdfast, instead of with a Lease.
 package holdfastctrl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"time"
 
 	holdfast "github.com/holdfast-dev/holdfast/clients/go"
+	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 )
 
@@ -16,9 +18,12 @@ import (
 // leads the lock. The lock has mode Leader. Call Lead once, before the manager starts, and turn off the manager's own
 // leader election.
 //
+// The process outlives its terms. So Lead suits only a program whose work all ends with its contexts, and whose webhooks
+// share no memory with its controllers. Other programs, and those that you do not know well, need [NewManager].
+//
 // A controller cannot start twice. So Lead calls setup two times before it returns: first to fill the caches, and then
-// for the first term. It calls setup again from another goroutine for each later term. Setup must use the manager that
-// it is given.
+// for the first term. It calls setup again from another goroutine for each later term, once this pod can use the API
+// server. Setup must use the manager that it is given.
 //
 // Lead returns the errors of the first two setups. The manager's Start returns that of a later setup, that of a
 // runnable, and [holdfast.ErrRefused] if the pod has no such lock. If the work of a term still runs when its validity
@@ -33,10 +38,15 @@ func Lead(mgr manager.Manager, client *holdfast.Client, lock string, setup func(
 // lead lets tests shorten a second, and survive an exit.
 func lead(mgr manager.Manager, client *holdfast.Client, lock string, setup func(manager.Manager) error, second time.Duration, exit func(int)) error {
 	log := mgr.GetLogger().WithValues("lock", lock)
-	api, err := newAPIServer(mgr, log, second)
+	server, _, err := rest.DefaultServerUrlFor(mgr.GetConfig())
 	if err != nil {
 		return err
 	}
+	api := &apiServer{
+		http: mgr.GetHTTPClient(), server: server, client: client, lock: lock, log: log, second: second,
+		firstTimeout: firstTimeout * second, timeout: firstTimeout * second, longestBackOff: longestBackOff * second,
+	}
+	api.http.Transport = watches{cmp.Or(api.http.Transport, http.DefaultTransport), api}
 	first := &warmUp{Manager: mgr}
 	if err := setup(first); err != nil {
 		return err
@@ -51,6 +61,12 @@ func lead(mgr manager.Manager, client *holdfast.Client, lock string, setup func(
 		for {
 			if err := e.run(ctx, next); err != nil || ctx.Err() != nil {
 				return err
+			}
+			// The setup may ask the API server. Only a pod that may have to lead again without it cannot wait.
+			if !api.hasResigned {
+				if api.awaitUsable(ctx); ctx.Err() != nil {
+					return nil
+				}
 			}
 			next = newTerm(mgr)
 			if err := setup(next); err != nil {

@@ -7,6 +7,8 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -53,6 +55,9 @@ type replica struct {
 	maps        *fakesource.FakeControllerSource
 	webhookPort int
 	isCutOff    atomic.Bool
+	failure     int // the status while the pod is cut off
+	isOld       bool
+	api         *httptest.Server
 	listed      chan bool
 	exits       chan int
 	ended       chan error
@@ -61,11 +66,50 @@ type replica struct {
 
 func newReplica(t *testing.T) *replica {
 	t.Parallel()
-	r := &replica{T: t, locks: holdfasttest.New(), maps: fakesource.NewFakeControllerSource(), ended: make(chan error, 1)}
+	locks := holdfasttest.New()
+	t.Cleanup(locks.Close)
+	return replicaOf(t, locks)
+}
+
+func replicaOf(t *testing.T, locks *holdfasttest.Locks) *replica {
+	r := &replica{T: t, locks: locks, maps: fakesource.NewFakeControllerSource(), ended: make(chan error, 1), failure: http.StatusBadGateway}
 	r.listed, r.exits = make(chan bool, 10), make(chan int, 10)
-	t.Cleanup(r.locks.Close)
+	r.api = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		if r.isCutOff.Load() && request.URL.Path != "/version" {
+			w.WriteHeader(r.failure)
+		}
+	}))
+	t.Cleanup(r.api.Close)
 	r.create("first")
 	return r
+}
+
+// pod starts a sidecar. An old one cannot tell whether a standby waits.
+func (r *replica) pod() *holdfast.Client {
+	if !r.isOld {
+		return r.locks.Pod()
+	}
+	sidecar, err := url.Parse(r.locks.URL())
+	r.check(err)
+	paths := http.NewServeMux()
+	paths.Handle("/", httputil.NewSingleHostReverseProxy(sidecar))
+	paths.Handle("/v1/locks/{lock}/standby", http.NotFoundHandler())
+	old := httptest.NewServer(paths)
+	r.Cleanup(old.Close)
+	return holdfast.NewAt(old.URL)
+}
+
+// standBy lets another pod wait for the lock, and reports when it leads.
+func (r *replica) standBy() chan bool {
+	leads, pod := make(chan bool, 10), r.locks.Pod()
+	go func() {
+		_ = pod.Lead(r.Context(), lock, func(ctx context.Context, _ holdfast.Lease) error {
+			leads <- true
+			<-ctx.Done()
+			return nil
+		})
+	}()
+	return leads
 }
 
 func (r *replica) check(err error) {
@@ -79,16 +123,10 @@ func (r *replica) create(name string) {
 	r.maps.Add(&core.ConfigMap{ObjectMeta: ctrl.ObjectMeta{Namespace: "shop", Name: name}})
 }
 
-func (r *replica) start(setup func(ctrl.Manager) error) {
+func (r *replica) options() ctrl.Options {
 	mapper := meta.NewDefaultRESTMapper(nil)
 	mapper.Add(core.SchemeGroupVersion.WithKind("ConfigMap"), meta.RESTScopeNamespace)
-	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		if r.isCutOff.Load() {
-			w.WriteHeader(http.StatusBadGateway)
-		}
-	}))
-	r.Cleanup(api.Close)
-	mgr, err := ctrl.NewManager(&rest.Config{Host: api.URL}, ctrl.Options{
+	return ctrl.Options{
 		Metrics:        metrics.Options{BindAddress: "0"},
 		WebhookServer:  r.webhookServer(),
 		MapperProvider: func(*rest.Config, *http.Client) (meta.RESTMapper, error) { return mapper, nil },
@@ -96,9 +134,18 @@ func (r *replica) start(setup func(ctrl.Manager) error) {
 			r.listed <- true
 			return toolscache.NewSharedIndexInformer(r.maps, kind, resync, indexers)
 		}},
-	})
+	}
+}
+
+func (r *replica) start(setup func(ctrl.Manager) error) ctrl.Manager {
+	mgr, err := ctrl.NewManager(&rest.Config{Host: r.api.URL}, r.options())
 	r.check(err)
-	r.check(holdfastctrl.LeadInTest(mgr, r.locks.Pod(), lock, setup, second, func(code int) { r.exits <- code }))
+	r.check(holdfastctrl.LeadInTest(mgr, r.pod(), lock, setup, second, func(code int) { r.exits <- code }))
+	r.run(mgr)
+	return mgr
+}
+
+func (r *replica) run(mgr ctrl.Manager) {
 	var ctx context.Context
 	ctx, r.stop = context.WithCancel(r.Context())
 	go func() { r.ended <- mgr.Start(ctx) }()
@@ -385,8 +432,84 @@ func (r *replica) terms() (begun, ended chan bool) {
 	return begun, ended
 }
 
-func TestLeaderWithoutTheAPIServerResignsAndLeadsAgainIfNoOtherPodDoes(t *testing.T) {
+func TestLeaderWithoutTheAPIServerResignsOnlyForAStandby(t *testing.T) {
 	r := newReplica(t)
+	begun, ended := r.terms()
+	next(r, begun)
+
+	r.isCutOff.Store(true)
+
+	time.Sleep(20 * second)
+	none(r, ended, "the pod has resigned in vain")
+	next(r, r.standBy())
+	next(r, ended)
+}
+
+func TestNoSetupRunsWithoutTheAPIServer(t *testing.T) {
+	r := newReplica(t)
+	r.locks.Hold(lock)
+	setups, begun := make(chan bool, 10), make(chan bool, 10)
+	r.start(func(mgr ctrl.Manager) error {
+		setups <- true
+		return r.controller(mgr, func(string) {}, func(context.Context) { begun <- true })
+	})
+	next(r, setups)
+	next(r, setups)
+
+	r.isCutOff.Store(true)
+	time.Sleep(4 * second)
+	r.isCutOff.Store(false)
+	r.locks.Revoke(lock)
+	next(r, begun)
+	none(r, setups, "the standby has repeated the setup")
+
+	r.isCutOff.Store(true)
+	r.locks.HandOver(lock)
+	time.Sleep(4 * second)
+	none(r, setups, "the former leader has not waited")
+	r.isCutOff.Store(false)
+	next(r, begun)
+}
+
+// watch sends the request of an informer, and reports its status.
+func (r *replica) watch(mgr ctrl.Manager) chan int {
+	status := make(chan int, 1)
+	go func() {
+		if response, err := mgr.GetHTTPClient().Get(r.api.URL + "/api/v1/configmaps?watch=true"); err == nil {
+			status <- response.StatusCode
+			_ = response.Body.Close()
+		}
+	}()
+	return status
+}
+
+func TestStandbyThatLosesItsRightsDoesNotLeadAndItsWatchesWait(t *testing.T) {
+	r := newReplica(t)
+	r.failure = http.StatusForbidden
+	r.locks.Hold(lock)
+	begun := make(chan bool, 10)
+	mgr := r.start(func(mgr ctrl.Manager) error {
+		return r.controller(mgr, func(string) {}, func(context.Context) { begun <- true })
+	})
+	next(r, r.watch(mgr))
+
+	r.isCutOff.Store(true)
+	r.locks.Revoke(lock)
+
+	time.Sleep(6 * second)
+	status := r.watch(mgr)
+	none(r, begun, "the pod has led")
+	none(r, status, "an informer would back off")
+	r.isCutOff.Store(false)
+	if got := next(r, status); got != http.StatusOK {
+		t.Errorf("the watch has the status %d", got)
+	}
+	next(r, begun)
+}
+
+func TestLeaderWithAnOldSidecarResignsAndLeadsAgainIfNoOtherPodDoes(t *testing.T) {
+	r := newReplica(t)
+	r.isOld = true
 	begun, ended := r.terms()
 	next(r, begun)
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net/http"
 	"time"
 
 	"github.com/holdfast-dev/holdfast/clients/go/internal/supervision"
@@ -38,6 +39,13 @@ func (c *Client) Lead(ctx context.Context, lock string, work func(context.Contex
 			sleep(ctx, retryDelay, nil)
 		}
 	}
+}
+
+// HasStandby reports whether this pod leads the lock while another pod waits for it, and could work. A leader that cannot
+// do its work can use that to decide whether giving way would help. An older sidecar causes [ErrRefused].
+func (c *Client) HasStandby(ctx context.Context, lock string) (bool, error) {
+	r, err := c.sendWithin(ctx, requestTimeout, request{method: http.MethodGet, path: lockPath(lock) + "/standby"})
+	return r.HasStandby, err
 }
 
 func (w *worker) leadOnce(ctx context.Context, r response, work func(context.Context, Lease) error) (isDone bool, err error) {

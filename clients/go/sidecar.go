@@ -60,6 +60,7 @@ type response struct {
 	KeptForMs     int64              `json:"keptForMs"`
 	RetryAfterMs  int64              `json:"retryAfterMs"`
 	Holder        json.RawMessage    `json:"holder"`
+	HasStandby    bool               `json:"hasStandby"`
 	Detail        string             `json:"detail"`
 	Code          string             `json:"code"`
 	Polls         []*json.RawMessage `json:"polls"`

@@ -130,6 +130,10 @@ func (l *Locks) route(pod int, r *http.Request, b body) (int, object) {
 		}
 		isFree := polled.mode == "Shards" || r.Header.Get("Holdfast-Tokens") == ""
 		return http.StatusOK, polled.poll(pod, id, isFree && !query.Has("more"))
+	case "GET locks/*/standby":
+		asked := l.lock(values[0], "Leader")
+		holder := asked.holders[""]
+		return http.StatusOK, object{"hasStandby": holder != nil && holder.pod == pod && len(asked.workers) > 0}
 	case "POST locks/*/resign":
 		return http.StatusOK, l.lock(values[0], "Leader").resign(pod, id, b.FencingToken)
 	}

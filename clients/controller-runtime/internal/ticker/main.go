@@ -1,5 +1,5 @@
 // Command ticker is the controller of ControllerE2eTest. It reconciles a ConfigMap ten times a second, and appends a
-// line of "MILLISECONDS POD TOKEN" to a log each time. It leads by Holdfast, or by a Lease as a Kubebuilder project does.
+// line of "MILLISECONDS POD TERM" to a log each time. It leads by a Lease as a Kubebuilder project does, or by Holdfast.
 package main
 
 import (
@@ -7,32 +7,27 @@ import (
 	"flag"
 	"fmt"
 	"log"
+	"net/http"
 	"os"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	holdfastctrl "github.com/holdfast-dev/holdfast/clients/controller-runtime"
 	holdfast "github.com/holdfast-dev/holdfast/clients/go"
 	core "k8s.io/api/core/v1"
+	"k8s.io/client-go/discovery"
+	"k8s.io/client-go/util/cert"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/healthz"
 	"sigs.k8s.io/controller-runtime/pkg/log/zap"
+	"sigs.k8s.io/controller-runtime/pkg/manager"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+	"sigs.k8s.io/controller-runtime/pkg/webhook"
 )
-
-type reconciler struct {
-	client.Client
-	steps *os.File
-}
-
-func (r reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
-	if err := r.Get(ctx, request.NamespacedName, &core.ConfigMap{}); err != nil {
-		return ctrl.Result{}, client.IgnoreNotFound(err)
-	}
-	lease, _ := holdfastctrl.Lease(ctx)
-	_, err := fmt.Fprintln(r.steps, time.Now().UnixMilli(), os.Getenv("HOSTNAME"), lease.FencingToken())
-	return ctrl.Result{RequeueAfter: 100 * time.Millisecond}, err
-}
 
 func check(err error) {
 	if err != nil {
@@ -40,29 +35,93 @@ func check(err error) {
 	}
 }
 
+// setup asks the API server, as a controller with optional kinds does.
+func setup(mgr ctrl.Manager, work func(context.Context)) error {
+	if _, err := discovery.NewDiscoveryClientForConfigOrDie(mgr.GetConfig()).ServerResourcesForGroupVersion("v1"); err != nil {
+		return err
+	}
+	return ctrl.NewControllerManagedBy(mgr).For(&core.ConfigMap{}).Complete(reconcile.Func(func(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
+		if err := mgr.GetClient().Get(ctx, request.NamespacedName, &core.ConfigMap{}); err != nil {
+			return ctrl.Result{}, client.IgnoreNotFound(err)
+		}
+		work(ctx)
+		return ctrl.Result{RequeueAfter: 100 * time.Millisecond}, nil
+	}))
+}
+
+// relyOnTheExit adds what is right only if the process ends with its term: timers that ignore their context, and a
+// webhook that reads the controller's memory. The term of a process is the time of its first step.
+func relyOnTheExit(mgr ctrl.Manager, step func(term int64)) error {
+	term := sync.OnceValue(func() int64 { return time.Now().UnixMicro() })
+	repeat := func() {
+		for range time.Tick(100 * time.Millisecond) {
+			step(term())
+		}
+	}
+	go func() {
+		<-mgr.Elected()
+		repeat()
+	}()
+	check(mgr.Add(manager.RunnableFunc(func(context.Context) error {
+		go repeat()
+		return nil
+	})))
+	var hasReconciled atomic.Bool
+	mgr.GetWebhookServer().Register("/reconciled", http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, hasReconciled.Load())
+	}))
+	return setup(mgr, func(context.Context) {
+		if !hasReconciled.Swap(true) {
+			go repeat()
+		}
+		step(term())
+	})
+}
+
+func webhookServer() webhook.Server {
+	certificate, key, err := cert.GenerateSelfSignedCertKey("localhost", nil, nil)
+	check(err)
+	check(os.WriteFile(filepath.Join(os.TempDir(), "tls.crt"), certificate, 0o600))
+	check(os.WriteFile(filepath.Join(os.TempDir(), "tls.key"), key, 0o600))
+	return webhook.NewServer(webhook.Options{CertDir: os.TempDir()})
+}
+
 func main() {
-	useLease := flag.Bool("leader-elect", false, "whether a Lease elects the leader")
+	elector := flag.String("elector", "lease", "lease, manager or lead; the last two use the lock of that name")
 	namespace := flag.String("namespace", "", "the namespace to watch")
 	path := flag.String("log", "", "the file of the log")
 	flag.Parse()
 	ctrl.SetLogger(zap.New())
 	steps, err := os.OpenFile(*path, os.O_WRONLY|os.O_APPEND, 0)
 	check(err)
+	step := func(term int64) {
+		_, err := fmt.Fprintln(steps, time.Now().UnixMilli(), os.Getenv("HOSTNAME"), term)
+		check(err)
+	}
 
-	mgr, err := ctrl.NewManager(ctrl.GetConfigOrDie(), ctrl.Options{
+	options := ctrl.Options{
 		Cache:                  cache.Options{DefaultNamespaces: map[string]cache.Config{*namespace: {}}},
 		HealthProbeBindAddress: ":8081",
-		LeaderElection:         *useLease,
+		WebhookServer:          webhookServer(),
+		LeaderElection:         *elector != "lead",
 		LeaderElectionID:       "ticker",
-	})
-	check(err)
-	setup := func(mgr ctrl.Manager) error {
-		return ctrl.NewControllerManagedBy(mgr).For(&core.ConfigMap{}).Complete(reconciler{mgr.GetClient(), steps})
 	}
-	if *useLease {
-		check(setup(mgr))
+	var mgr ctrl.Manager
+	if *elector == "manager" {
+		mgr, err = holdfastctrl.NewManager(ctrl.GetConfigOrDie(), "manager", options)
 	} else {
-		check(holdfastctrl.Lead(mgr, holdfast.New(), "ticker", setup))
+		mgr, err = ctrl.NewManager(ctrl.GetConfigOrDie(), options)
+	}
+	check(err)
+	if *elector == "lead" {
+		check(holdfastctrl.Lead(mgr, holdfast.New(), "lead", func(mgr ctrl.Manager) error {
+			return setup(mgr, func(ctx context.Context) {
+				lease, _ := holdfastctrl.Lease(ctx)
+				step(lease.FencingToken())
+			})
+		}))
+	} else {
+		check(relyOnTheExit(mgr, step))
 	}
 	check(mgr.AddHealthzCheck("healthz", healthz.Ping))
 	check(mgr.AddReadyzCheck("readyz", healthz.Ping))

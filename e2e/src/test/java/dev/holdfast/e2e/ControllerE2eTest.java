@@ -11,12 +11,14 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 
-/** The same controller of controller-runtime runs twice: with Holdfast, and with a Lease. Only their own logs are judged. */
+/** The same controller of controller-runtime runs with a Lease, and with both entry points of Holdfast. Only their own logs are judged. */
 @OnCluster
 @EnabledIfEnvironmentVariable(
         named = StopOnLossE2eTest.MACHINE,
@@ -27,8 +29,12 @@ class ControllerE2eTest extends EachInItsNamespace {
 
     private static final Duration PATIENCE = Duration.ofMinutes(3);
     private static final Duration OUTAGE = Duration.ofMinutes(1);
-    private static final String HOLDFAST = "holdfast";
+    private static final Duration SHORT_OUTAGE = Duration.ofSeconds(4);
+    private static final String MANAGER = "manager";
+    private static final String LEAD = "lead";
     private static final String LEASE = "lease";
+    private static final List<String> HOLDFAST = List.of(MANAGER, LEAD);
+    private static final List<String> ALL = List.of(MANAGER, LEAD, LEASE);
 
     /** All machines share this computer's files and clock. */
     private final Path folder;
@@ -41,7 +47,7 @@ class ControllerE2eTest extends EachInItsNamespace {
     }
 
     @Test
-    void staysUpThroughHandOversAndAMinuteWithoutTheApiServer() throws IOException, InterruptedException {
+    void hasOneLeaderThroughHandOversAndOutagesOfTheApiServer() throws IOException, InterruptedException {
         CommandLine.of(
                         "env",
                         "CGO_ENABLED=0",
@@ -59,46 +65,112 @@ class ControllerE2eTest extends EachInItsNamespace {
         NodeShell shell = NodeShell.start(kube, Images.app());
         deploy();
 
-        for (Pod pod : kube.pods("app", HOLDFAST)) {
-            assertThat(exec(pod.getMetadata().getName(), "curl -sf 127.0.0.1:8080/metrics"))
-                    .as("the leader and the standby serve metrics, and ask the API server")
-                    .contains("rest_client_requests_total{code=\"200\"");
-        }
-        for (int handOver = 0; handOver < 2; handOver++) {
-            Step before = nextStep(HOLDFAST);
-            exec(before.pod(), "curl -sf -d '{}' 127.0.0.1:4040/v1/locks/ticker/resign");
-            await("the other pod")
-                    .atMost(PATIENCE)
-                    .until(() -> !nextStep(HOLDFAST).pod().equals(before.pod()));
-        }
+        serve();
+        shell.freezeApiServer(SHORT_OUTAGE);
+        Thread.sleep(SHORT_OUTAGE.multipliedBy(2));
+        ALL.forEach(name -> assertThat(restarts(name)).as(name).isZero());
+        outlastOutage(shell);
+        deleteLeaders();
+        handOver();
 
-        Step before = nextStep(HOLDFAST);
-        Instant leaseBefore = nextStep(LEASE).at();
+        for (String name : ALL) {
+            assertThat(steps(name))
+                    .extracting(Step::token)
+                    .as("%s: %s", name, Leaders.BROKEN)
+                    .isSorted();
+        }
+    }
+
+    private void serve() {
+        for (String name : ALL) {
+            String leader = nextStep(name).pod();
+            for (Pod each : kube.pods("app", name)) {
+                String pod = each.getMetadata().getName();
+                assertThat(exec(pod, "curl -sf 127.0.0.1:8080/metrics"))
+                        .as("the leader and the standby serve metrics")
+                        .contains("go_goroutines");
+                if (!name.equals(LEAD)) {
+                    assertThat(exec(pod, "curl -skf https://127.0.0.1:9443/reconciled"))
+                            .as("the webhook of %s reads the memory of its own controller", pod)
+                            .isEqualTo(Boolean.toString(pod.equals(leader)));
+                }
+            }
+        }
+    }
+
+    private void outlastOutage(NodeShell shell) throws InterruptedException {
+        Map<String, Step> before = nextSteps();
         shell.freezeApiServer(OUTAGE);
         Thread.sleep(OUTAGE);
         nextStep(LEASE);
 
-        assertThat(steps(HOLDFAST))
-                .filteredOn(step -> step.at().isAfter(before.at()) && step.at().isBefore(leaseBefore.plus(OUTAGE)))
-                .as("a standby without the API server does not work")
-                .extracting(Step::pod)
-                .containsOnly(before.pod());
-        assertThat(steps(HOLDFAST)).extracting(Step::token).as(Leaders.BROKEN).isSorted();
-        Duration withHoldfast = longestGap(HOLDFAST, before.at());
-        Duration withLease = longestGap(LEASE, leaseBefore);
-        measured.add("a minute without the API server, with Holdfast", withHoldfast);
-        measured.add("a minute without the API server, with a Lease", withLease);
-        assertThat(withHoldfast).isLessThan(Duration.ofSeconds(5));
-        assertThat(withLease).isGreaterThan(OUTAGE.dividedBy(2));
+        before.forEach((name, last) -> {
+            Duration gap = longestGap(name, last.at());
+            measured.add("a minute without the API server, " + name, gap);
+            if (name.equals(LEASE)) {
+                assertThat(gap).isGreaterThan(OUTAGE.dividedBy(2));
+            } else {
+                assertThat(gap).as(name).isLessThan(Duration.ofSeconds(5));
+                assertThat(nextStep(name).token()).isEqualTo(last.token());
+            }
+        });
         await("a restart of the Lease's holder").atMost(PATIENCE).until(() -> restarts(LEASE) > 0);
-        assertThat(restarts(HOLDFAST)).isZero();
+        HOLDFAST.forEach(name -> assertThat(restarts(name)).as(name).isZero());
+    }
+
+    /** This follows the outage at once, as a drain follows an upgrade of the control plane. */
+    private void deleteLeaders() {
+        Map<String, Step> before = nextSteps();
+        before.values().forEach(step -> kube.deleteWithGrace(step.pod()));
+        before.forEach((name, last) -> {
+            awaitOtherPod(name, last);
+            Duration gap = longestGap(name, last.at());
+            measured.add("the leader is deleted after that outage, " + name, gap);
+            if (!name.equals(LEASE)) {
+                assertThat(gap).as(name).isLessThan(Duration.ofSeconds(20));
+            }
+        });
+    }
+
+    /** A Lease has no such event. */
+    private void handOver() {
+        HOLDFAST.forEach(this::awaitTwoPods);
+        for (int handOver = 0; handOver < 2; handOver++) {
+            for (String name : HOLDFAST) {
+                Step before = nextStep(name);
+                await("a standby of " + name)
+                        .atMost(PATIENCE)
+                        .until(() -> exec(before.pod(), "curl -sf 127.0.0.1:4040/v1/locks/%s/standby".formatted(name))
+                                .contains("true"));
+                exec(before.pod(), "curl -sf -d '{}' 127.0.0.1:4040/v1/locks/%s/resign".formatted(name));
+                awaitOtherPod(name, before);
+                measured.add("a hand-over from a pod that stays, " + name, longestGap(name, before.at()));
+            }
+        }
+        await("the restarts of both former leaders").atMost(PATIENCE).until(() -> restarts(MANAGER) == 2);
+        assertThat(restarts(LEAD)).isZero();
+    }
+
+    private void awaitOtherPod(String name, Step before) {
+        await("another pod of " + name)
+                .atMost(PATIENCE)
+                .until(() -> !nextStep(name).pod().equals(before.pod()));
+    }
+
+    private Map<String, Step> nextSteps() {
+        return ALL.stream().collect(Collectors.toMap(name -> name, this::nextStep));
     }
 
     private void deploy() throws IOException {
         kube.apply("""
                 apiVersion: holdfast.dev/v1alpha1
                 kind: DistributedLock
-                metadata: {name: ticker}
+                metadata: {name: manager}
+                spec: {}
+                ---
+                apiVersion: holdfast.dev/v1alpha1
+                kind: DistributedLock
+                metadata: {name: lead}
                 spec: {}
                 ---
                 apiVersion: rbac.authorization.k8s.io/v1
@@ -115,25 +187,28 @@ class ControllerE2eTest extends EachInItsNamespace {
                 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: ticker}
                 subjects: [{kind: ServiceAccount, name: default}]
                 """);
-        for (String name : List.of(HOLDFAST, LEASE)) {
+        for (String name : ALL) {
             Files.createFile(folder.resolve(name));
             kube.apply(deployment(name));
         }
-        for (String name : List.of(HOLDFAST, LEASE)) {
-            await("two ready pods of " + name)
-                    .atMost(PATIENCE)
-                    .until(() -> kube.pods("app", name).stream()
-                                    .filter(pod ->
-                                            Payments.condition(pod, "Ready").equals("True"))
-                                    .count()
-                            == 2);
-            nextStep(name);
-        }
+        ALL.forEach(this::awaitTwoPods);
+    }
+
+    private void awaitTwoPods(String name) {
+        await("two ready pods of " + name)
+                .atMost(PATIENCE)
+                .until(
+                        () -> kube.pods("app", name),
+                        pods -> pods.size() == 2
+                                && pods.stream()
+                                        .allMatch(pod ->
+                                                Payments.condition(pod, "Ready").equals("True")));
+        nextStep(name);
     }
 
     /** Each namespace has a ConfigMap, that of the cluster's CA. */
     private String deployment(String name) {
-        boolean hasSidecar = name.equals(HOLDFAST);
+        boolean hasSidecar = !name.equals(LEASE);
         return """
                 apiVersion: apps/v1
                 kind: Deployment
@@ -150,18 +225,17 @@ class ControllerE2eTest extends EachInItsNamespace {
                         - name: manager
                           image: %4$s
                           imagePullPolicy: IfNotPresent
-                          command: [/shared/ticker, --namespace=%5$s, --log=/shared/%1$s, --leader-elect=%6$s]
+                          command: [/shared/ticker, --namespace=%5$s, --log=/shared/%1$s, --elector=%1$s]
                           livenessProbe: {httpGet: {path: /healthz, port: 8081}, periodSeconds: 5}
                           readinessProbe: {httpGet: {path: /readyz, port: 8081}, periodSeconds: 2}
                           volumeMounts: [{name: shared, mountPath: /shared}]
-                      volumes: [{name: shared, hostPath: {path: %7$s}}]
+                      volumes: [{name: shared, hostPath: {path: %6$s}}]
                 """.formatted(
                         name,
                         hasSidecar ? ", holdfast.dev/inject: 'true'" : "",
-                        hasSidecar ? "holdfast.dev/locks: ticker" : "",
+                        hasSidecar ? "holdfast.dev/locks: " + name : "",
                         Images.app(),
                         kube.namespace(),
-                        !hasSidecar,
                         folder);
     }
 

@@ -1,0 +1,163 @@
+// Package holdfastctrl elects the leader of a controller-runtime manager with Holdfast, instead of with a Lease.
+package holdfastctrl
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/go-logr/logr"
+	holdfast "github.com/holdfast-dev/holdfast/clients/go"
+	"k8s.io/client-go/rest"
+	"sigs.k8s.io/controller-runtime/pkg/manager"
+)
+
+// How often a process whose term has ended reads its validity.
+const validityPeriod = 20 * time.Millisecond
+
+var errCutOff = errors.New("this pod cannot use the API server")
+
+// NewManager replaces controller-runtime's NewManager. The lock of mode Leader takes the place of the Lease, whatever
+// options.LeaderElection says, and the sidecar is that of [holdfast.New].
+//
+// As with a Lease, a process leads for one term. When that ends, the manager stops, and its Start returns an error. The
+// process must then exit, because nothing else stops its goroutines, and it keeps the lock until then. If it still runs at
+// the end of its validity, it exits with code 1. Start returns [holdfast.ErrRefused] if the pod has no such lock.
+//
+// A pod campaigns only while it can read the Lease options.LeaderElectionID, which need not exist. The options for the
+// timings and the release of a Lease have no effect.
+func NewManager(config *rest.Config, lock string, options manager.Options) (manager.Manager, error) {
+	return newManager(config, holdfast.New(), lock, options, time.Second, os.Exit)
+}
+
+// newManager lets tests shorten a second, and survive an exit.
+func newManager(config *rest.Config, client *holdfast.Client, lock string, options manager.Options, second time.Duration, exit func(int)) (manager.Manager, error) {
+	m := &singleTerm{client: client, lock: lock, exit: exit, wanted: make(chan struct{}), elected: make(chan struct{})}
+	options.LeaderElectionID = cmp.Or(options.LeaderElectionID, lock)
+	options.LeaderElection, options.LeaderElectionReleaseOnCancel = true, false
+	options.LeaderElectionResourceLockInterface = resourceLock{lock, sync.OnceFunc(func() { close(m.wanted) }), m.elected}
+	// Only the validity ends a term, so client-go's timers must not.
+	options.RetryPeriod, options.RenewDeadline, options.LeaseDuration = new(time.Minute), new(24*time.Hour), new(48*time.Hour)
+	base := options.BaseContext
+	if base == nil {
+		base = context.Background
+	}
+	options.BaseContext = func() context.Context { return withLease{base(), m} }
+
+	var err error
+	if m.Manager, err = manager.New(config, options); err != nil {
+		return nil, err
+	}
+	m.log = m.GetLogger().WithValues("lock", lock)
+	m.api = &apiServer{client: client, lock: lock, log: m.log, second: second, firstTimeout: renewDeadline * second, timeout: renewDeadline * second}
+	config = cmp.Or(options.LeaderElectionConfig, m.GetConfig())
+	if m.api.http, err = rest.HTTPClientFor(config); err != nil {
+		return nil, err
+	}
+	if m.api.server, _, err = rest.DefaultServerUrlFor(config); err != nil {
+		return nil, err
+	}
+	namespace := cmp.Or(options.LeaderElectionNamespace, ownNamespace())
+	m.api.addProbe(m.api.server.JoinPath("apis/coordination.k8s.io/v1/namespaces", namespace, "leases", options.LeaderElectionID).String())
+	return m, nil
+}
+
+func ownNamespace() string {
+	name, _ := os.ReadFile("/var/run/secrets/kubernetes.io/serviceaccount/namespace")
+	return cmp.Or(strings.TrimSpace(string(name)), "default")
+}
+
+// A singleTerm is a manager that leads once.
+type singleTerm struct {
+	manager.Manager
+	client *holdfast.Client
+	lock   string
+	api    *apiServer
+	log    logr.Logger
+	exit   func(code int)
+
+	wanted  chan struct{} // closed when the manager is ready to lead
+	elected chan struct{}
+	lease   holdfast.Lease // set before elected is closed
+	start   sync.Once
+}
+
+func (m *singleTerm) Start(process context.Context) error {
+	ctx, stop := context.WithCancelCause(process)
+	defer stop(nil)
+	m.start.Do(func() {
+		go func() {
+			select {
+			case <-m.wanted:
+				stop(m.campaign(ctx, func(term context.Context) {
+					stop(fmt.Errorf("leader election lost: %w", context.Cause(term)))
+					m.exitInTime(process)
+				}))
+			case <-ctx.Done():
+			}
+		}()
+	})
+	err := m.Manager.Start(ctx)
+	if process.Err() != nil {
+		return err
+	}
+	return errors.Join(context.Cause(ctx), err)
+}
+
+// campaign returns only if no term has begun.
+func (m *singleTerm) campaign(ctx context.Context, onEnd func(term context.Context)) error {
+	for ctx.Err() == nil {
+		m.api.awaitUsable(ctx)
+		attempt, withdraw := context.WithCancelCause(ctx)
+		var watching sync.WaitGroup
+		watching.Go(func() {
+			m.api.awaitOutage(attempt, m.elected)
+			withdraw(errCutOff)
+		})
+		err := m.client.Lead(attempt, m.lock, func(term context.Context, lease holdfast.Lease) error {
+			m.log.Info("Started leading", "fencingToken", lease.FencingToken())
+			m.lease = lease
+			close(m.elected)
+			<-term.Done()
+			m.log.Info("Stopping leading", "reason", context.Cause(term).Error())
+			onEnd(term)
+			select {} // A return would resign, while the goroutines of the term run on.
+		})
+		withdraw(nil)
+		watching.Wait()
+		if !errors.Is(err, errCutOff) {
+			return err
+		}
+	}
+	return nil
+}
+
+// exitInTime ends the process before another pod can lead. If the manager has stopped for a reason of its own, the sidecar
+// still extends the validity, and a process that lingers would keep the lock for ever.
+func (m *singleTerm) exitInTime(process context.Context) {
+	isLimited := process.Err() == nil && m.lease.Check() == nil
+	limit := time.Now().Add(renewDeadline * m.api.second)
+	for m.lease.ValidFor() > timeToExit && (!isLimited || time.Now().Before(limit)) {
+		time.Sleep(validityPeriod)
+	}
+	m.log.Error(nil, "Exiting, because the term is over, and the goroutines of this process would work beside the next leader")
+	m.exit(1)
+}
+
+// withLease is the context of runnables, some of which start before the term.
+type withLease struct {
+	context.Context
+	m *singleTerm
+}
+
+func (c withLease) Value(key any) any {
+	if key == (leaseKey{}) && isClosed(c.m.elected) {
+		return c.m.lease
+	}
+	return c.Context.Value(key)
+}
