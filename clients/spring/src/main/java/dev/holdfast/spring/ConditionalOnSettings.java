@@ -31,6 +31,11 @@ import org.springframework.core.type.AnnotatedTypeMetadata;
 
     final class Check extends SpringBootCondition implements ConfigurationCondition {
 
+        /** Spring creates a condition before it loads the classes of the beans behind it. */
+        Check() {
+            OptionalLibrary.readClassPath();
+        }
+
         @Override
         public ConfigurationPhase getConfigurationPhase() {
             return ConfigurationPhase.REGISTER_BEAN;

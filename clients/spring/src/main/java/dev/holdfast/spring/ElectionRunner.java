@@ -4,8 +4,12 @@ import dev.holdfast.client.Holdfast;
 import dev.holdfast.client.Lease;
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
+import java.lang.reflect.Method;
+import java.time.Duration;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.springframework.context.SmartLifecycle;
@@ -30,6 +34,11 @@ final class ElectionRunner implements SmartLifecycle {
     private volatile @Nullable Thread revocation;
 
     private volatile @Nullable LeaderTerm term;
+
+    /** The reading of {@link System#nanoTime} when the running election began. */
+    private volatile long startedAt;
+
+    private final Set<Method> longRuns = ConcurrentHashMap.newKeySet();
 
     /** Learns of the start and of the end of one term. */
     interface Listener {
@@ -58,9 +67,40 @@ final class ElectionRunner implements SmartLifecycle {
         return Optional.ofNullable(term);
     }
 
+    /**
+     * Returns when the first term has begun, and at the latest one lease after the election's start. A standby cannot stop
+     * sooner, because the holder may be a pod that has not started yet, and is about to hand over.
+     */
+    void awaitFirstTerm(Schedules.FirstRun run) throws InterruptedException {
+        long begun = System.nanoTime();
+        if (begun - startedAt < run.delay().toNanos()) {
+            return; // This call does not come from the scheduler.
+        }
+        while (term == null
+                && election != null
+                && System.nanoTime() - startedAt
+                        < holdfast.leader(lock).leaseDuration().toNanos()
+                && Duration.ofNanos(System.nanoTime() - begun).compareTo(run.period()) < 0) {
+            Thread.sleep(10);
+        }
+    }
+
+    private void warnOfLongRun(Method method) {
+        if (longRuns.add(method)) {
+            LOG.log(
+                    Level.WARNING,
+                    "{0} has run for more than {1} s, and a hand-over of {2} waits no longer, so two pods could run it at"
+                            + " once; set spec.handOverTimeout of that lock above the longest run",
+                    Guard.nameOf(method),
+                    Long.toString(holdfast.leader(lock).handOverTimeout().toSeconds()),
+                    lock);
+        }
+    }
+
     @Override
     public synchronized void start() {
         if (election == null) {
+            startedAt = System.nanoTime();
             Thread next = new Thread(this::campaign, "holdfast-" + lock);
             election = next;
             last = next;
@@ -138,7 +178,7 @@ final class ElectionRunner implements SmartLifecycle {
         if (election != Thread.currentThread()) {
             throw new InterruptedException("the election was stopped");
         }
-        LeaderTerm begun = new LeaderTerm(lease);
+        LeaderTerm begun = new LeaderTerm(lease, holdfast.leader(lock), this::warnOfLongRun);
         Listener ofTerm = listeners.apply(begun);
         listener = ofTerm;
         term = begun;

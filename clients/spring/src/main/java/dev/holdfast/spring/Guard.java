@@ -3,6 +3,7 @@ package dev.holdfast.spring;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
@@ -21,7 +22,9 @@ import org.springframework.core.KotlinDetector;
 import org.springframework.core.ReactiveAdapterRegistry;
 import org.springframework.core.ResolvableType;
 import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.core.annotation.AnnotationUtils;
 import org.springframework.core.env.Environment;
+import org.springframework.util.ReflectionUtils;
 
 /**
  * What the annotation of a method asks for.
@@ -73,8 +76,21 @@ record Guard(Method method, String lock, Optional<KeyExpression> key, Duration w
 
     static IllegalStateException refusal(Method method, String why) {
         String annotation = AnnotatedElementUtils.hasAnnotation(method, Locked.class) ? "@Locked" : "@LeaderOnly";
-        return new IllegalStateException(annotation + " cannot guard "
-                + method.getDeclaringClass().getName() + '.' + method.getName() + ": " + why);
+        return new IllegalStateException(annotation + " cannot guard " + nameOf(method) + ": " + why);
+    }
+
+    static String nameOf(Method method) {
+        return method.getDeclaringClass().getName() + '.' + method.getName();
+    }
+
+    /** Returns the methods of a class that have either annotation. */
+    static List<Method> methodsOf(Class<?> type) {
+        if (!AnnotationUtils.isCandidateClass(type, Locked.class)) {
+            return List.of();
+        }
+        return Stream.of(ReflectionUtils.getUniqueDeclaredMethods(type, ReflectionUtils.USER_DECLARED_METHODS))
+                .filter(Guard::isOn)
+                .toList();
     }
 
     private static void checkCallsPassTheProxy(Method method) {

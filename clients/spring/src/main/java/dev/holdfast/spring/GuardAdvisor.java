@@ -9,10 +9,12 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import javax.sql.DataSource;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
+import org.springframework.aop.framework.Advised;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.aop.support.StaticMethodMatcherPointcutAdvisor;
 import org.springframework.beans.factory.ListableBeanFactory;
@@ -27,11 +29,18 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
 
     private final Guards guards;
     private final JoinedElections elections;
+    private final Schedules schedules;
     private final CurrentLease current;
     private final Supplier<Holdfast> holdfast;
     private final Supplier<List<DataSource>> databases;
 
-    GuardAdvisor(ListableBeanFactory beans, Guards guards, JoinedElections elections, CurrentLease current) {
+    GuardAdvisor(
+            ListableBeanFactory beans,
+            Guards guards,
+            JoinedElections elections,
+            Schedules schedules,
+            CurrentLease current) {
+        this.schedules = schedules;
         this.guards = guards;
         this.elections = elections;
         this.current = current;
@@ -42,6 +51,11 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
         setOrder(HIGHEST_PRECEDENCE);
         setClassFilter(type -> AnnotationUtils.isCandidateClass(type, Locked.class));
         setAdvice((MethodInterceptor) this::invoke);
+    }
+
+    /** Returns whether an object is a proxy with this advisor. */
+    static boolean guards(Object bean) {
+        return bean instanceof Advised proxy && Stream.of(proxy.getAdvisors()).anyMatch(GuardAdvisor.class::isInstance);
     }
 
     @Override
@@ -58,11 +72,12 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
     }
 
     private @Nullable Object lead(MethodInvocation call, Guard guard) throws Throwable {
+        schedules.takeFirstRun(guard.method()).ifPresent(run -> elections.awaitFirstTerm(guard.lock(), run));
         Optional<LeaderTerm> term = elections.term(guard.lock());
         if (term.filter(LeaderTerm::runsOnThisThread).isPresent()) {
             return current.proceed(call, term.get().lease); // A hand-over must not skip the second half of a run.
         }
-        if (term.isEmpty() || !term.get().enter()) {
+        if (term.isEmpty() || !term.get().enter(guard.method())) {
             return null;
         }
         try {

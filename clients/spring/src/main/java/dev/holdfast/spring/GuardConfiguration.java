@@ -40,8 +40,31 @@ class GuardConfiguration {
     @Bean
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
     static GuardAdvisor holdfastGuardAdvisor(
-            ConfigurableListableBeanFactory beans, Guards guards, JoinedElections elections, CurrentLease current) {
-        return new GuardAdvisor(beans, guards, elections, current);
+            ConfigurableListableBeanFactory beans,
+            Guards guards,
+            JoinedElections elections,
+            Schedules schedules,
+            CurrentLease current) {
+        return new GuardAdvisor(beans, guards, elections, schedules, current);
+    }
+
+    @Bean
+    @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+    static Schedules holdfastSchedules(ConfigurableListableBeanFactory beans, Guards guards) {
+        return new Schedules(beans, guards);
+    }
+
+    @Bean
+    @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+    static GuardWarnings holdfastGuardWarnings(
+            ConfigurableListableBeanFactory beans, Environment environment, Guards guards) {
+        return new GuardWarnings(beans, environment, guards);
+    }
+
+    @Bean
+    @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
+    static CircularReferences holdfastCircularReferences(ConfigurableListableBeanFactory beans) {
+        return new CircularReferences(beans);
     }
 
     /** Lazy, because an application that does not inject it may run the election of {@code holdfast.leader} itself. */

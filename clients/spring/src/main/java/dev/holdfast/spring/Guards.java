@@ -6,16 +6,14 @@ import java.lang.reflect.Modifier;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.stream.Stream;
-import org.springframework.aop.framework.Advised;
+import org.springframework.aop.config.AopConfigUtils;
+import org.springframework.aop.framework.ProxyConfig;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.core.PriorityOrdered;
-import org.springframework.core.annotation.AnnotationUtils;
 import org.springframework.core.env.Environment;
 import org.springframework.util.ClassUtils;
-import org.springframework.util.ReflectionUtils;
 
 /** Finds the methods with {@link Locked} or {@link LeaderOnly}, and stops the start if one would run unguarded. Thread-safe. */
 final class Guards implements BeanPostProcessor, PriorityOrdered, SmartInitializingSingleton {
@@ -44,6 +42,12 @@ final class Guards implements BeanPostProcessor, PriorityOrdered, SmartInitializ
         return guard;
     }
 
+    List<Guard> leaderOnly() {
+        return ofMethods.values().stream()
+                .filter(guard -> guard.key().isEmpty())
+                .toList();
+    }
+
     List<String> mutexes() {
         return ofMethods.values().stream()
                 .filter(guard -> guard.key().isPresent())
@@ -59,23 +63,20 @@ final class Guards implements BeanPostProcessor, PriorityOrdered, SmartInitializ
 
     @Override
     public Object postProcessBeforeInitialization(Object bean, String name) {
-        Class<?> type = ClassUtils.getUserClass(bean);
-        if (!ofClasses.containsKey(type)) {
-            ofClasses.put(type, find(type));
-        }
-        ofClasses.getOrDefault(type, List.of()).forEach(guard -> ofBeans.put(name, guard.method()));
+        ofClass(ClassUtils.getUserClass(bean)).forEach(guard -> ofBeans.put(name, guard.method()));
         return bean;
     }
 
-    private List<Guard> find(Class<?> type) {
-        if (!AnnotationUtils.isCandidateClass(type, Locked.class)) {
-            return List.of();
+    /** @throws IllegalStateException if a method of the class would run unguarded */
+    List<Guard> ofClass(Class<?> type) {
+        if (!ofClasses.containsKey(type)) {
+            ofClasses.put(type, find(type));
         }
-        List<Guard> guards = Stream.of(
-                        ReflectionUtils.getUniqueDeclaredMethods(type, ReflectionUtils.USER_DECLARED_METHODS))
-                .filter(Guard::isOn)
-                .map(this::of)
-                .toList();
+        return ofClasses.getOrDefault(type, List.of());
+    }
+
+    private List<Guard> find(Class<?> type) {
+        List<Guard> guards = Guard.methodsOf(type).stream().map(this::of).toList();
         for (Guard guard : guards) {
             Method method = guard.method();
             if ((method.getModifiers() & (Modifier.PUBLIC | Modifier.PROTECTED)) == 0
@@ -83,8 +84,15 @@ final class Guards implements BeanPostProcessor, PriorityOrdered, SmartInitializ
                 throw Guard.refusal(method, "the proxy of " + type.getName() + " cannot override it; make it public");
             }
         }
-        SelfCalls.refuse(type, guards);
+        SelfCalls.refuse(type, guards, this::runsOnTheProxy);
         return guards;
+    }
+
+    /** The method {@code execute} of that class is final, so {@code this} is the proxy there, if the proxy is a subclass. */
+    private boolean runsOnTheProxy(Class<?> caller) {
+        return caller.getName().equals("org.springframework.scheduling.quartz.QuartzJobBean")
+                && beans.getSingleton(AopConfigUtils.AUTO_PROXY_CREATOR_BEAN_NAME) instanceof ProxyConfig proxies
+                && proxies.isProxyTargetClass();
     }
 
     @Override
@@ -97,9 +105,9 @@ final class Guards implements BeanPostProcessor, PriorityOrdered, SmartInitializ
                                 + " ./holdfast local, or declare a bean of InMemoryLocks in a test");
             }
             Object bean = beans.getSingleton(name);
-            boolean isGuarded = bean instanceof Advised proxy
-                    && Stream.of(proxy.getAdvisors()).anyMatch(GuardAdvisor.class::isInstance);
-            if (bean != null && !isGuarded && method.getDeclaringClass().isInstance(bean)) {
+            if (bean != null
+                    && !GuardAdvisor.guards(bean)
+                    && method.getDeclaringClass().isInstance(bean)) {
                 throw Guard.refusal(
                         method, "its bean was created too early for a proxy; inject it into no BeanPostProcessor");
             }

@@ -10,7 +10,8 @@ import org.springframework.integration.leader.event.OnRevokedEvent;
 
 /**
  * Publishes Spring Integration's {@link OnGrantedEvent} when this pod leads, and {@link OnRevokedEvent} when it has to
- * stop. The next pod leads when the listeners of {@link OnRevokedEvent} have returned, or after 30 seconds.
+ * stop. The next pod leads when the listeners of {@link OnRevokedEvent} have returned, or after the lock's
+ * {@code handOverTimeout}.
  *
  * <p>The election waits for its listeners, so they must start long work on another thread. Thread-safe.
  */
@@ -29,6 +30,7 @@ public final class HoldfastLeaderInitiator implements SmartLifecycle {
         election = new ElectionRunner(holdfast, lock, term -> {
             Leadership leadership = new Leadership(lock, term);
             return new TermEvents(
+                    term,
                     events,
                     new OnGrantedEvent(this, leadership, lock),
                     () -> new OnRevokedEvent(this, leadership, lock));

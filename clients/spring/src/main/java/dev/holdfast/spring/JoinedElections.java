@@ -45,6 +45,18 @@ final class JoinedElections implements SmartLifecycle {
         return Optional.ofNullable(elections.get(lock)).flatMap(ElectionRunner::term);
     }
 
+    /** See {@link ElectionRunner#awaitFirstTerm}. An interrupt ends the wait, and stays set. */
+    void awaitFirstTerm(String lock, Schedules.FirstRun run) {
+        ElectionRunner election = elections.get(lock);
+        try {
+            if (election != null) {
+                election.awaitFirstTerm(run);
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
     @Override
     public void start() {
         isStarted = true;

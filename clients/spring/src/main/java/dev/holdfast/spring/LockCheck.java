@@ -17,7 +17,11 @@ import org.springframework.core.env.Environment;
 final class LockCheck implements SmartInitializingSingleton {
 
     private static final Logger LOG = System.getLogger(LockCheck.class.getName());
+
+    // Only these states show a mode. Others, such as Stopping, occur in all modes.
     private static final Set<String> OF_LEADERS = Set.of("Leading", "Following");
+    private static final Set<String> OF_OTHERS = Set.of("Serving", "OtherShardCount");
+
     private static final int ATTEMPTS = 10;
 
     private final ObjectProvider<Holdfast> clients;
@@ -49,7 +53,7 @@ final class LockCheck implements SmartInitializingSingleton {
                 + "; correct the name, or add it to the annotation holdfast.dev/locks";
         for (String lock : leaders()) {
             String state = states.get(lock);
-            if (state == null || !(OF_LEADERS.contains(state) || state.equals("NoQuorum"))) {
+            if (state == null || OF_OTHERS.contains(state)) {
                 mistakes.put(lock, state == null ? missing : "it has no leader; name a lock of mode Leader");
             }
         }

@@ -19,7 +19,15 @@ enum OptionalLibrary {
                 Stream.of(classes).allMatch(name -> ClassUtils.isPresent(name, OptionalLibrary.class.getClassLoader()));
     }
 
+    /** A program on the module path may leave these libraries on the class path, which a named module does not read by itself. */
+    static void readClassPath() {
+        OptionalLibrary.class
+                .getModule()
+                .addReads(ClassLoader.getSystemClassLoader().getUnnamedModule());
+    }
+
     boolean isPresent() {
+        readClassPath();
         return isPresent;
     }
 }

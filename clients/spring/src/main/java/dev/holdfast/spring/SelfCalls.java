@@ -8,6 +8,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.springframework.asm.ClassReader;
@@ -37,8 +38,11 @@ final class SelfCalls extends ClassVisitor {
         this.guards = guards;
     }
 
-    /** @throws IllegalStateException for the first such call */
-    static void refuse(Class<?> bean, List<Guard> found) {
+    /**
+     * @param isExempt tells the supertypes whose calls pass the proxy
+     * @throws IllegalStateException for the first such call
+     */
+    static void refuse(Class<?> bean, List<Guard> found, Predicate<Class<?>> isExempt) {
         if (found.isEmpty()) {
             return;
         }
@@ -50,7 +54,8 @@ final class SelfCalls extends ClassVisitor {
                             && guard.method().equals(BridgeMethodResolver.findBridgedMethod(method)))
                     .forEach(guard -> guards.put(method.getName() + Type.getMethodDescriptor(method), guard));
         }
-        for (Class<?> type : hierarchy(bean).distinct().toList()) {
+        for (Class<?> type :
+                hierarchy(bean).distinct().filter(isExempt.negate()).toList()) {
             try (InputStream file = type.getResourceAsStream(ClassUtils.getClassFileName(type))) {
                 if (file != null) { // A native image has no class files.
                     new ClassReader(file).accept(new SelfCalls(type, guards), ClassReader.SKIP_DEBUG);

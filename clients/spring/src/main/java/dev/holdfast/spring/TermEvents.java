@@ -41,13 +41,19 @@ final class TermEvents implements ElectionRunner.Listener {
             ResolvableType.class);
     private static final Method EXECUTOR = method(SimpleApplicationEventMulticaster.class, "getTaskExecutor");
 
+    private final LeaderTerm term;
     private final ApplicationEventPublisher publisher;
     private final ApplicationEvent granted;
     private final Supplier<ApplicationEvent> revoked;
     private final List<AsyncCall> grants = new CopyOnWriteArrayList<>();
     private final List<AsyncCall> revocations = new CopyOnWriteArrayList<>();
 
-    TermEvents(ApplicationEventPublisher publisher, ApplicationEvent granted, Supplier<ApplicationEvent> revoked) {
+    TermEvents(
+            LeaderTerm term,
+            ApplicationEventPublisher publisher,
+            ApplicationEvent granted,
+            Supplier<ApplicationEvent> revoked) {
+        this.term = term;
         this.publisher = publisher;
         this.granted = granted;
         this.revoked = revoked;
@@ -67,7 +73,7 @@ final class TermEvents implements ElectionRunner.Listener {
 
     @Override
     public void revoked() {
-        long deadline = System.nanoTime() + LeaderTerm.LONGEST_STOP.toNanos();
+        long deadline = System.nanoTime() + term.handOverTimeout().toNanos();
         grants.forEach(AsyncCall::cancel);
         boolean isGranting = !grants.stream().allMatch(AsyncCall::isDone);
         revoke(deadline);

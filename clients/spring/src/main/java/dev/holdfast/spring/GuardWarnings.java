@@ -1,0 +1,186 @@
+package dev.holdfast.spring;
+
+import java.lang.System.Logger;
+import java.lang.System.Logger.Level;
+import java.lang.reflect.AnnotatedElement;
+import java.lang.reflect.Method;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.Executor;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.springframework.beans.factory.SmartInitializingSingleton;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.core.ResolvableType;
+import org.springframework.core.annotation.AnnotatedElementUtils;
+import org.springframework.core.annotation.MergedAnnotations;
+import org.springframework.core.annotation.MergedAnnotations.SearchStrategy;
+import org.springframework.core.env.Environment;
+import org.springframework.scheduling.TaskScheduler;
+import org.springframework.scheduling.annotation.SchedulingConfigurer;
+import org.springframework.util.ClassUtils;
+import org.springframework.util.ReflectionUtils;
+
+/**
+ * Warns at the start of each use of {@link LeaderOnly} or {@link Locked} that would lose work or repeat it. Such applications
+ * have started with released versions, so it never fails. It knows other frameworks only by the names of their types.
+ */
+final class GuardWarnings implements SmartInitializingSingleton {
+
+    private static final Logger LOG = System.getLogger(GuardWarnings.class.getName());
+
+    /** The listeners of Kafka, RabbitMQ, JMS and Pulsar have {@code MessageMapping} as a meta-annotation. */
+    private static final Set<String> OF_MESSAGES =
+            Set.of("MessageMapping", "ServiceActivator", "SqsListener", "SqsHandler", "StreamListener");
+
+    private static final String NOT_LEADER_ONLY = "remove @LeaderOnly, and use @Locked if calls must not overlap";
+
+    private final ConfigurableListableBeanFactory beans;
+    private final Environment environment;
+    private final Guards guards;
+
+    GuardWarnings(ConfigurableListableBeanFactory beans, Environment environment, Guards guards) {
+        this.beans = beans;
+        this.environment = environment;
+        this.guards = guards;
+    }
+
+    /** It reads the types of definitions, because lazy beans and those of a batch step do not exist yet. */
+    @Override
+    public void afterSingletonsInstantiated() {
+        List<Class<?>> jobs = quartzJobs();
+        for (Class<?> job : jobs) {
+            try {
+                guards.ofClass(job); // This also joins the job's election before its first run.
+            } catch (IllegalStateException e) {
+                LOG.log(Level.WARNING, "no pod will run this Quartz job: {0}", e.getMessage());
+            }
+        }
+        Stream.concat(jobs.stream(), Stream.of(beans.getBeanDefinitionNames()).flatMap(this::typeOf))
+                .distinct()
+                .forEach(this::check);
+    }
+
+    private Stream<Class<?>> typeOf(String bean) {
+        try {
+            return Stream.ofNullable(beans.getType(bean, false)).map(ClassUtils::getUserClass);
+        } catch (RuntimeException | LinkageError e) {
+            return Stream.empty(); // The application may never use this bean.
+        }
+    }
+
+    private List<Class<?>> quartzJobs() {
+        if (!ClassUtils.isPresent("org.quartz.JobDetail", beans.getBeanClassLoader())) {
+            return List.of();
+        }
+        Class<?> detail = ClassUtils.resolveClassName("org.quartz.JobDetail", beans.getBeanClassLoader());
+        Method jobClass = ReflectionUtils.findMethod(detail, "getJobClass");
+        return jobClass == null // A native image may lack it.
+                ? List.of()
+                : beans.getBeansOfType(detail, false, false).values().stream()
+                        .map(job -> ReflectionUtils.invokeMethod(jobClass, job))
+                        .filter(Objects::nonNull)
+                        .<Class<?>>map(type -> (Class<?>) type)
+                        .distinct()
+                        .toList();
+    }
+
+    private void check(Class<?> type) {
+        try {
+            for (Method method : Guard.methodsOf(type)) {
+                boolean isLocked = AnnotatedElementUtils.hasAnnotation(method, Locked.class);
+                (isLocked ? staleEntity(method) : lostWork(type, method))
+                        .or(() -> bypassedProxy(type, method))
+                        .ifPresent(fault -> LOG.log(
+                                Level.WARNING,
+                                "{0} on {1}: {2}",
+                                isLocked ? "@Locked" : "@LeaderOnly",
+                                Guard.nameOf(method),
+                                fault));
+            }
+        } catch (IllegalStateException | TypeNotPresentException | LinkageError e) {
+            LOG.log(Level.DEBUG, () -> "a class that " + type + " needs is missing", e);
+        }
+    }
+
+    /** In a standby, the method returns at once, and these callers take that for finished work. */
+    private Optional<String> lostWork(Class<?> type, Method method) {
+        if (hasAny(method, Set.of("RequestMapping", "HttpExchange", "HttpMethod"))) {
+            return Optional.of("a standby responds with success, and does nothing; " + NOT_LEADER_ONLY
+                    + ", or send the requests only to the leader, with exposure.service of the lock");
+        }
+        if (receivesMessages(method) || overrides(type, method, ".*(MessageListener|MessageHandler)")) {
+            return Optional.of("a standby acknowledges its messages, which are then lost; " + NOT_LEADER_ONLY
+                    + ", or set autoStartup to false, and start and stop the listener with OnGrantedEvent and"
+                    + " OnRevokedEvent");
+        }
+        if (overrides(type, method, "org\\.springframework\\.batch\\..*")) {
+            return Optional.of(
+                    "in a standby, the step completes without its work; put @LeaderOnly on the scheduled method"
+                            + " that launches the job");
+        }
+        boolean hasSharedStore = "jdbc".equalsIgnoreCase(environment.getProperty("spring.quartz.job-store-type"));
+        if (hasAny(method, Set.of("Recurring", "Job", "XxlJob"))
+                || (hasSharedStore && overrides(type, method, "org\\.quartz\\.Job|.*\\.QuartzJobBean"))) {
+            return Optional.of("its scheduler gives each run to one pod, and a standby skips it; " + NOT_LEADER_ONLY);
+        }
+        if (Guard.eventsOf(method).anyMatch(event -> !event.getName().contains(".integration.leader."))) {
+            return Optional.of("an event reaches only the process that has published it, and a standby drops it; "
+                    + NOT_LEADER_ONLY + ", or store the work for a scheduled @LeaderOnly method");
+        }
+        return Optional.empty();
+    }
+
+    static boolean receivesMessages(Method method) {
+        return hasAny(method, OF_MESSAGES);
+    }
+
+    private static Optional<String> staleEntity(Method method) {
+        return IntStream.range(0, method.getParameterCount())
+                .mapToObj(index -> ResolvableType.forMethodParameter(method, index))
+                .flatMap(type -> Stream.concat(Stream.of(type, type.getComponentType()), Stream.of(type.getGenerics())))
+                .map(ResolvableType::toClass)
+                .filter(type -> hasAny(type, Set.of("Entity", "MappedSuperclass", "Table", "Document")))
+                .findFirst()
+                .map(entity ->
+                        "its " + entity.getSimpleName() + " is read before the key is acquired, so an update can be"
+                                + " lost; pass the id, and read the entity inside the method, as in @Locked(key = \"#id\")"
+                                + " @Transactional void change(long id) { repository.findById(id) ... }");
+    }
+
+    /** Such a bean can hand {@code this} to a scheduler. The check of its calls cannot see that. */
+    private static Optional<String> bypassedProxy(Class<?> type, Method method) {
+        boolean schedules = SchedulingConfigurer.class.isAssignableFrom(type)
+                || (overrides(type, method, "java\\.lang\\.Runnable")
+                        && Stream.of(type.getDeclaredFields())
+                                .anyMatch(field -> TaskScheduler.class.isAssignableFrom(field.getType())
+                                        || Executor.class.isAssignableFrom(field.getType())));
+        return schedules && !hasAny(method, Set.of("Scheduled", "Schedules"))
+                ? Optional.of(
+                        "if this bean schedules the method itself, the calls do not pass Spring's proxy, and all pods"
+                                + " run it; use @Scheduled, or move the method to another bean")
+                : Optional.empty();
+    }
+
+    private static boolean hasAny(AnnotatedElement element, Set<String> simpleNames) {
+        return MergedAnnotations.from(element, SearchStrategy.TYPE_HIERARCHY).stream()
+                .anyMatch(
+                        annotation -> simpleNames.contains(annotation.getType().getSimpleName()));
+    }
+
+    /** @param names a regular expression for the names of supertypes */
+    private static boolean overrides(Class<?> type, Method method, String names) {
+        return supertypes(type)
+                .filter(each -> each != type && each.getName().matches(names))
+                .flatMap(each -> Stream.of(each.getDeclaredMethods()))
+                .anyMatch(inherited -> inherited.getName().equals(method.getName()));
+    }
+
+    private static Stream<Class<?>> supertypes(Class<?> type) {
+        Stream<Class<?>> direct =
+                Stream.concat(Stream.ofNullable(type.getSuperclass()), Stream.of(type.getInterfaces()));
+        return Stream.concat(Stream.of(type), direct.flatMap(GuardWarnings::supertypes));
+    }
+}
