@@ -174,14 +174,21 @@ final class Priority {
 
     /** The hand-over names its successor, because an idle pod with an older sidecar has the best priority too. */
     private synchronized void onChecked(Optional<String> waiter) {
-        waiter.ifPresent(successor -> idleTerm().ifPresent(term -> {
-            log.atInfo()
-                    .addKeyValue("lock", election.lock())
-                    .addKeyValue("successor", successor)
-                    .log("the application has never asked for this lock, so it goes to a pod that waits");
-            election.handOver(term.fencingToken(), successor);
-        }));
+        waiter.ifPresent(successor -> idleTerm()
+                .ifPresent(term -> election.handOver(term.fencingToken(), successor, () -> yieldsTo(successor))));
         isCheckPending = false;
         checkLater();
+    }
+
+    /** The application may have asked since the check, and have begun to work. */
+    private boolean yieldsTo(String successor) {
+        if (idleTerm().isEmpty()) {
+            return false;
+        }
+        log.atInfo()
+                .addKeyValue("lock", election.lock())
+                .addKeyValue("successor", successor)
+                .log("the application has never asked for this lock, so it goes to a pod that waits");
+        return true;
     }
 }

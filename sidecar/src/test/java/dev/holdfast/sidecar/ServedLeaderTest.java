@@ -43,8 +43,9 @@ class ServedLeaderTest {
 
     private final VirtualNodes nodes = new VirtualNodes(1);
     private final VirtualProcess process = new VirtualProcess(nodes);
-    private final Election election =
-            new VirtualElection(nodes.client("pod-a", LEASE, process), LOCK, process, ElectionFault.NONE).election;
+    private final VirtualElection driver =
+            new VirtualElection(nodes.client("pod-a", LEASE, process), LOCK, process, ElectionFault.NONE);
+    private final Election election = driver.election;
 
     private static LockConfig config(Optional<Duration> handOverTimeout) {
         var unused = new NodeSet(
@@ -118,6 +119,29 @@ class ServedLeaderTest {
 
         assertThat(standing()).isEqualTo(expected);
         assertThat(priority.flags()).isEqualTo(flag == null ? Set.of() : Set.of(flag));
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void idleHolderKeepsItsTermIfItsApplicationAsksBeforeTheHandOverBegins(boolean asks) {
+        Priority priority = start(Start.Always).priority();
+        priority.onSettings(Optional.of(IdleUntil.Asked));
+        VirtualProcess other = new VirtualProcess(nodes);
+        Election standby =
+                new VirtualElection(nodes.client("pod-b", LEASE, other), LOCK, other, ElectionFault.NONE).election;
+        standby.stand(Standing.WORKS, true);
+        standby.start();
+        driver.lag(Duration.ofSeconds(4));
+        nodes.pass(Duration.ofSeconds(3));
+
+        if (asks) {
+            priority.onWorkers(workers(Status.PRESENT, false));
+        }
+        driver.lag(Duration.ZERO);
+        nodes.pass(LEASE);
+
+        assertThat(election.term().isPresent()).isEqualTo(asks);
+        assertThat(standby.term().isPresent()).isEqualTo(!asks);
     }
 
     @Test

@@ -14,6 +14,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -241,7 +242,21 @@ public final class Election implements AutoCloseable {
      * the successor does not wait for it, or does not take it within 300 ms. Across clusters, it has a second.
      */
     public void handOver(long token, String successor) {
-        driver.submit(() -> state.handOver(token, successor));
+        handOver(token, successor, () -> true);
+    }
+
+    /**
+     * The same, if it is still wanted when the election's thread gets to it, which can take seconds without CPU.
+     *
+     * @param isWanted runs on that thread, and must not block
+     * @hidden
+     */
+    public void handOver(long token, String successor, BooleanSupplier isWanted) {
+        driver.submit(() -> {
+            if (isWanted.getAsBoolean()) {
+                state.handOver(token, successor);
+            }
+        });
     }
 
     /**

@@ -20,11 +20,17 @@ public final class VirtualElection implements ElectionDriver {
     private boolean hasBegun;
     private boolean isScheduled;
     private boolean isInInput;
+    private Duration lag = Duration.ZERO;
 
     public VirtualElection(Redlock redlock, Lock lock, Environment process, ElectionFault fault) {
         this.process = process;
         this.state = fault.plant(redlock, lock, this);
         this.election = new Election(state);
+    }
+
+    /** From now on, each input waits for this time, as if the election's thread lacked CPU. */
+    public void lag(Duration time) {
+        lag = time;
     }
 
     /** The lease of the present term, if it is still valid. */
@@ -59,7 +65,7 @@ public final class VirtualElection implements ElectionDriver {
     private void schedule() {
         if (hasBegun && !isScheduled && !inputs.isEmpty()) {
             isScheduled = true;
-            process.after(0, () -> {
+            process.after(lag.toNanos(), () -> {
                 isScheduled = false;
                 run(inputs.remove());
             });
