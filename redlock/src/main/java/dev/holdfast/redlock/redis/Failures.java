@@ -1,6 +1,7 @@
 package dev.holdfast.redlock.redis;
 
 import java.net.UnknownHostException;
+import java.security.cert.CertificateException;
 import java.util.List;
 import java.util.Map;
 import javax.net.ssl.SSLException;
@@ -56,6 +57,13 @@ final class Failures {
 
     static boolean isFull(JedisDataException e) {
         return message(e).startsWith("OOM");
+    }
+
+    /** Whether a server has refused the login, or this process its certificate. */
+    static boolean isRefusal(Throwable e) {
+        return e instanceof JedisDataException
+                || e instanceof CertificateException
+                || (e.getCause() != null && isRefusal(e.getCause()));
     }
 
     static String describe(Throwable e) {

@@ -4,6 +4,7 @@ import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.net.Socket;
+import java.net.UnknownHostException;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.cert.Certificate;
@@ -58,14 +59,35 @@ final class NodeConnection extends Connection {
         T take(PolledSocket socket, Socket plain, NodeConnection connection);
     }
 
+    /**
+     * Tries the fallback host after any failure but a refusal, because the proxy of a mesh accepts a connection even to a stale
+     * address. Both hosts share the time to connect, so that a node that is down costs no more.
+     */
     static <T> T open(NodeSet.Endpoint node, NodeSet.Security security, Opened<T> opened) {
+        if (node.fallbackHost().isEmpty()) {
+            return open(node, node.host(), CONNECT_MILLIS, security, opened);
+        }
+        try {
+            return open(node, node.host(), CONNECT_MILLIS / 2, security, opened);
+        } catch (JedisException first) {
+            if (Failures.isRefusal(first)) {
+                throw first;
+            }
+            try {
+                return open(node, node.fallbackHost().get(), CONNECT_MILLIS / 2, security, opened);
+            } catch (JedisException second) {
+                // The fallback need not exist, so the failure of a connection says more than that of a lookup.
+                throw second.getCause() instanceof UnknownHostException ? first : second;
+            }
+        }
+    }
+
+    private static <T> T open(
+            NodeSet.Endpoint node, String host, int connectMillis, NodeSet.Security security, Opened<T> opened) {
         JedisClientConfig config = config(security);
         try {
             PolledSocket socket = PolledSocket.open(
-                    node,
-                    NodeResolver.of(security),
-                    config.getConnectionTimeoutMillis(),
-                    config.getSocketTimeoutMillis());
+                    node, NodeResolver.of(security), host, connectMillis, config.getSocketTimeoutMillis());
             try {
                 Socket plain = config.getSslOptions() == null ? socket : secure(socket, node, config.getSslOptions());
                 return opened.take(socket, plain, logIn(plain, config));

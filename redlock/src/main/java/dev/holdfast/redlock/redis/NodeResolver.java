@@ -31,6 +31,7 @@ public final class NodeResolver {
     private static final int MOST_FAILURES = 4096;
 
     private final Function<String, Optional<InetAddress>> knownAddress;
+    private final ClusterDomain domain = ClusterDomain.ofThisPod();
     private final Dns dns;
     private final Duration timeout;
 
@@ -106,7 +107,7 @@ public final class NodeResolver {
     /** Resolves the node's host or its fallback host. Without a usable address, it blocks for as long as the system's resolver does. */
     List<InetAddress> resolve(NodeSet.Endpoint node, String name) throws UnknownHostException {
         String nameOfAddress = node.fallbackHost().orElse(node.host());
-        Lookup lookup = lookUp(name, name.equals(nameOfAddress) ? Optional.of(node.host()) : Optional.empty());
+        Lookup lookup = lookUp(node, name);
         lookup.dueOrDone.join();
         List<InetAddress> addresses = lookup.response.getNow(null);
         if (addresses == null) {
@@ -137,20 +138,25 @@ public final class NodeResolver {
     }
 
     /** Joins a running lookup, because nothing can interrupt one, and it can take a minute. */
-    private synchronized Lookup lookUp(String name, Optional<String> hostWithAddress) {
+    private synchronized Lookup lookUp(NodeSet.Endpoint node, String name) {
         return running.computeIfAbsent(name, _ -> {
             Lookup lookup = new Lookup(timeout);
-            Thread.ofPlatform().daemon().name("holdfast-dns").start(() -> run(lookup, name, hostWithAddress));
+            Thread.ofPlatform().daemon().name("holdfast-dns").start(() -> run(lookup, node, name));
             return lookup;
         });
     }
 
-    private void run(Lookup lookup, String name, Optional<String> hostWithAddress) {
+    private void run(Lookup lookup, NodeSet.Endpoint node, String name) {
         List<InetAddress> response = null;
         try {
-            response = ask(name);
-            boolean isUnknown = response != null && response.isEmpty();
-            remember(name, response == null, isUnknown ? hostWithAddress.flatMap(knownAddress) : Optional.empty());
+            // The name of an external node stays as its user wrote it.
+            boolean isService = node.fallbackHost().isPresent()
+                    || knownAddress.apply(node.host()).isPresent();
+            response = ask(name, isService ? domain.qualify(name) : name);
+            boolean isDenied = response != null
+                    && response.isEmpty()
+                    && name.equals(node.fallbackHost().orElse(node.host()));
+            remember(name, response == null, isDenied ? knownAddress.apply(node.host()) : Optional.empty());
         } finally {
             synchronized (this) {
                 running.remove(name);
@@ -159,18 +165,18 @@ public final class NodeResolver {
         }
     }
 
-    private @Nullable List<InetAddress> ask(String name) {
+    private @Nullable List<InetAddress> ask(String name, String query) {
         try {
-            return List.of(dns.lookUp(name));
+            return List.of(dns.lookUp(query));
         } catch (UnknownHostException e) {
-            return hadNoResponse(name, String.valueOf(e.getMessage())) ? null : List.of();
+            return hadNoResponse(name, query, String.valueOf(e.getMessage())) ? null : List.of();
         }
     }
 
     /** Java gives only the text of EAI_AGAIN, of glibc or musl. Any other text counts as a denial, which is the safe side. */
-    private synchronized boolean hadNoResponse(String name, String message) {
+    private synchronized boolean hadNoResponse(String name, String query, String message) {
         Failure last = failures.get(name);
-        boolean isFromJavasCache = message.equals(name);
+        boolean isFromJavasCache = message.equals(query);
         return isFromJavasCache
                 ? last != null && last.hadNoResponse
                 : message.endsWith("Temporary failure in name resolution") || message.endsWith("Try again");

@@ -9,7 +9,6 @@ import java.net.Socket;
 import java.net.SocketAddress;
 import java.net.SocketException;
 import java.net.SocketTimeoutException;
-import java.net.UnknownHostException;
 import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
 import java.util.ArrayList;
@@ -40,26 +39,8 @@ final class PolledSocket extends Socket {
         this.blocking = channel.socket();
     }
 
-    /** A fallback shares the timeout, so that a node that is down costs no more time. The socket blocks at first. */
-    static PolledSocket open(NodeSet.Endpoint node, Optional<NodeResolver> resolver, int connectMillis, int readMillis)
-            throws IOException {
-        if (node.fallbackHost().isEmpty()) {
-            return open(node, resolver, node.host(), connectMillis, readMillis);
-        }
-        try {
-            return open(node, resolver, node.host(), connectMillis / 2, readMillis);
-        } catch (IOException first) {
-            try {
-                return open(node, resolver, node.fallbackHost().get(), connectMillis / 2, readMillis);
-            } catch (IOException second) {
-                // The fallback need not exist, so the failure of a connection says more than that of a lookup.
-                throw second instanceof UnknownHostException ? first : second;
-            }
-        }
-    }
-
-    /** Tries the addresses of the name in a random order, as Jedis does. */
-    private static PolledSocket open(
+    /** Tries the addresses of the name in a random order, as Jedis does. The socket blocks at first. */
+    static PolledSocket open(
             NodeSet.Endpoint node, Optional<NodeResolver> resolver, String name, int connectMillis, int readMillis)
             throws IOException {
         List<InetAddress> addresses = new ArrayList<>(

@@ -1,0 +1,71 @@
+package dev.holdfast.redlock.redis;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.holdfast.redlock.ExternalNode.Look;
+import dev.holdfast.redlock.Reply;
+import dev.holdfast.redlock.SystemEnvironment;
+import dev.holdfast.redlock.redis.SharedNodes.Outcome;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** The connections that stay open beside those for locks, behind a proxy that forgets them. */
+@Timeout(60)
+class ForgottenConnectionsTest {
+
+    private static final Duration LEASE = Duration.ofMillis(500);
+
+    private final ExternalServers servers = new ExternalServers(1, LEASE);
+    private final CutProxy proxy = servers.address(0);
+    private final NodeSet managed = servers.set(servers.set().nodes(), LEASE, false);
+
+    ForgottenConnectionsTest() throws IOException {}
+
+    @AfterEach
+    void stop() throws IOException {
+        servers.close();
+    }
+
+    @Test
+    void onlyOneCheckOfTheLoadFails() {
+        try (NodeLoad load = new NodeLoad()) {
+            assertThat(load.check(managed)).hasSize(1);
+            proxy.forget();
+            assertThat(load.check(managed)).isEmpty();
+            assertThat(load.check(managed)).hasSize(1);
+        }
+    }
+
+    @Test
+    void onlyOnePollOfAnExternalNodeFails() {
+        try (Lookout lookout = new Lookout(servers.set(), 0, new SystemEnvironment())) {
+            assertThat(poll(lookout, true)).isInstanceOf(Reply.Forgotten.class);
+            proxy.forget();
+            assertThat(poll(lookout, false)).isInstanceOf(Reply.Unreachable.class);
+            assertThat(poll(lookout, true)).isInstanceOf(Reply.Forgotten.class);
+        }
+    }
+
+    private static Reply poll(Lookout lookout, boolean connects) {
+        return lookout.look(new Look("nonce", connects, List.of(Look.NOBODY), 1000, "", List.of()))
+                .status();
+    }
+
+    @Test
+    void quarantinesStillEnd() {
+        try (SharedQuarantine quarantine = new SharedQuarantine(managed)) {
+            for (Set<String> uids : List.of(Set.of("before"), Set.of("after"))) {
+                quarantine.watch(uids);
+                await().atMost(ExternalServers.PATIENCE)
+                        .until(() -> new SharedNodes(managed).voting(uids).equals(List.of(new Outcome.Done<>(uids))));
+                proxy.forget();
+            }
+        }
+    }
+}
