@@ -11,6 +11,7 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	utilnet "k8s.io/apimachinery/pkg/util/net"
 	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
 )
@@ -203,6 +204,12 @@ func (a API) Get(ctx context.Context, target string) (*http.Response, error) {
 		return nil, err
 	}
 	request.Header.Set("Accept", "application/json")
+	context.AfterFunc(ctx, func() {
+		// The other connections are probably dead too, and each would cost another timeout.
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			utilnet.CloseIdleConnectionsFor(a.client.Client.Transport)
+		}
+	})
 	// The client's timeout would end a watch.
 	return a.client.Client.Transport.RoundTrip(request)
 }

@@ -23,7 +23,7 @@ import (
 	"time"
 )
 
-// recorder stands for the API server. Its watches stay open, and report nothing.
+// recorder stands for the API server. Its watches report nothing until their timeout.
 type recorder struct {
 	// lists has the items of each kind as JSON. Other lists are empty.
 	lists map[string]string
@@ -55,6 +55,7 @@ func (r *recorder) get(ctx context.Context, target string) (*http.Response, erro
 		return respond(http.StatusOK, `{"metadata":{"resourceVersion":"7"},"items":[`+r.lists[kind]+`]}`)
 	}
 	body, end := io.Pipe()
+	time.AfterFunc(watchTimeout, func() { end.Close() })
 	context.AfterFunc(ctx, func() { end.CloseWithError(ctx.Err()) })
 	return &http.Response{StatusCode: http.StatusOK, Body: body}, nil
 }
@@ -108,7 +109,7 @@ var newLock = map[string]string{"distributedlocks": `{"metadata":{"namespace":"s
 func TestListsHaveTheServersSelectorsAndEndWithTheirTab(t *testing.T) {
 	api := &recorder{lists: newLock}
 	api.pictures(t, "?namespace=exec&labelSelector=&fieldSelector=x&resourceVersion=1")
-	const watch = "&resourceVersion=7&timeoutSeconds=300&watch=true"
+	const watch = "&resourceVersion=7&timeoutSeconds=30&watch=true"
 	want := []string{
 		"/api/v1/namespaces/exec/events?fieldSelector=involvedObject.kind=DistributedLock",
 		"/api/v1/namespaces/exec/pods?allowWatchBookmarks=true&labelSelector=holdfast.dev/inject=true" + watch,

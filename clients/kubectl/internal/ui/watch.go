@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -20,8 +21,11 @@ import (
 )
 
 const (
-	listTimeout  = 30 * time.Second
-	watchTimeout = 5 * time.Minute
+	listTimeout = 30 * time.Second
+	// HTTP/1.1 has no ping, so a watch that the API server has not ended in time shows a dead connection.
+	watchTimeout = 30 * time.Second
+	// With HTTP/2, client-go has dropped such a connection after 45 s.
+	watchDeadline = 50 * time.Second
 	// smallestSkew allows for the header Date, which has whole seconds, and for the time that a response needs.
 	smallestSkew = 3 * time.Second
 	firstPause   = 250 * time.Millisecond
@@ -140,7 +144,10 @@ func (w watcher[T]) run(ctx context.Context) {
 	for pause := firstPause; ctx.Err() == nil; pause = min(2*pause, longestPause) {
 		began := time.Now()
 		if failed := w.attempt(ctx); failed != nil {
-			w.version = ""
+			// A list would only add to the load of an API server that is busy or slow.
+			if failed.Code != http.StatusTooManyRequests && (time.Since(began) < watchTimeout || failed.Code == http.StatusGone) {
+				w.version = ""
+			}
 			// With Gone, the API server has forgotten the version. That is normal, and a new list repairs it.
 			if failed.Code != http.StatusGone {
 				w.update(func() { w.mirror.failed = failed })
@@ -150,7 +157,7 @@ func (w watcher[T]) run(ctx context.Context) {
 		if time.Since(began) > 5*time.Second {
 			pause = firstPause
 		}
-		survey.SystemClock{}.Sleep(ctx, pause)
+		survey.SystemClock{}.Sleep(ctx, pause-rand.N(pause/2))
 	}
 }
 
@@ -168,7 +175,7 @@ func (w *watcher[T]) attempt(ctx context.Context) *failure {
 		w.update(func() { w.mirror.byUID = byUID })
 		signal(w.changed)
 	}
-	ctx, cancel := context.WithTimeout(ctx, watchTimeout+listTimeout)
+	ctx, cancel := context.WithTimeout(ctx, watchDeadline)
 	defer cancel()
 	body, failed := w.api.open(ctx, w.of, url.Values{"watch": {"true"}, "allowWatchBookmarks": {"true"},
 		"timeoutSeconds": {fmt.Sprint(watchTimeout.Seconds())}, "resourceVersion": {w.version}})
