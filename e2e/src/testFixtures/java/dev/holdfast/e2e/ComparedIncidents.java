@@ -87,7 +87,16 @@ final class ComparedIncidents {
                                 "a minute without the API server",
                                 OUTAGE,
                                 site -> site.shell().freezeApiServer(OUTAGE))
-                        .within(GAP.atMost(0.5)));
+                        .within(GAP.atMost(0.5)),
+                ofSite("silent", "the pods' connections to the API server go silent", APART, Site::forgetConnections)
+                        .within(GAP.atMost(0.5)),
+                of("silent-service", "the same, and the holder is deleted (the gap of its Service)", trial -> {
+                            trial.site().once(Site::forgetConnections);
+                            Incidents.deleteHolder(trial);
+                        })
+                        .among(List.of(HOLDFAST))
+                        .with(Trait.SERVES)
+                        .within(GAP.atMost(20)));
     }
 
     private static Stream<List<Incident>> ofRestarts() {

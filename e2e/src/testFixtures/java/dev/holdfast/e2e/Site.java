@@ -199,6 +199,11 @@ final class Site implements AutoCloseable {
         onRepair(this::awaitShells);
     }
 
+    /** The open connections of all pods to the API server go silent. */
+    void forgetConnections() {
+        shell.machines().forEach(machine -> machine("forget", machine));
+    }
+
     /** Causes a fault that hits all trials. The first trial causes it, and the others wait for that or share its failure. */
     synchronized void once(Consumer<Site> fault) {
         if (sharedFault == null) {

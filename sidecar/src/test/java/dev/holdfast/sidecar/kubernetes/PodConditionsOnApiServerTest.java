@@ -113,6 +113,17 @@ class PodConditionsOnApiServerTest {
         assertThat(conditions.failures()).isZero();
     }
 
+    @Test
+    void patchIsRepeatedOnANewConnectionIfTheOldOneIsSilent() {
+        conditions.start();
+        awaitCondition("False/Campaigning/no pod holds it");
+
+        line.forget();
+        become(holds(7));
+
+        awaitCondition("True/Held/holds payments with fencing token 7");
+    }
+
     /** After {@code helm rollback}, the policy of the older version is in force again. */
     @Test
     void conditionIsPatchedWhereAnOlderPolicyDeniesTheAnnotation() throws Exception {
