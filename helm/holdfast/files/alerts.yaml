@@ -378,6 +378,20 @@ groups:
             them over, but Services do not follow the holders, and new locks and node sets do not become Ready. Check the pods of the
             operator, and the Lease holdfast-operator in its namespace.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastoperatornotleading
+      - alert: HoldfastOperatorCachesStale
+        # Watches that recover for a moment must not reset the alert.
+        expr: |-
+          avg_over_time(holdfast_operator_caches_current[2m]) < 0.5 and holdfast_operator_caches_current
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The operator's replica {{ $labels.pod }} does not see changes in the cluster
+          description: >-
+            For minutes, the watches of this replica have mostly been down, so it changes nothing. Pods still acquire locks and hand them
+            over. If all replicas are affected, Services and the status of locks do not follow the holders. Check the API server, and the
+            network between it and this pod.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastoperatorcachesstale
       - alert: HoldfastAdmissionsFail
         # A replica's counter starts at 1, so increase() misses the first failure. Fewer than three are harmless.
         expr: |-

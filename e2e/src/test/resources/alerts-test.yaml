@@ -591,6 +591,29 @@ tests:
           - labels: 'ALERTS{alertname="HoldfastOperatorNotLeading", alertstate="firing", severity="critical"}'
             value: 1
 
+  - name: one replica stays blind, and the other one recovers
+    interval: 15s
+    input_series:
+      - series: 'holdfast_operator_caches_current{namespace="holdfast-system", pod="a"}'
+        values: '1x8 0x8 1 0x30'
+      - series: 'holdfast_operator_caches_current{namespace="holdfast-system", pod="b"}'
+        values: '1x20 0x3 1x20'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastOperatorCachesStale", alertstate="firing"}'
+        eval_time: 6m
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastOperatorCachesStale", alertstate="firing", severity="warning", namespace="holdfast-system", pod="a"}'
+            value: 1
+
+  - name: the API server restarts
+    interval: 15s
+    input_series:
+      - series: 'holdfast_operator_caches_current{namespace="holdfast-system", pod="a"}'
+        values: '1x20 0x5 1x20'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastOperatorCachesStale", alertstate="firing"}[2h])'
+        eval_time: 11m
+
   - name: no replica is scraped
     interval: 15s
     input_series:

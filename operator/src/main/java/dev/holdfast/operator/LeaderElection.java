@@ -19,6 +19,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
@@ -50,6 +51,10 @@ final class LeaderElection implements AutoCloseable {
     private static final Duration VACANT = LEASE_DURATION.multipliedBy(2);
 
     private static final Duration STANDBY_POLL = Duration.ofMillis(500);
+    private static final Duration CACHE_POLL = Duration.ofMillis(20);
+
+    /** Each campaign lists all objects, so the pause grows while they fail, as on an API server that is too slow. */
+    private static final int LONGEST_BACKOFF = 8;
 
     private static final Duration PATIENCE = Duration.ofSeconds(10);
     /** The elector notices the end of its lease only between two requests, so a request that hangs must fail soon. */
@@ -165,13 +170,18 @@ final class LeaderElection implements AutoCloseable {
     }
 
     private void run() {
+        int backoff = 1;
         while (!closed) {
+            Duration pause = RETRY;
             try {
                 if (isReachable()) {
                     campaign();
+                    backoff = 1;
                     continue;
                 }
             } catch (RuntimeException e) {
+                pause = RETRY.multipliedBy(backoff);
+                backoff = Math.min(2 * backoff, LONGEST_BACKOFF);
                 log.atError()
                         .setCause(e)
                         .log(
@@ -181,7 +191,7 @@ final class LeaderElection implements AutoCloseable {
             }
             news.drainPermits(); // The election that has just ended leaves one, which would end the pause.
             if (!closed) {
-                awaitNews(RETRY);
+                awaitNews(pause.minusMillis(ThreadLocalRandom.current().nextLong(pause.toMillis() / 2)));
             }
         }
     }
@@ -192,7 +202,7 @@ final class LeaderElection implements AutoCloseable {
         AtomicBoolean lost = new AtomicBoolean();
         Future<?> election = CompletableFuture.completedFuture(null);
         try (Reconciliation started = loops.apply(client);
-                StandIn standIn = new StandIn(this::readLease, identity, started::newSweep);
+                StandIn standIn = new StandIn(this::readLease, identity, started::newSweep, started::hasCurrentCaches);
                 Poller standby = new Poller("standby-watch", STANDBY_POLL, () -> {
                     if (!won.get()) {
                         started.standBy(standIn.mayLeaderBeLost());
@@ -205,12 +215,18 @@ final class LeaderElection implements AutoCloseable {
             hasReadLocks = true;
             while (!lost.get() && !closed && !started.isOutdated()) {
                 if (won.get() && !leading) {
+                    if (!awaitCaches(started, lost)) {
+                        return;
+                    }
                     started.reconcile();
                     lacksQuorum = started::lacksQuorum;
                     leading = true;
                     log.atInfo().addKeyValue("identity", identity).log("this replica reconciles");
                 }
                 if (leading) {
+                    if (!started.hasCurrentCaches() && !awaitCaches(started, lost)) {
+                        return;
+                    }
                     started.guardRollbacks();
                     started.applyClusterNodeSet();
                 }
@@ -227,6 +243,28 @@ final class LeaderElection implements AutoCloseable {
             election.cancel(false);
             release();
         }
+    }
+
+    /**
+     * Waits until the caches have all that has happened by now, such as the last writes of the former leader. A Lease can be won
+     * and renewed on a new connection while all watches are dead.
+     *
+     * @return false if the campaign has ended meanwhile
+     * @throws IllegalStateException if that takes so long that another replica should lead
+     */
+    private boolean awaitCaches(Reconciliation started, AtomicBoolean lost) {
+        long began = System.nanoTime();
+        started.watches.ping();
+        while (!lost.get() && !closed) {
+            if (started.watches.areCurrentAt(began)) {
+                return true;
+            }
+            if (System.nanoTime() - began > VACANT.toNanos()) {
+                throw new IllegalStateException("the watches of this replica do not recover; it gives up the lease");
+            }
+            awaitNews(CACHE_POLL);
+        }
+        return false;
     }
 
     /** Returns false if nothing has happened for this time. */

@@ -112,7 +112,9 @@ final class OperatorApp implements AutoCloseable {
                             + " set the chart's sidecar.resources.requests.cpu to auto, so that the request depends on the pod");
         }
         Reconciliation loops = new Reconciliation(
-                impatient,
+                OperatorClient.builder()
+                        .withConfig(impatient.getConfiguration())
+                        .withKubernetesSerialization(impatient.getKubernetesSerialization()),
                 nodes,
                 config.injection().namespaces(),
                 new NodeSetSettings(

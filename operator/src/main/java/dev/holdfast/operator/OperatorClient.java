@@ -12,6 +12,7 @@ import io.fabric8.kubernetes.client.ConfigBuilder;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.KubernetesClientBuilder;
 import io.fabric8.kubernetes.client.utils.KubernetesSerialization;
+import java.util.concurrent.ThreadLocalRandom;
 
 /**
  * Builds clients that keep only those parts of objects that the operator reads, and only up to a size. Users write
@@ -45,8 +46,11 @@ final class OperatorClient {
         public KubernetesClientBuilder withConfig(Config config) {
             isConfigured = true;
             // With HTTP/2, the JDK's client fails each request beyond the hundred that one connection may carry.
-            return super.withConfig(TrimmingFactory.trimming(
-                    new ConfigBuilder(config).withHttp2Disable(true).build()));
+            return super.withConfig(TrimmingFactory.trimming(new ConfigBuilder(config)
+                    .withHttp2Disable(true)
+                    // Fabric8 doubles this pause five times, without jitter. So a watch waits for 5 to 8 s at most.
+                    .withWatchReconnectInterval(ThreadLocalRandom.current().nextInt(150, 250))
+                    .build()));
         }
 
         @Override

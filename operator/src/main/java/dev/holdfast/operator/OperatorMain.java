@@ -39,6 +39,8 @@ public final class OperatorMain {
         // A Redis node gets a new IP address when its pod moves.
         Security.setProperty("networkaddress.cache.ttl", "1");
         Security.setProperty("networkaddress.cache.negative.ttl", "1");
+        // In seconds. When the first request on a dead connection times out, the other dead ones have left the pool.
+        System.setProperty("jdk.httpclient.keepalive.timeout", "4");
         try {
             OperatorConfig config = OperatorConfig.read(System.getenv());
             log.atInfo().addKeyValue("version", version).log("the operator starts");

@@ -52,6 +52,11 @@ final class OperatorMetrics {
     /** @param newest returns null before the first loops exist */
     void showLoops(Supplier<@Nullable Reconciliation> newest) {
         count(
+                "holdfast.operator.caches.current",
+                "1 if the caches of this replica are at most six seconds behind the API server",
+                newest,
+                loops -> loops.hasCurrentCaches() ? 1 : 0);
+        count(
                 "holdfast.crowded.node.sets",
                 "Node sets with a majority of their Redis nodes on one Kubernetes node",
                 newest,
@@ -65,17 +70,17 @@ final class OperatorMetrics {
                 "holdfast.locks.without.worker",
                 "Locks with a holder whose workers have all ended or are silent",
                 newest,
-                loops -> loops.lockReconciler.locksWithoutWorker());
+                loops -> loops.hasCurrentCaches() ? loops.lockReconciler.locksWithoutWorker() : 0);
         count(
                 "holdfast.locks.with.unguarded.pods",
                 "Locks with a WhenHeld pod that runs without holding them",
                 newest,
-                loops -> loops.lockReconciler.locksWithUnguardedPods());
+                loops -> loops.hasCurrentCaches() ? loops.lockReconciler.locksWithUnguardedPods() : 0);
         count(
                 "holdfast.pods.without.sidecar",
                 "Pods that name locks, and run while their sidecar is missing or down",
                 newest,
-                loops -> loops.lockReconciler.podsWithoutSidecar());
+                loops -> loops.hasCurrentCaches() ? loops.lockReconciler.podsWithoutSidecar() : 0);
     }
 
     private void count(

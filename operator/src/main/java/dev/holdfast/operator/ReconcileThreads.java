@@ -5,6 +5,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.ThreadFactory;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 /**
@@ -20,19 +21,26 @@ final class ReconcileThreads implements Yielding {
             .factory();
 
     private final Semaphore permits;
+    private final BooleanSupplier mayRun;
 
     final ExecutorService executor =
             Executors.newThreadPerTaskExecutor(task -> threads.newThread(() -> runWithPermit(task)));
 
-    /** @param atATime how many reconciliations may run at a time */
-    ReconcileThreads(int atATime) {
+    /**
+     * @param atATime how many reconciliations may run at a time
+     * @param mayRun blocks until a reconciliation may begin, or returns false if none will any more
+     */
+    ReconcileThreads(int atATime, BooleanSupplier mayRun) {
+        this.mayRun = mayRun;
         this.permits = new Semaphore(atATime);
     }
 
     private void runWithPermit(Runnable reconciliation) {
         permits.acquireUninterruptibly();
         try {
-            reconciliation.run();
+            if (mayRun.getAsBoolean()) {
+                reconciliation.run();
+            }
         } finally {
             permits.release();
         }

@@ -20,10 +20,13 @@ import dev.holdfast.operator.nodeset.managed.NodeBootstrap;
 import dev.holdfast.operator.nodeset.redis.NodeBars;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.nodeset.redis.NodeClient.YieldingClient;
+import dev.holdfast.operator.trimming.TrimmingFactory;
+import dev.holdfast.operator.watches.Watches;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.ListOptionsBuilder;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.client.KubernetesClient;
+import io.fabric8.kubernetes.client.KubernetesClientBuilder;
 import io.fabric8.kubernetes.client.KubernetesClientException;
 import io.javaoperatorsdk.operator.Operator;
 import io.javaoperatorsdk.operator.api.monitoring.Metrics;
@@ -49,8 +52,10 @@ final class Reconciliation implements AutoCloseable {
     private static final int FORBIDDEN = 403;
     private static final int AT_A_TIME = 32;
     private static final Duration LAST_WORDS = Duration.ofSeconds(4);
+    private static final Duration CACHE_POLL = Duration.ofMillis(100);
 
-    final ReconcileThreads threads = new ReconcileThreads(AT_A_TIME);
+    final ReconcileThreads threads = new ReconcileThreads(AT_A_TIME, this::awaitCurrentCaches);
+    final Watches watches = new Watches(System::nanoTime);
     final NamespaceNodeSets namespaces;
     final LockReconciler lockReconciler;
     final NodeSetReconciler setReconciler;
@@ -64,22 +69,25 @@ final class Reconciliation implements AutoCloseable {
     private final Controller<DistributedLock> locks;
     private final Controller<RedisNodeSet> nodeSets;
     private final AtomicBoolean isClosed = new AtomicBoolean();
+    private volatile boolean areCachesFilled;
 
     /**
      * Calls the API server, but does not start the loops yet. Leaves out namespaces whose locks the operator may not
      * read. Otherwise one deleted namespace would stop the operator for all others.
      *
+     * @param clients builds the client of these loops, so that it knows only their watches
      * @param watched the namespaces of locks; empty for all
      * @param ownNodeSet the spec of the set for a namespace that asks for its own nodes
      */
     Reconciliation(
-            KubernetesClient client,
+            KubernetesClientBuilder clients,
             NodeClient nodes,
             Set<String> watched,
             NodeSetSettings settings,
             Map<String, Object> ownNodeSet,
             Metrics metrics) {
-        this.client = client;
+        this.client = clients.withHttpClientFactory(TrimmingFactory.reportingTo(watches))
+                .build();
         this.leftOut = watched.stream().filter(it -> !mayRead(it)).collect(Collectors.toSet());
         Set<String> served = served(watched);
         this.settings = settings;
@@ -106,6 +114,7 @@ final class Reconciliation implements AutoCloseable {
                 client,
                 wallClock,
                 System::nanoTime,
+                watches::outages,
                 settings,
                 namespaces::provide,
                 namespaces::cover,
@@ -132,6 +141,11 @@ final class Reconciliation implements AutoCloseable {
         @Override
         public Stream<Pod> cached() {
             return lockReconciler.cachedPods().filter(pod -> !LockHolders.isOver(pod));
+        }
+
+        @Override
+        public long cacheOutages() {
+            return watches.outages();
         }
 
         @Override
@@ -197,6 +211,24 @@ final class Reconciliation implements AutoCloseable {
     void fillCaches() {
         locks.start(false);
         nodeSets.start(false);
+        areCachesFilled = true;
+    }
+
+    /** While this is false, the replica must neither act on its caches nor judge pods by them. */
+    boolean hasCurrentCaches() {
+        return areCachesFilled && !isClosed.get() && watches.areCurrent();
+    }
+
+    private boolean awaitCurrentCaches() {
+        try {
+            while (!isClosed.get() && !hasCurrentCaches()) {
+                Thread.sleep(CACHE_POLL);
+            }
+            return !isClosed.get();
+        } catch (InterruptedException _) {
+            Thread.currentThread().interrupt();
+            return false;
+        }
     }
 
     /** Starts the loops, with all that has happened since {@link #fillCaches}. */
@@ -272,5 +304,8 @@ final class Reconciliation implements AutoCloseable {
         setReconciler.endWatch();
         sharedSets.close();
         namespaces.stop();
+        // The client stays open, because an engine may outlive these loops, and read the bound of its quarantine with
+        // it.
+        // Its idle connections and threads end by themselves.
     }
 }

@@ -4,6 +4,7 @@ import dev.holdfast.operator.lock.HolderSweep;
 import io.fabric8.kubernetes.api.model.coordination.v1.Lease;
 import io.fabric8.kubernetes.client.KubernetesClientException;
 import java.time.Duration;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -26,6 +27,7 @@ final class StandIn implements AutoCloseable {
     private final Supplier<@Nullable Lease> lease;
     private final LeaderPulse pulse;
     private final Supplier<HolderSweep> sweeps;
+    private final BooleanSupplier hasCurrentCaches;
     private final Thread thread = Thread.ofVirtual().name("stand-in").unstarted(this::run);
     private volatile boolean closed;
     private volatile boolean mayLeaderBeLost = true;
@@ -38,10 +40,15 @@ final class StandIn implements AutoCloseable {
      * @param lease reads the operator's Lease from the API server
      * @param sweeps creates a sweep over filled caches
      */
-    StandIn(Supplier<@Nullable Lease> lease, String identity, Supplier<HolderSweep> sweeps) {
+    StandIn(
+            Supplier<@Nullable Lease> lease,
+            String identity,
+            Supplier<HolderSweep> sweeps,
+            BooleanSupplier hasCurrentCaches) {
         this.lease = lease;
         this.pulse = new LeaderPulse(identity);
         this.sweeps = sweeps;
+        this.hasCurrentCaches = hasCurrentCaches;
     }
 
     /** Works until {@link #close}, or until this replica's own loops have taken over. */
@@ -92,7 +99,8 @@ final class StandIn implements AutoCloseable {
         long began = System.nanoTime();
         while (!closed && System.nanoTime() - began < time.toNanos()) {
             // An API server that fails must not get the same requests ten times a second.
-            Thread.sleep(running.showChanges() ? SWEEP : READ);
+            boolean hasFailed = hasCurrentCaches.getAsBoolean() && !running.showChanges();
+            Thread.sleep(hasFailed ? READ : SWEEP);
         }
     }
 

@@ -24,7 +24,6 @@ import dev.holdfast.redlock.redis.RestartTurn;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodBuilder;
 import io.fabric8.kubernetes.api.model.apps.StatefulSet;
-import io.fabric8.kubernetes.client.KubernetesClient;
 import io.javaoperatorsdk.operator.api.monitoring.Metrics;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -60,7 +59,6 @@ class LocalNodeRestartTest {
     private final TestNamespace namespace;
     private final LoginSecret login;
     private final OpensslAuthority authority;
-    private final KubernetesClient client;
     private final RedisNodeClient nodes = new RedisNodeClient();
     private final Reconciliation operator;
     private final List<Integer> ports = List.of(FreePorts.pair(), FreePorts.pair(), FreePorts.pair());
@@ -71,10 +69,14 @@ class LocalNodeRestartTest {
         this.namespace = TestNamespace.create(server.client());
         this.login = new LoginSecret(namespace);
         this.authority = OpensslAuthority.create(scratch, "genrsa 2048", "");
-        this.client =
-                OperatorClient.builder().withConfig(server.config().build()).build();
         var settings = new NodeSetSettings("holdfast-system", Duration.ZERO, Optional.empty(), "ams", false, "sidecar");
-        this.operator = new Reconciliation(client, nodes, Set.of(namespace.name()), settings, Map.of(), Metrics.NOOP);
+        this.operator = new Reconciliation(
+                server.operatorClients(Chart.NAMESPACE),
+                nodes,
+                Set.of(namespace.name()),
+                settings,
+                Map.of(),
+                Metrics.NOOP);
     }
 
     @BeforeEach
@@ -105,7 +107,6 @@ class LocalNodeRestartTest {
     void stop() {
         operator.close();
         nodes.close();
-        client.close();
         servers.forEach(ConfiguredRedis::close);
     }
 

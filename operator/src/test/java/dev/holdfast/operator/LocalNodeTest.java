@@ -8,6 +8,7 @@ import static org.awaitility.Awaitility.await;
 import dev.holdfast.operator.certificates.OpensslAuthority;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.redlock.redis.NodeUser;
+import io.fabric8.kubernetes.api.model.Event;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.Service;
 import io.fabric8.kubernetes.api.model.apps.StatefulSet;
@@ -202,5 +203,20 @@ class LocalNodeTest {
                 .isInstanceOfSatisfying(
                         LockNodes.Ready.class,
                         it -> assertThat(it.nodes().durable()).isFalse());
+    }
+
+    @Test
+    void anEventWarnsOfACaThatExpiresWithinThirtyDays(@TempDir Path folder) throws Exception {
+        login.write(OpensslAuthority.create(folder, OpensslAuthority.EC, "-days 31"), Map.of());
+        createSet("{address: 'waw.invalid:7000', run: true}");
+        namespace.awaitNodeSet("eu", "LocalNodeReady", "NodeAnswers");
+        assertThat(namespace.list(Event.class)).extracting(Event::getReason).doesNotContain("AuthorityExpiring");
+
+        login.write(OpensslAuthority.create(folder, OpensslAuthority.EC, "-days 29"), Map.of());
+
+        await().atMost(SOON)
+                .untilAsserted(() -> assertThat(namespace.list(Event.class))
+                        .extracting(Event::getReason)
+                        .contains("AuthorityExpiring"));
     }
 }

@@ -22,7 +22,7 @@ class ManyRequestsTest {
     @Test
     void noRequestFailsBecauseManyAreUnderWay(ApiServer server) {
         try (KubernetesClient client = OperatorClient.builder()
-                .withConfig(server.config()
+                .withConfig(server.operatorConfig(Chart.NAMESPACE)
                         .withRequestRetryBackoffLimit(0)
                         // Busy cores need more than the default for so many TLS handshakes. The operator would retry.
                         .withConnectionTimeout(60_000)

@@ -64,7 +64,7 @@ class MetricsTest {
         FakeNodes nodes = new FakeNodes(_ -> "");
         nodes.crashWhileBootstrapping = true;
         nodes.runs = namespace::isReady;
-        replica = new OperatorApp(Replicas.config(Set.of(namespace.name())), server.client(), nodes);
+        replica = new OperatorApp(Replicas.config(Set.of(namespace.name())), server.operatorClient(), nodes);
         assertThat(replica.obstacles()).isNotEmpty();
         replica.start();
         assertThat(get("/livez").statusCode()).isEqualTo(200);

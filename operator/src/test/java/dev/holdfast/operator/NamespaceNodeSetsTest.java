@@ -33,15 +33,11 @@ import dev.holdfast.redlock.redis.SharedNodes.Outcome;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.SecretBuilder;
 import io.fabric8.kubernetes.api.model.ServiceSpec;
-import io.fabric8.kubernetes.client.KubernetesClient;
+import io.fabric8.kubernetes.client.KubernetesClientBuilder;
 import io.fabric8.kubernetes.client.dsl.base.PatchContext;
 import io.fabric8.kubernetes.client.dsl.base.PatchType;
-import io.fabric8.kubernetes.client.http.BasicBuilder;
-import io.fabric8.kubernetes.client.http.HttpRequest;
-import io.fabric8.kubernetes.client.http.Interceptor;
 import io.javaoperatorsdk.operator.api.monitoring.Metrics;
 import java.io.IOException;
-import java.net.URI;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
@@ -82,7 +78,7 @@ class NamespaceNodeSetsTest {
     private TestNamespace shop;
     private TestNamespace bank;
     private Map<String, Object> spec = Map.of("maxLeaseDuration", "1s");
-    private KubernetesClient client;
+    private KubernetesClientBuilder clients;
     private ClusterRedis redis;
     private Reconciliation loops;
     private long lastWrites;
@@ -93,9 +89,10 @@ class NamespaceNodeSetsTest {
         operator = TestNamespace.create(server.client());
         shop = TestNamespace.create(server.client());
         bank = TestNamespace.create(server.client());
-        client = OperatorClient.builder()
-                .withConfig(server.config().withUserAgent(operator.name()).build())
-                .build();
+        clients = OperatorClient.builder()
+                .withConfig(server.operatorConfig(operator.name())
+                        .withUserAgent(operator.name())
+                        .build());
         redis = new ClusterRedis(server.client(), operator.name());
         loops = loops(redis.nodes());
         for (String node : NODES) {
@@ -108,7 +105,7 @@ class NamespaceNodeSetsTest {
 
     private Reconciliation loops(NodeClient nodes) {
         Reconciliation started = new Reconciliation(
-                client,
+                clients,
                 nodes,
                 Set.of(shop.name(), bank.name()),
                 new NodeSetSettings(operator.name(), PROPAGATION, Optional.of(spec), "", false, "sidecar"),
@@ -122,7 +119,6 @@ class NamespaceNodeSetsTest {
     @AfterEach
     void stop() {
         loops.close();
-        client.close();
         redis.close();
     }
 
@@ -324,8 +320,8 @@ class NamespaceNodeSetsTest {
     @Test
     void anEventReportsAnInvalidConfiguration() {
         ClusterNodeSet.apply(
-                client,
-                new EventRecorder(client, Clock.systemUTC()),
+                server.operatorClient(operator.name()),
+                new EventRecorder(server.operatorClient(operator.name()), Clock.systemUTC()),
                 operator.name(),
                 Map.of("maxLeaseDuration", "10m"));
 
@@ -480,11 +476,8 @@ class NamespaceNodeSetsTest {
     @Test
     void aNewLeaderWithAStaleCacheKeepsAllNamespaces() throws Exception {
         Reconciliation before = loops;
-        KubernetesClient clientBefore = client;
-        client = OperatorClient.builder()
-                .withConfig(server.config().build())
-                .withHttpClientBuilderConsumer(http -> http.addOrReplaceInterceptor("stale", new NoSecretEvents()))
-                .build();
+        clients = server.operatorClients(operator.name())
+                .withHttpClientBuilderConsumer(http -> http.addOrReplaceInterceptor("stale", new NoEvents("secrets")));
         AtomicInteger calls = new AtomicInteger();
         loops = loops(new YieldingClient(redis.nodes(), new Yielding() {
             @Override
@@ -498,7 +491,6 @@ class NamespaceNodeSetsTest {
         Ready ofShop = (Ready) before.namespaces.provide(shop.name());
         Ready ofBank = (Ready) before.namespaces.provide(bank.name());
         before.close();
-        clientBefore.close();
 
         assertThat(provide(shop)).isEqualTo(ofShop);
         assertThat(users().lines().filter(line -> line.contains(shop.name()))).hasSize(1);
@@ -508,18 +500,6 @@ class NamespaceNodeSetsTest {
         await().atMost(SOON).until(() -> calls.get() >= already + 5);
         try (Redlock sidecar = sidecar(bank, ofBank)) {
             assertThat(acquire(sidecar).lease().isHeld()).isTrue();
-        }
-    }
-
-    /** Watches of Secrets are open, but get no events. */
-    private static final class NoSecretEvents implements Interceptor {
-
-        @Override
-        public void before(BasicBuilder builder, HttpRequest request, RequestTags tags) {
-            String uri = request.uri().toString();
-            if (uri.contains("/secrets?") && uri.contains("watch=true")) {
-                builder.uri(URI.create(uri + "&fieldSelector=metadata.name%3Dnone"));
-            }
         }
     }
 
@@ -632,10 +612,11 @@ class NamespaceNodeSetsTest {
 
         server.client().resource(operator.nodeSet("cluster")).delete();
         ClusterNodeSet.apply(
-                client,
-                new EventRecorder(client, Clock.systemUTC()),
+                server.operatorClient(operator.name()),
+                new EventRecorder(server.operatorClient(operator.name()), Clock.systemUTC()),
                 operator.name(),
                 Map.of("maxLeaseDuration", "1s"));
+        server.grantAdoption(() -> operator.nodeSetCondition("cluster", "Ready")); // No garbage collector runs.
         // The new set has its own passwords, so its pods are replaced.
         await().atMost(SOON).until(() -> !users().equals(oldUsers));
         for (String node : NODES) {

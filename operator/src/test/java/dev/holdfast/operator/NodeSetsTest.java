@@ -243,6 +243,7 @@ class NodeSetsTest {
         namespace.createNodeSet("default", "{}");
         assertThat(namespace.nodeSet("default").getMetadata().getUid()).isNotEqualTo(uid);
         // There is no garbage collector, so the old nodes are still ready.
+        server.grantAdoption(() -> namespace.nodeSetCondition("default", "Ready"));
         namespace.awaitLock("payments", "Ready", "NodeSetReplaced");
 
         assertThat(namespace.configuration("payments")).isEqualTo(before);

@@ -40,7 +40,7 @@ class NodeUsersTest {
         try (ClusterRedis redis = new ClusterRedis(server.client(), namespace.name());
                 RedisNodeClient nodes = redis.nodes();
                 Reconciliation loops = new Reconciliation(
-                        server.client(),
+                        server.operatorClients(Chart.NAMESPACE),
                         nodes,
                         Set.of(namespace.name()),
                         new NodeSetSettings("holdfast-system", PROPAGATION, Optional.empty(), "", false, "sidecar"),

@@ -52,7 +52,7 @@ class OutagesTest {
         int port = URI.create(server.config().build().getMasterUrl()).getPort();
         try (CutProxy proxy = new CutProxy(new Endpoint("127.0.0.1", port));
                 KubernetesClient client = OperatorClient.builder()
-                        .withConfig(server.config()
+                        .withConfig(server.operatorConfig(Chart.NAMESPACE)
                                 .withMasterUrl("https://" + proxy.endpoint())
                                 .build())
                         .build();

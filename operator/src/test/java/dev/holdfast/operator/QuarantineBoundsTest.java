@@ -18,7 +18,7 @@ import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.nodeset.redis.RedisNodeClient;
 import dev.holdfast.redlock.EarlyAdmission;
 import io.fabric8.kubernetes.api.model.Secret;
-import io.fabric8.kubernetes.client.KubernetesClient;
+import io.fabric8.kubernetes.client.KubernetesClientBuilder;
 import io.fabric8.kubernetes.client.dsl.base.PatchContext;
 import io.fabric8.kubernetes.client.dsl.base.PatchType;
 import io.javaoperatorsdk.operator.api.monitoring.Metrics;
@@ -61,7 +61,7 @@ class QuarantineBoundsTest {
     private final List<Duration> quarantines = new CopyOnWriteArrayList<>();
 
     private ApiServer server;
-    private KubernetesClient client;
+    private KubernetesClientBuilder clients;
     private TestNamespace operator;
     private TestNamespace shop;
     private ClusterRedis redis;
@@ -74,7 +74,7 @@ class QuarantineBoundsTest {
         server = given;
         operator = TestNamespace.create(server.client());
         shop = TestNamespace.create(server.client());
-        client = OperatorClient.builder().withConfig(server.config().build()).build();
+        clients = server.operatorClients(operator.name());
         redis = new ClusterRedis(server.client(), operator.name());
     }
 
@@ -116,7 +116,7 @@ class QuarantineBoundsTest {
                 "",
                 true,
                 "sidecar");
-        var leader = new Reconciliation(client, observed, Set.of(shop.name()), settings, Map.of(), Metrics.NOOP);
+        var leader = new Reconciliation(clients, observed, Set.of(shop.name()), settings, Map.of(), Metrics.NOOP);
         leaders.add(leader);
         return leader;
     }
@@ -145,7 +145,6 @@ class QuarantineBoundsTest {
     void stop() {
         stopLeaders();
         connections.forEach(RedisNodeClient::close);
-        client.close();
         redis.close();
     }
 

@@ -4,9 +4,10 @@ import static dev.holdfast.operator.TestNamespace.SOON;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.fabric8.kubernetes.api.model.ConfigMap;
-import io.fabric8.kubernetes.api.model.ConfigMapBuilder;
+import io.fabric8.kubernetes.api.model.Secret;
+import io.fabric8.kubernetes.api.model.SecretBuilder;
 import io.fabric8.kubernetes.client.KubernetesClient;
+import io.fabric8.kubernetes.client.KubernetesClientBuilder;
 import io.javaoperatorsdk.operator.Operator;
 import io.javaoperatorsdk.operator.api.reconciler.Context;
 import io.javaoperatorsdk.operator.api.reconciler.ControllerConfiguration;
@@ -31,13 +32,15 @@ class ReconcileMetricsTest {
 
     /** Otherwise {@code HoldfastReconciliationsPileUp} would fire until the leader changes. */
     @Test
-    void queueEmptiesAfterASuccessAFailureAndADeletionWhileWaiting(KubernetesClient client) {
+    void queueEmptiesAfterASuccessAFailureAndADeletionWhileWaiting(ApiServer server, KubernetesClient client) {
         // Given
         String namespace = TestNamespace.create(client).name();
         Gated reconciler = new Gated();
+        KubernetesClient untrimmed = new KubernetesClientBuilder()
+                .withConfig(server.operatorConfig(Chart.NAMESPACE).build())
+                .build();
         Operator operator = new Operator(overrides -> overrides
-                .withKubernetesClient(client)
-                .withCloseClientOnStop(false)
+                .withKubernetesClient(untrimmed)
                 .withExecutorService(Executors.newSingleThreadExecutor())
                 .withMetrics(new ReconcileMetrics(registry)));
         operator.register(
@@ -45,7 +48,7 @@ class ReconcileMetricsTest {
         operator.start();
         try {
             for (String name : List.of("succeeds", "fails", "deleted")) {
-                client.resource(new ConfigMapBuilder()
+                client.resource(new SecretBuilder()
                                 .withNewMetadata()
                                 .withName(name)
                                 .endMetadata()
@@ -56,7 +59,7 @@ class ReconcileMetricsTest {
             await().atMost(SOON).untilAsserted(() -> assertThat(queued()).isEqualTo(3));
 
             // When
-            client.configMaps().inNamespace(namespace).withName("deleted").delete();
+            client.secrets().inNamespace(namespace).withName("deleted").delete();
             await().atMost(SOON)
                     .until(() -> registry.find("operator.sdk.events.delete").counter() != null);
             reconciler.gate.complete(null);
@@ -76,11 +79,11 @@ class ReconcileMetricsTest {
     }
 
     @ControllerConfiguration(name = "gated")
-    private static final class Gated implements Reconciler<ConfigMap> {
+    private static final class Gated implements Reconciler<Secret> {
         final CompletableFuture<Void> gate = new CompletableFuture<>();
 
         @Override
-        public UpdateControl<ConfigMap> reconcile(ConfigMap resource, Context<ConfigMap> context) {
+        public UpdateControl<Secret> reconcile(Secret resource, Context<Secret> context) {
             gate.join();
             if (resource.getMetadata().getName().equals("fails")) {
                 throw new IllegalStateException("as the test wants");

@@ -3,6 +3,7 @@ package dev.holdfast.operator;
 import static dev.holdfast.operator.TestNamespace.SOON;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.crds.DistributedLock;
@@ -85,6 +86,7 @@ class RestoreTest {
 
         try (Loops _ = Loops.start(server, namespace)) {
             await().atMost(SOON).until(() -> namespace.endpoints("payments"), List::isEmpty);
+            server.grantAdoption(() -> namespace.nodeSetCondition("default", "Ready"));
             await().atMost(SOON)
                     .until(() -> !value(namespace, "credentials", "password")
                             .equals(value(original, "credentials", "password")));
@@ -92,6 +94,7 @@ class RestoreTest {
                     .until(() -> namespace.list(StatefulSet.class).stream()
                             .allMatch(node -> node.hasOwnerReferenceFor(namespace.nodeSet("default"))));
             namespace.bringUpNodes();
+            server.grantAdoption(() -> namespace.lockCondition("payments", "Ready"));
             namespace.awaitLock("payments", "Ready", "Ready");
             namespace.createLock("payments", "{exposure: {service: {ports: [{port: 81}]}}}");
 
@@ -131,10 +134,18 @@ class RestoreTest {
                                         + label + "}}}"));
 
         try (Loops _ = Loops.start(server, namespace)) {
+            server.grantAdoption(() -> namespace.nodeSetCondition("default", "UpToDate"));
+            server.grantAdoption(() -> namespace.lockCondition("payments", "Ready"));
             awaitOwnersAndLabels();
         }
 
         assertThat(content()).isEqualTo(before);
+        assertThatThrownBy(() -> server.operatorClient()
+                        .secrets()
+                        .inNamespace(namespace.name())
+                        .withName("another")
+                        .delete())
+                .hasMessageContaining("forbidden");
     }
 
     @Test
@@ -155,10 +166,28 @@ class RestoreTest {
                     .isEmpty();
 
             namespace.pods().delete("app-1");
+            server.grantAdoption(() -> namespace.lockCondition("payments", "Ready"));
 
             namespace.awaitLock("payments", "Ready", "Ready");
             assertThat(get(Secret.class, LOCK_SECRET).hasOwnerReferenceFor(namespace.lock("payments")))
                     .isTrue();
+        }
+    }
+
+    @Test
+    void aPodThatTheCacheLacksKeepsTheLockOnItsNodes() {
+        restoreFile("{\"namespace\":\"" + namespace.name()
+                + "\",\"nodeSet\":{\"uid\":\"old\",\"maxLeaseDuration\":\"1s\"}}");
+
+        try (Loops _ = Loops.start(server, namespace, server.operatorConfig(Chart.NAMESPACE), new NoEvents("pods"))) {
+            namespace.pods().create("app-1", "10.1.1.1", "payments");
+            namespace.createLock("payments", "{}");
+            namespace.bringUpNodes();
+
+            await().atMost(SOON)
+                    .untilAsserted(() -> assertThat(
+                                    namespace.lockCondition("payments", "Ready").getMessage())
+                            .contains("from a backup: app-1;"));
         }
     }
 
@@ -310,6 +339,8 @@ class RestoreTest {
     private static List<HasMetadata> owned(TestNamespace in) {
         return OWNED.stream()
                 .<HasMetadata>flatMap(kind -> in.list(kind).stream())
+                // The user creates these, with the command of the status.
+                .filter(object -> !object.getMetadata().getName().startsWith("holdfast-adopt-"))
                 .toList();
     }
 

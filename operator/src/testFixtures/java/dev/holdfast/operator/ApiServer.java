@@ -1,8 +1,12 @@
 package dev.holdfast.operator;
 
+import static org.assertj.core.api.Assertions.assertThatCode;
+import static org.awaitility.Awaitility.await;
+
 import dev.holdfast.kit.CommandLine;
 import dev.holdfast.kit.CommandResult;
 import dev.holdfast.sidecar.kubernetes.ApiServerProcess;
+import io.fabric8.kubernetes.api.model.Condition;
 import io.fabric8.kubernetes.client.Config;
 import io.fabric8.kubernetes.client.ConfigBuilder;
 import io.fabric8.kubernetes.client.KubernetesClient;
@@ -12,6 +16,8 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
 
 /**
  * A real API server with the project's CRDs and an audit log. It checks the right to set an owner reference that blocks
@@ -23,6 +29,7 @@ public final class ApiServer implements AutoCloseable {
     private final Config config;
     private final KubernetesClient client;
     private final AuditLog audit;
+    private final Map<String, KubernetesClient> operatorClients = new ConcurrentHashMap<>();
 
     ApiServer() {
         try {
@@ -48,6 +55,28 @@ public final class ApiServer implements AutoCloseable {
     /** For clients with another user or user agent. */
     ConfigBuilder config() {
         return new ConfigBuilder(config);
+    }
+
+    /** For an operator in this namespace, with the name of its service account and only the chart's rights. */
+    ConfigBuilder operatorConfig(String namespace) {
+        OperatorRights.grant(client, namespace);
+        return config().withImpersonateUsername("system:serviceaccount:" + namespace + ":holdfast-operator")
+                .withImpersonateGroups(OperatorRights.GROUP);
+    }
+
+    /** Builds clients with {@link #operatorConfig}. */
+    KubernetesClientBuilder operatorClients(String namespace) {
+        return OperatorClient.builder().withConfig(operatorConfig(namespace).build());
+    }
+
+    /** For a part of the operator, with only the chart's rights. This server closes it. */
+    public KubernetesClient operatorClient(String namespace) {
+        return operatorClients.computeIfAbsent(
+                namespace, _ -> operatorClients(namespace).build());
+    }
+
+    public KubernetesClient operatorClient() {
+        return operatorClient(Chart.NAMESPACE);
     }
 
     /** For a client with only the rights of a service account. */
@@ -83,12 +112,23 @@ public final class ApiServer implements AutoCloseable {
         return result.output();
     }
 
+    /** Waits for the command with which the operator asks to adopt objects, as on OpenShift, and runs it. */
+    void grantAdoption(Supplier<Condition> condition) {
+        String message = await().atMost(TestNamespace.SOON)
+                .until(() -> String.valueOf(condition.get().getMessage()), it -> it.contains("create role "));
+        for (String command : message.substring(message.indexOf("kubectl -n")).split(" && ", -1)) {
+            assertThatCode(() -> kubectl(command.replaceFirst("kubectl ", "").split(" ")))
+                    .doesNotThrowAnyException();
+        }
+    }
+
     AuditLog audit() {
         return audit;
     }
 
     @Override
     public void close() {
+        operatorClients.values().forEach(KubernetesClient::close);
         client.close();
         server.close();
     }

@@ -1,7 +1,8 @@
 package dev.holdfast.operator;
 
 import dev.holdfast.operator.nodeset.NodeSetSettings;
-import io.fabric8.kubernetes.client.KubernetesClient;
+import io.fabric8.kubernetes.client.ConfigBuilder;
+import io.fabric8.kubernetes.client.http.Interceptor;
 import io.javaoperatorsdk.operator.api.monitoring.Metrics;
 import java.time.Duration;
 import java.util.List;
@@ -9,41 +10,50 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
-/** The reconcile loops of one operator process for one namespace, with their own user agent. */
+/** The reconcile loops of one operator process for one namespace, with the chart's rights and their own user agent. */
 final class Loops implements AutoCloseable {
 
     static final Duration SECRET_PROPAGATION_TIMEOUT = Duration.ofSeconds(8);
 
     final FakeNodes nodes;
+    final Reconciliation reconciliation;
 
     private final ApiServer server;
     private final String agent;
-    private final KubernetesClient client;
-    private final Reconciliation reconciliation;
 
-    private Loops(ApiServer server, TestNamespace namespace, FakeNodes nodes, String cluster) {
+    private Loops(
+            ApiServer server,
+            TestNamespace namespace,
+            FakeNodes nodes,
+            String cluster,
+            ConfigBuilder config,
+            Interceptor interceptor) {
         this.server = server;
         this.nodes = nodes;
         this.agent = "loops-of-" + namespace.name() + '-' + System.nanoTime();
-        this.client = OperatorClient.builder()
-                .withConfig(server.config().withUserAgent(agent).build())
-                .build();
         this.reconciliation = new Reconciliation(
-                client,
+                OperatorClient.builder()
+                        .withConfig(config.withUserAgent(agent).build())
+                        .withHttpClientBuilderConsumer(http -> http.addOrReplaceInterceptor("test", interceptor)),
                 nodes,
                 Set.of(namespace.name()),
                 new NodeSetSettings(
                         "holdfast-system", SECRET_PROPAGATION_TIMEOUT, Optional.empty(), cluster, false, "sidecar"),
                 Map.of(),
                 Metrics.NOOP);
+        reconciliation.start();
     }
 
-    static Loops start(ApiServer server, TestNamespace namespace) {
+    private static FakeNodes nodesOf(TestNamespace namespace) {
         FakeNodes nodes = new FakeNodes(set -> namespace
                 .nodeSetCondition(set.getMetadata().getName(), "Bootstrapped")
                 .getReason());
         nodes.runs = namespace::isReady;
-        return start(server, namespace, nodes);
+        return nodes;
+    }
+
+    static Loops start(ApiServer server, TestNamespace namespace) {
+        return start(server, namespace, nodesOf(namespace));
     }
 
     /** @param nodes of an earlier process */
@@ -53,9 +63,12 @@ final class Loops implements AutoCloseable {
 
     /** @param cluster the chart's clusterName */
     static Loops start(ApiServer server, TestNamespace namespace, FakeNodes nodes, String cluster) {
-        Loops loops = new Loops(server, namespace, nodes, cluster);
-        loops.reconciliation.start();
-        return loops;
+        return new Loops(
+                server, namespace, nodes, cluster, server.operatorConfig(Chart.NAMESPACE), new Interceptor() {});
+    }
+
+    static Loops start(ApiServer server, TestNamespace namespace, ConfigBuilder config, Interceptor interceptor) {
+        return new Loops(server, namespace, nodesOf(namespace), "", config, interceptor);
     }
 
     /** The requests of these loops. */
@@ -66,6 +79,5 @@ final class Loops implements AutoCloseable {
     @Override
     public void close() {
         reconciliation.close();
-        client.close();
     }
 }

@@ -14,7 +14,7 @@ import dev.holdfast.redlock.election.ElectionEvent;
 import dev.holdfast.redlock.election.Leadership;
 import dev.holdfast.redlock.redis.NodeSet;
 import io.fabric8.kubernetes.api.model.HasMetadata;
-import io.fabric8.kubernetes.client.KubernetesClient;
+import io.fabric8.kubernetes.client.KubernetesClientBuilder;
 import io.fabric8.kubernetes.client.dsl.base.PatchContext;
 import io.fabric8.kubernetes.client.dsl.base.PatchType;
 import io.javaoperatorsdk.operator.api.monitoring.Metrics;
@@ -32,7 +32,7 @@ final class NamedCluster implements AutoCloseable {
     final TestNamespace shop;
     final TestPods pods;
 
-    private final KubernetesClient client;
+    private final KubernetesClientBuilder clients;
     private final RedisNodeClient nodes = new RedisNodeClient();
     private final List<Redlock> engines = new ArrayList<>();
     private final List<Election> elections = new ArrayList<>();
@@ -41,8 +41,7 @@ final class NamedCluster implements AutoCloseable {
     NamedCluster(ApiServer server, String namespace) {
         this.shop = TestNamespace.create(server.client(), namespace);
         this.pods = shop.pods();
-        this.client =
-                OperatorClient.builder().withConfig(server.config().build()).build();
+        this.clients = server.operatorClients(Chart.NAMESPACE);
         shop.apply("apiVersion: v1\nkind: ServiceAccount\nmetadata: {name: default}");
     }
 
@@ -51,7 +50,7 @@ final class NamedCluster implements AutoCloseable {
         stop();
         var settings = new NodeSetSettings(
                 "holdfast-system", Loops.SECRET_PROPAGATION_TIMEOUT, Optional.empty(), name, false, "sidecar");
-        operator = new Reconciliation(client, nodes, Set.of(shop.name()), settings, Map.of(), Metrics.NOOP);
+        operator = new Reconciliation(clients, nodes, Set.of(shop.name()), settings, Map.of(), Metrics.NOOP);
         operator.start();
     }
 
@@ -139,7 +138,6 @@ final class NamedCluster implements AutoCloseable {
         engines.forEach(Redlock::close);
         stop();
         nodes.close();
-        client.close();
         shop.delete();
     }
 }

@@ -1254,6 +1254,20 @@ spec:
           labels:
             severity: critical
             team: platform
+        - alert: HoldfastOperatorCachesStale
+          annotations:
+            description: For minutes, the watches of this replica have mostly been down, so
+              it changes nothing. Pods still acquire locks and hand them over. If all replicas
+              are affected, Services and the status of locks do not follow the holders. Check
+              the API server, and the network between it and this pod.
+            runbook_url: https://wiki.example/holdfast/alerts#holdfastoperatorcachesstale
+            summary: The operator's replica {{ $labels.pod }} does not see changes in the
+              cluster
+          expr: avg_over_time(holdfast_operator_caches_current[2m]) < 0.5 and holdfast_operator_caches_current
+          for: 2m
+          labels:
+            severity: warning
+            team: platform
         - alert: HoldfastAdmissionsFail
           annotations:
             description: In five minutes, {{ $value | printf "%.0f" }} pods that need a sidecar

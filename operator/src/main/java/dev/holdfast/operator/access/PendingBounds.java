@@ -32,12 +32,13 @@ final class PendingBounds {
     private final Quarantines.LivingPods pods;
     private final Clock wallClock;
     private final Duration propagation;
-    private final LeaseExpiryWait olderPods = new LeaseExpiryWait(System::nanoTime);
+    private final LeaseExpiryWait olderPods;
 
     /** @param propagation how long kubelets may take to bring a changed Secret to pods */
     PendingBounds(KubernetesClient client, Quarantines.LivingPods pods, Clock wallClock, Duration propagation) {
         this.client = client;
         this.pods = pods;
+        this.olderPods = new LeaseExpiryWait(System::nanoTime, pods::cacheOutages);
         this.wallClock = wallClock;
         this.propagation = propagation;
     }

@@ -58,6 +58,9 @@ public final class Quarantines {
     public interface LivingPods {
         Stream<Pod> cached();
 
+        /** Rises whenever that cache has been stale. */
+        long cacheOutages();
+
         /** Asks the API server. */
         Stream<Pod> list(String namespace);
     }

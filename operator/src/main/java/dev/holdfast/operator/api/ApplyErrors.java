@@ -30,6 +30,7 @@ public final class ApplyErrors {
             "another object has this name, and Holdfast did not create it; delete it, or choose another name: ";
 
     private final List<String> messages = new ArrayList<>(0);
+    private boolean lacksAdoptionRight;
 
     /** Applies an object that the rest of the reconciliation does not need. */
     public void collect(String kind, Runnable reconciliation) {
@@ -85,6 +86,7 @@ public final class ApplyErrors {
         // The same code 409 comes if one of the operator's own objects has changed since it was cached.
         boolean isTaken =
                 e.getStatus() != null && ALREADY_EXISTS.equals(e.getStatus().getReason());
+        lacksAdoptionRight |= AdoptionRight.isMissingIn(String.valueOf(said));
         String message = kind + " refused: " + (isTaken ? TAKEN : "") + said;
         log.atWarn()
                 .addKeyValue("kind", kind)
@@ -113,5 +115,10 @@ public final class ApplyErrors {
     /** All messages in one line. */
     public String text() {
         return String.join("; ", messages);
+    }
+
+    /** The same, followed by the command that grants this right if it was missing. */
+    public String text(Supplier<AdoptionRight> right) {
+        return lacksAdoptionRight ? text() + "; " + right.get().advice() : text();
     }
 }

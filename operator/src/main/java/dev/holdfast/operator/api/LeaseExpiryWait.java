@@ -19,27 +19,35 @@ public final class LeaseExpiryWait {
     private static final Duration FORGET_AFTER = Duration.ofHours(1);
 
     private final LongSupplier nanoClock;
+    private final LongSupplier outages;
     private final Map<String, Wait> waits = new ConcurrentHashMap<>();
 
     /** @param since when the last holder was gone; empty while one lives */
-    private record Wait(OptionalLong since, long checkedAt) {}
+    private record Wait(OptionalLong since, long checkedAt, long outages) {}
 
     /** @param nanoClock monotonic, in nanoseconds */
     public LeaseExpiryWait(LongSupplier nanoClock) {
+        this(nanoClock, () -> 0);
+    }
+
+    /** @param outages of the cache that shows the holders. Each begins the wait again, because a holder may have come and gone unseen */
+    public LeaseExpiryWait(LongSupplier nanoClock, LongSupplier outages) {
         this.nanoClock = nanoClock;
+        this.outages = outages;
     }
 
     /** Notes that a holder may still renew its lease. The time counts again from the next {@link #isOver}. */
     public void postpone(String key) {
-        waits.put(key, new Wait(OptionalLong.empty(), nanoClock.getAsLong()));
+        waits.put(key, new Wait(OptionalLong.empty(), nanoClock.getAsLong(), outages.getAsLong()));
     }
 
     /** Call it while no holder can renew a lease. The time counts from the first call, and the wait stays over until {@link #end}. */
     public boolean isOver(String key, Duration longestLease) {
         long now = nanoClock.getAsLong();
         Wait before = waits.get(key);
-        long since = before == null ? now : before.since.orElse(now);
-        waits.put(key, new Wait(OptionalLong.of(since), now));
+        long outagesNow = outages.getAsLong();
+        long since = before == null || before.outages != outagesNow ? now : before.since.orElse(now);
+        waits.put(key, new Wait(OptionalLong.of(since), now, outagesNow));
         return now - since >= (long) (longestLease.toNanos() * MARGIN);
     }
 

@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import org.bouncycastle.asn1.x509.Extension;
 import org.bouncycastle.asn1.x509.GeneralName;
@@ -21,6 +22,8 @@ public final class ProvidedAuthority {
     private static final Duration LIFE = Duration.ofDays(360);
     /** A certificate is renewed when a third of its life is left. */
     private static final Duration RENEWAL = LIFE.dividedBy(3);
+
+    private static final Duration WARNING = Duration.ofDays(30);
 
     private static final int KEY_CERT_SIGN = 5;
 
@@ -97,6 +100,11 @@ public final class ProvidedAuthority {
         } catch (GeneralSecurityException _) {
             return false; // The keys have different sizes or curves.
         }
+    }
+
+    /** When the CA expires, if that is within 30 days. */
+    public Optional<Instant> nearExpiry(Instant now) {
+        return Optional.of(authority.certificate().getNotAfter().toInstant()).filter(now.plus(WARNING)::isAfter);
     }
 
     /** The certificate that signs, as PEM. */

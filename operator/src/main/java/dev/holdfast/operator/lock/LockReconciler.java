@@ -4,6 +4,7 @@ import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.EventRecorder;
+import dev.holdfast.operator.api.LeaseExpiryWait;
 import dev.holdfast.operator.api.ManagedResources;
 import dev.holdfast.operator.api.MatchingResources;
 import dev.holdfast.operator.api.SpecChanged;
@@ -59,6 +60,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
      *
      * @param wallClock for times in a status
      * @param nanoClock monotonic, in nanoseconds
+     * @param cacheOutages rises whenever the caches have been stale
      * @param nodeSets the settings of the node sets
      * @param clusterNodes returns a namespace's nodes on the cluster's Redis; may block
      * @param cover prepares a set on the cluster's Redis, by its uid, for the old and the new Secret of a lock; may block
@@ -70,6 +72,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
             KubernetesClient client,
             Clock wallClock,
             LongSupplier nanoClock,
+            LongSupplier cacheOutages,
             NodeSetSettings nodeSets,
             Function<String, LockNodes> clusterNodes,
             BiConsumer<String, List<Secret>> cover,
@@ -78,14 +81,19 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
             SharedSets sharedSets) {
         EventRecorder events = new EventRecorder(client, wallClock);
         PodPatches patches = new PodPatches(client, wallClock);
-        NodeSetChoice choice = new NodeSetChoice(client, nodeSets, clusterNodes, sharedSets, nanoClock);
+        NodeSetChoice choice = new NodeSetChoice(
+                client,
+                nodeSets,
+                clusterNodes,
+                sharedSets,
+                new NodeSetMigration(new LeaseExpiryWait(nanoClock, cacheOutages)));
         this.sources = new LockEventSources(client, wallClock, nanoClock, nodeSets, choice, sharedSets, bars);
         this.withoutWorker = new MatchingResources<>(sources::hasHolderWithoutWorker);
         this.tools = new LockReconciliation.Tools(
                 wallClock,
                 choice,
                 sharedSets,
-                new ShardMigration(nanoClock),
+                new ShardMigration(new LeaseExpiryWait(nanoClock, cacheOutages)),
                 new Suspension(bars, patches, nanoClock),
                 bars,
                 nodeSets,

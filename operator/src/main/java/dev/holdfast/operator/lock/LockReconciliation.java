@@ -6,6 +6,7 @@ import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec.Mode;
 import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.api.AdoptionRight;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.Orphans;
 import dev.holdfast.operator.api.SecretStore;
@@ -117,6 +118,10 @@ final class LockReconciliation {
         Optional<Waiting> notNamed = tools.choice.notNamed(lock, published.isEmpty(), knownSets);
         LockHolders earlier = LockHolders.of(name, readPods());
         Division division = chooseNodes(earlier, notNamed);
+        if (wasMigrating() && !division.isMigrating()) {
+            // Even a current cache can lack the newest pod, which would be a second holder with the old configuration.
+            division = chooseNodes(LockHolders.of(name, listPods()), notNamed);
+        }
         LockNodes nodes = division.nodes();
         releaseEnded(nodes);
         boolean isPaused = lock.getSpec().suspends() || division.resize().pauses();
@@ -154,6 +159,25 @@ final class LockReconciliation {
 
     private Set<Pod> readPods() {
         return context.getSecondaryResources(Pod.class);
+    }
+
+    private boolean wasMigrating() {
+        return lock.getStatus() != null
+                && lock.getStatus().conditions().stream()
+                        .anyMatch(it -> ShardMigration.MIGRATING.contains(it.getReason()));
+    }
+
+    private List<Pod> listPods() {
+        return context
+                .getClient()
+                .pods()
+                .inNamespace(lock.getMetadata().getNamespace())
+                .withLabel(PodContract.INJECT_LABEL, "true")
+                .list()
+                .getItems()
+                .stream()
+                .filter(pod -> LockHolders.locksOf(pod).contains(name))
+                .toList();
     }
 
     /** Decides which nodes and which number of shards the sidecars may use now. */
@@ -256,10 +280,11 @@ final class LockReconciliation {
 
     /** Keeps the reasons that another replica reads in the status. */
     private LockNodes withRefusals(LockNodes nodes) {
+        String refusals = errors.text(() -> AdoptionRight.of(lock, tools.nodeSets.operatorNamespace()));
         return nodes instanceof Waiting(var reason, var message)
                         && (reason.equals(Waiting.NODE_SET_REPLACED) || reason.equals(ShardMigration.MODE_CHANGING))
-                ? new Waiting(reason, message + "; " + errors.text())
-                : new Waiting("ObjectRefused", errors.text());
+                ? new Waiting(reason, message + "; " + refusals)
+                : new Waiting("ObjectRefused", refusals);
     }
 
     private void tellWaitingPods(LockHolders holders) {

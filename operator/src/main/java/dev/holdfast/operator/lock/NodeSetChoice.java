@@ -22,7 +22,6 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
-import java.util.function.LongSupplier;
 
 /** Decides which nodes the sidecars of a lock may use, or says why there are none. Thread-safe. */
 final class NodeSetChoice {
@@ -43,12 +42,12 @@ final class NodeSetChoice {
             NodeSetSettings nodeSets,
             Function<String, LockNodes> clusterNodes,
             SharedSets sharedSets,
-            LongSupplier nanoClock) {
+            NodeSetMigration migration) {
         this.client = client;
         this.nodeSets = nodeSets;
         this.clusterNodes = clusterNodes;
         this.sharedSets = sharedSets;
-        this.migration = new NodeSetMigration(nanoClock);
+        this.migration = migration;
     }
 
     /**

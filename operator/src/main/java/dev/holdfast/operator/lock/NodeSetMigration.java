@@ -16,7 +16,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.function.LongSupplier;
 
 /**
  * Keeps a lock on its nodes while pods use them. The nodes of a lock change if its node set is deleted and created
@@ -29,9 +28,8 @@ final class NodeSetMigration {
     /** For the locks that must move, by their uid. */
     private final LeaseExpiryWait moving;
 
-    /** @param nanoClock monotonic, in nanoseconds */
-    NodeSetMigration(LongSupplier nanoClock) {
-        this.moving = new LeaseExpiryWait(nanoClock);
+    NodeSetMigration(LeaseExpiryWait moving) {
+        this.moving = moving;
     }
 
     /**

@@ -24,7 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.function.LongSupplier;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /**
@@ -40,6 +40,9 @@ final class ShardMigration {
 
     /** Another replica reads this reason in the lock's status. */
     static final String MODE_CHANGING = "ModeChanging";
+
+    /** The reasons with which a lock's status shows {@link Division#isMigrating}. */
+    static final Set<String> MIGRATING = Set.of(COUNT_CHANGING, MODE_CHANGING, Waiting.NODE_SET_REPLACED);
 
     /** The number of shards in the other modes. */
     private static final int NONE = 0;
@@ -65,6 +68,11 @@ final class ShardMigration {
             return resize.pauses() ? new Division(nodes, resize.next(), change, longestLease) : this;
         }
 
+        /** Whether the lock waits for the end of pods with other nodes, another mode or another number of shards. */
+        boolean isMigrating() {
+            return change.isPresent() || (nodes instanceof Waiting waiting && MIGRATING.contains(waiting.reason()));
+        }
+
         /** When to look again, because no event tells that the old leases have expired. */
         Optional<Duration> again() {
             boolean waits = change.isPresent()
@@ -73,9 +81,8 @@ final class ShardMigration {
         }
     }
 
-    /** @param nanoClock monotonic, in nanoseconds */
-    ShardMigration(LongSupplier nanoClock) {
-        this.waits = new LeaseExpiryWait(nanoClock);
+    ShardMigration(LeaseExpiryWait waits) {
+        this.waits = waits;
     }
 
     /**

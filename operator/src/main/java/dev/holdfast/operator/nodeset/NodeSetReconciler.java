@@ -95,7 +95,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                         set -> new NodeSetStatus(set, Progress.begun(), List.of()).build(wallClock)),
                 replacement,
                 new NodeSpread(client, replacement, events, wallClock),
-                new LocalNodes(settings.clusterName(), wallClock, objects, nodes, replacement),
+                new LocalNodes(settings.clusterName(), wallClock, objects, nodes, replacement, events),
                 sharedSets,
                 new StandbyWatch(nodes));
     }

@@ -5,6 +5,7 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
+import dev.holdfast.operator.api.AdoptionRight;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.SecretStore;
@@ -113,7 +114,7 @@ final class NodeSetReconciliation {
         if (updated.isEmpty()) {
             // Without the nodes' Secret, the operator cannot log in to them.
             return new NodeSetStatus(
-                    set, Progress.recorded(set).orElseGet(() -> Progress.refused(errors.text())), List.of());
+                    set, Progress.recorded(set).orElseGet(() -> Progress.refused(refusals())), List.of());
         }
         NodeFiles files = updated.get();
         Survey placement = surveyPlacement();
@@ -273,9 +274,13 @@ final class NodeSetReconciliation {
                 errors);
     }
 
+    private String refusals() {
+        return errors.text(() -> AdoptionRight.of(set, tools.settings.operatorNamespace()));
+    }
+
     private void writeStatus(NodeSetStatus status) {
         status.usage = tenants.usage();
-        status.refused = errors.text();
+        status.refused = refusals();
         status.agreement = tools.sharedSets.agreement(set);
         RedisNodeSetStatus wanted = status.build(tools.wallClock);
         if (wanted.equals(set.getStatus())) {

@@ -1,5 +1,7 @@
 package dev.holdfast.operator.trimming;
 
+import dev.holdfast.operator.watches.PingedWatch;
+import dev.holdfast.operator.watches.Watches;
 import java.net.URI;
 import java.net.http.WebSocket;
 import java.nio.ByteBuffer;
@@ -52,16 +54,18 @@ final class TrimmedWatch implements WebSocket.Listener {
         reader.onError(socket, failure);
     }
 
-    /** Builds WebSockets whose events are trimmed. */
-    record Builder(WebSocket.Builder plain) implements WebSocket.Builder {
+    /** Builds WebSockets that are pinged, and whose events are trimmed. */
+    record Builder(WebSocket.Builder plain, Watches watches) implements WebSocket.Builder {
 
         @Override
         public CompletableFuture<WebSocket> buildAsync(URI uri, WebSocket.Listener reader) {
-            return plain.buildAsync(
+            return PingedWatch.open(
+                    plain,
                     uri,
                     Trimmer.of("GET", uri)
                             .<WebSocket.Listener>map(trimmer -> new TrimmedWatch(trimmer, reader))
-                            .orElse(reader));
+                            .orElse(reader),
+                    watches);
         }
 
         @Override

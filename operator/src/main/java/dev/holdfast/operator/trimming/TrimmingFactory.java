@@ -1,5 +1,6 @@
 package dev.holdfast.operator.trimming;
 
+import dev.holdfast.operator.watches.Watches;
 import io.fabric8.kubernetes.client.Config;
 import io.fabric8.kubernetes.client.ConfigBuilder;
 import io.fabric8.kubernetes.client.http.HttpClient;
@@ -19,11 +20,16 @@ public final class TrimmingFactory implements HttpClient.Factory {
         return new ConfigBuilder(config).addToCustomHeaders(HEADER, "true").build();
     }
 
+    /** Makes clients that trim, whatever their configuration says. */
+    public static HttpClient.Factory reportingTo(Watches watches) {
+        return new Trimming(watches);
+    }
+
     @Override
     public HttpClient.Builder newBuilder(Config config) {
         boolean trims =
                 config.getCustomHeaders() != null && config.getCustomHeaders().containsKey(HEADER);
-        HttpClient.Factory factory = trims ? new Trimming() : new JdkHttpClientFactory();
+        HttpClient.Factory factory = trims ? reportingTo(new Watches(System::nanoTime)) : new JdkHttpClientFactory();
         return factory.newBuilder(config);
     }
 
@@ -40,9 +46,15 @@ public final class TrimmingFactory implements HttpClient.Factory {
 
     private static final class Trimming extends JdkHttpClientFactory {
 
+        private final Watches watches;
+
+        Trimming(Watches watches) {
+            this.watches = watches;
+        }
+
         @Override
         protected java.net.http.HttpClient.Builder createNewHttpClientBuilder() {
-            return new TrimmingHttpClient.TrimmingBuilder(super.createNewHttpClientBuilder());
+            return new TrimmingHttpClient.TrimmingBuilder(super.createNewHttpClientBuilder(), watches);
         }
     }
 }

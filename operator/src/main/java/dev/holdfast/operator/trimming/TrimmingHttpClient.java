@@ -1,5 +1,8 @@
 package dev.holdfast.operator.trimming;
 
+import dev.holdfast.operator.watches.PingedWatch;
+import dev.holdfast.operator.watches.TimedBody;
+import dev.holdfast.operator.watches.Watches;
 import java.io.IOException;
 import java.net.Authenticator;
 import java.net.CookieHandler;
@@ -17,13 +20,19 @@ import java.util.concurrent.Executor;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLParameters;
 
-/** The JDK's client with trimmed answers. The Kubernetes client above it buffers each body and each event. */
+/** The JDK's client with trimmed answers and idle timeouts. The Kubernetes client above it buffers each body and each event. */
 final class TrimmingHttpClient extends HttpClient {
 
     private final HttpClient plain;
+    private final Watches watches;
 
-    private TrimmingHttpClient(HttpClient plain) {
+    private TrimmingHttpClient(HttpClient plain, Watches watches) {
         this.plain = plain;
+        this.watches = watches;
+    }
+
+    private <T> BodyHandler<T> handler(HttpRequest request, BodyHandler<T> reader) {
+        return TimedBody.handler(request, trimmed(request, reader), watches);
     }
 
     private static <T> BodyHandler<T> trimmed(HttpRequest request, BodyHandler<T> reader) {
@@ -42,23 +51,24 @@ final class TrimmingHttpClient extends HttpClient {
     @Override
     public <T> HttpResponse<T> send(HttpRequest request, BodyHandler<T> reader)
             throws IOException, InterruptedException {
-        return plain.send(request, trimmed(request, reader));
+        return plain.send(TimedBody.shorten(request), handler(request, reader));
     }
 
     @Override
     public <T> CompletableFuture<HttpResponse<T>> sendAsync(HttpRequest request, BodyHandler<T> reader) {
-        return plain.sendAsync(request, trimmed(request, reader));
+        return plain.sendAsync(TimedBody.shorten(request), handler(request, reader));
     }
 
     @Override
     public <T> CompletableFuture<HttpResponse<T>> sendAsync(
             HttpRequest request, BodyHandler<T> reader, PushPromiseHandler<T> pushes) {
-        return plain.sendAsync(request, trimmed(request, reader), pushes);
+        return plain.sendAsync(TimedBody.shorten(request), handler(request, reader), pushes);
     }
 
     @Override
     public WebSocket.Builder newWebSocketBuilder() {
-        return new TrimmedWatch.Builder(plain.newWebSocketBuilder());
+        return new TrimmedWatch.Builder(
+                plain.newWebSocketBuilder().connectTimeout(PingedWatch.HANDSHAKE_TIMEOUT), watches);
     }
 
     @Override
@@ -106,11 +116,11 @@ final class TrimmingHttpClient extends HttpClient {
         return plain.executor();
     }
 
-    record TrimmingBuilder(Builder plain) implements Builder {
+    record TrimmingBuilder(Builder plain, Watches watches) implements Builder {
 
         @Override
         public HttpClient build() {
-            return new TrimmingHttpClient(plain.build());
+            return new TrimmingHttpClient(plain.build(), watches);
         }
 
         @Override

@@ -29,18 +29,20 @@ class ClockAdmissionTest {
     private final RedisNodeSet set = Serialization.unmarshal(
             "metadata: {name: " + name + ", namespace: default}\nspec: {maxLeaseDuration: 1m}", RedisNodeSet.class);
     private KubernetesClient client;
+    private KubernetesClient operator;
     private long nanos;
 
     @BeforeEach
     void createSecret(ApiServer server) {
         client = server.client();
+        operator = server.operatorClient();
         client.resource(SecretStore.secret(name, "default", "holdfast-" + name + "-nodes", Map.of())
                         .build())
                 .create();
     }
 
     private ClockAdmission replica(Duration later) {
-        return new ClockAdmission(new LeaseBoundsStore(client), Clock.offset(Clock.systemUTC(), later), () -> nanos);
+        return new ClockAdmission(new LeaseBoundsStore(operator), Clock.offset(Clock.systemUTC(), later), () -> nanos);
     }
 
     private static List<Outcome<Duration>> offsets(String millis) {

@@ -22,4 +22,20 @@ class LeaseExpiryWaitTest {
 
         assertThat(List.of("deleted", "waiting")).filteredOn(waits::has).containsExactly("waiting");
     }
+
+    @Test
+    void beginsAgainAfterAnOutageOfTheCache() {
+        AtomicLong nanos = new AtomicLong();
+        AtomicLong outages = new AtomicLong();
+        LeaseExpiryWait waits = new LeaseExpiryWait(nanos::get, outages::get);
+        Duration lease = Duration.ofSeconds(10);
+        assertThat(waits.isOver("lock", lease)).isFalse();
+
+        nanos.addAndGet(2 * lease.toNanos());
+        outages.incrementAndGet();
+        assertThat(waits.isOver("lock", lease)).isFalse();
+
+        nanos.addAndGet(2 * lease.toNanos());
+        assertThat(waits.isOver("lock", lease)).isTrue();
+    }
 }

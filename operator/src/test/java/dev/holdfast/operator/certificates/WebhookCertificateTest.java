@@ -3,6 +3,7 @@ package dev.holdfast.operator.certificates;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.operator.ApiServer;
 import dev.holdfast.operator.RealApiServer;
 import dev.holdfast.operator.certificates.CertificateRenewal.Purpose;
 import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
@@ -42,13 +43,15 @@ class WebhookCertificateTest {
     private static final Instant NOW = Instant.parse("2026-11-23T12:00:00Z");
 
     private final KubernetesClient client;
+    private final KubernetesClient operator;
     private final String namespace = "certificates-" + UUID.randomUUID();
-    private final Place place = new Place(namespace, "holdfast-webhook", namespace);
+    private final Place place = new Place(namespace, "holdfast-webhook", "holdfast");
     private final AtomicReference<Instant> now = new AtomicReference<>(NOW);
     private final InstantSource clock = now::get;
 
-    WebhookCertificateTest(KubernetesClient client) {
-        this.client = client;
+    WebhookCertificateTest(ApiServer server) {
+        this.client = server.client();
+        this.operator = server.operatorClient(namespace);
     }
 
     @BeforeEach
@@ -61,7 +64,7 @@ class WebhookCertificateTest {
         client.admissionRegistration()
                 .v1()
                 .mutatingWebhookConfigurations()
-                .withName(namespace)
+                .withName(place.configuration())
                 .delete();
     }
 
@@ -276,7 +279,7 @@ class WebhookCertificateTest {
     private void createConfiguration() {
         var configuration = new MutatingWebhookConfigurationBuilder()
                 .withNewMetadata()
-                .withName(namespace)
+                .withName(place.configuration())
                 .endMetadata();
         for (String name : List.of("inject.holdfast.dev", "other.holdfast.dev")) {
             configuration
@@ -299,7 +302,7 @@ class WebhookCertificateTest {
         return client.admissionRegistration()
                 .v1()
                 .mutatingWebhookConfigurations()
-                .withName(namespace)
+                .withName(place.configuration())
                 .require();
     }
 
@@ -328,7 +331,7 @@ class WebhookCertificateTest {
 
     private final class Replica {
         final List<ChainAndKey> pairs = Collections.synchronizedList(new ArrayList<>());
-        final WebhookCertificate certificates = new WebhookCertificate(client, place, clock, pairs::add);
+        final WebhookCertificate certificates = new WebhookCertificate(operator, place, clock, pairs::add);
 
         ChainAndKey served() {
             return pairs.getLast();

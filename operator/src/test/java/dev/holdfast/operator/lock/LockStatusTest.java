@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.holdfast.contract.LockFile;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus;
+import dev.holdfast.operator.ApiServer;
 import dev.holdfast.operator.RealApiServer;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.lock.clusters.AcrossClusters;
@@ -34,6 +35,12 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Tag("thorough")
 class LockStatusTest {
 
+    private final KubernetesClient operator;
+
+    LockStatusTest(ApiServer server) {
+        this.operator = server.operatorClient();
+    }
+
     /** A reconciliation may end after its lock was deleted and applied again. */
     @Test
     void aLaterLockOfTheSameNameDoesNotGetTheStatusOfTheOldOne(KubernetesClient client) {
@@ -41,11 +48,8 @@ class LockStatusTest {
         client.resource(old).delete();
         DistributedLock later = create(client);
 
-        assertThatThrownBy(() -> show(
-                        client,
-                        old,
-                        new LockNodes.Waiting("NodeSetMissing", "none"),
-                        LockHolders.of("late", List.of())))
+        assertThatThrownBy(() ->
+                        show(old, new LockNodes.Waiting("NodeSetMissing", "none"), LockHolders.of("late", List.of())))
                 .isInstanceOfSatisfying(
                         KubernetesClientException.class,
                         refused -> assertThat(refused.getCode()).isEqualTo(422));
@@ -57,10 +61,10 @@ class LockStatusTest {
     void anOutdatedCacheDoesNotReplaceANewerStatus(KubernetesClient client) {
         DistributedLock cached = create(client);
         LockHolders none = LockHolders.of("late", List.of());
-        assertThat(show(client, cached, new LockNodes.Waiting("NodeSetStarting", "newer"), none))
+        assertThat(show(cached, new LockNodes.Waiting("NodeSetStarting", "newer"), none))
                 .isTrue();
 
-        assertThat(show(client, cached, new LockNodes.Waiting("NodeSetMissing", "older"), none))
+        assertThat(show(cached, new LockNodes.Waiting("NodeSetMissing", "older"), none))
                 .isFalse();
 
         assertThat(client.resource(cached)
@@ -80,7 +84,7 @@ class LockStatusTest {
         List<Pod> pods =
                 IntStream.range(0, 5000).mapToObj(i -> pod(i, i < holders)).toList();
 
-        show(client, lock, new LockNodes.Waiting("NodeSetStarting", "starting"), LockHolders.of("late", pods));
+        show(lock, new LockNodes.Waiting("NodeSetStarting", "starting"), LockHolders.of("late", pods));
 
         DistributedLockStatus shown = client.resource(lock).get().getStatus();
         assertThat(shown.candidates()).isEqualTo(pods.size());
@@ -98,8 +102,7 @@ class LockStatusTest {
 
         LockHolders owners = LockHolders.of("late", pods);
         var division = new ShardMigration.Division(nodes, pods.size(), Optional.empty(), Duration.ZERO);
-        status(client)
-                .write(
+        status().write(
                         lock,
                         nodes,
                         owners,
@@ -133,7 +136,7 @@ class LockStatusTest {
                 true,
                 Optional.empty());
 
-        show(client, lock, new LockNodes.Ready(nodes, true, "all vote"), LockHolders.of("late", List.of(pod)));
+        show(lock, new LockNodes.Ready(nodes, true, "all vote"), LockHolders.of("late", List.of(pod)));
 
         assertThat(client.resource(lock)
                         .get()
@@ -151,17 +154,17 @@ class LockStatusTest {
         var lock = client.resource(create(client));
         LockNodes nodes = new LockNodes.Waiting("NodeSetStarting", "starting");
         Pod pod = pod(0, true);
-        show(client, lock.get(), nodes, LockHolders.of("late", List.of(pod)));
+        show(lock.get(), nodes, LockHolders.of("late", List.of(pod)));
         if (seesTheRestart) {
-            show(client, lock.get(), nodes, LockHolders.of("late", List.of()));
+            show(lock.get(), nodes, LockHolders.of("late", List.of()));
         }
 
         pod.getStatus().getConditions().getFirst().setLastTransitionTime("2026-01-01T00:10:00Z");
-        show(client, lock.get(), nodes, LockHolders.of("late", List.of(pod)));
+        show(lock.get(), nodes, LockHolders.of("late", List.of(pod)));
         assertThat(lock.get().getStatus().transitions()).isEqualTo(1);
 
         pod.getMetadata().getAnnotations().put("fencing-token.holdfast.dev/late", "1798237223000001");
-        show(client, lock.get(), nodes, LockHolders.of("late", List.of(pod)));
+        show(lock.get(), nodes, LockHolders.of("late", List.of(pod)));
         assertThat(lock.get().getStatus().transitions()).isEqualTo(2);
     }
 
@@ -173,10 +176,9 @@ class LockStatusTest {
                 .delete();
     }
 
-    private static boolean show(KubernetesClient client, DistributedLock lock, LockNodes nodes, LockHolders pods) {
+    private boolean show(DistributedLock lock, LockNodes nodes, LockHolders pods) {
         AcrossClusters across = oneCluster(lock, pods);
-        return status(client)
-                .write(
+        return status().write(
                         lock,
                         nodes,
                         pods,
@@ -189,8 +191,8 @@ class LockStatusTest {
         return AcrossClusters.of(lock, Optional.empty(), Optional.empty(), pods, Optional.empty());
     }
 
-    private static LockStatus status(KubernetesClient client) {
-        return new LockStatus(client, new EventRecorder(client, Clock.systemUTC()), Clock.systemUTC());
+    private LockStatus status() {
+        return new LockStatus(operator, new EventRecorder(operator, Clock.systemUTC()), Clock.systemUTC());
     }
 
     /** With the longest name that a pod can have. A holder has the slot of its number. */

@@ -6,6 +6,7 @@ import dev.holdfast.contract.LockFile;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockStatus;
+import dev.holdfast.operator.api.LeaseExpiryWait;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.LockNodes.Ready;
@@ -45,7 +46,7 @@ class NodeSetMigrationTest {
 
     private final AtomicLong nanos = new AtomicLong(Long.MAX_VALUE - 1);
     private final DistributedLock lock = new DistributedLock();
-    private NodeSetMigration migration = new NodeSetMigration(nanos::get);
+    private NodeSetMigration migration = new NodeSetMigration(new LeaseExpiryWait(nanos::get));
 
     NodeSetMigrationTest() {
         lock.getMetadata().setUid("lock");
@@ -87,7 +88,7 @@ class NodeSetMigrationTest {
         assertThat(check(copy)).isEqualTo(READY);
         assertThat(check(copy, waitingPod(AFTER))).isInstanceOf(Waiting.class);
         assertThat(check(copy)).isInstanceOf(Waiting.class);
-        migration = new NodeSetMigration(nanos::get);
+        migration = new NodeSetMigration(new LeaseExpiryWait(nanos::get));
         assertThat(check(copy)).isInstanceOf(Waiting.class);
     }
 
@@ -139,7 +140,7 @@ class NodeSetMigrationTest {
         assertThat(check(Optional.empty())).isInstanceOf(Waiting.class);
         nanos.addAndGet(Duration.ofMinutes(5).toNanos());
 
-        migration = new NodeSetMigration(nanos::get);
+        migration = new NodeSetMigration(new LeaseExpiryWait(nanos::get));
 
         assertThat(check(Optional.empty())).isInstanceOf(Waiting.class);
         nanos.addAndGet(Duration.ofMinutes(10).toNanos());

@@ -12,6 +12,7 @@ import dev.holdfast.contract.ShardReport;
 import dev.holdfast.contract.Sharing;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus;
+import dev.holdfast.operator.api.LeaseExpiryWait;
 import dev.holdfast.operator.lock.ShardMigration.Division;
 import dev.holdfast.operator.lock.clusters.SharingRules;
 import dev.holdfast.operator.lock.pods.LockHolders;
@@ -34,7 +35,7 @@ class ShardMigrationTest {
     private static final String DELETED = "";
 
     private final AtomicLong nanos = new AtomicLong(Long.MAX_VALUE - 1);
-    private ShardMigration migration = new ShardMigration(nanos::get);
+    private ShardMigration migration = new ShardMigration(new LeaseExpiryWait(nanos::get));
     private DistributedLock lock = ShardedPods.lock("{mode: Shards, shards: 32}");
     private Optional<Duration> recorded = Optional.of(Duration.ofSeconds(20));
     private LockNodes nodes = ready(Optional.empty());
@@ -126,7 +127,7 @@ class ShardMigrationTest {
     void aDeletedSecretGetsTheNumberOfTheStatusAgain() {
         Pod idle = running("a", AFTER_LOCK, "orders=16");
         check(SIXTEEN, idle);
-        migration = new ShardMigration(nanos::get);
+        migration = new ShardMigration(new LeaseExpiryWait(nanos::get));
 
         assertThat(check(DELETED, idle)).isEqualTo("16 ShardCountChanging");
     }
@@ -135,7 +136,7 @@ class ShardMigrationTest {
     void anotherModeWaitsForTheOldPodsAndTheLongestLeaseAlsoInAnotherReplica() {
         Pod fresh = starting("b", AFTER_LOCK, "orders=32");
         assertThat(check(DELETED, running("a", BEFORE_LOCK, ""), fresh)).isEqualTo("0 ModeChanging");
-        migration = new ShardMigration(nanos::get);
+        migration = new ShardMigration(new LeaseExpiryWait(nanos::get));
         assertThat(check(DELETED, fresh)).isEqualTo("0 ModeChanging");
 
         pass(63);

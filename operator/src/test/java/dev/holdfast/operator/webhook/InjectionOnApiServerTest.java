@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.holdfast.operator.ApiServer;
 import dev.holdfast.operator.RealApiServer;
 import dev.holdfast.operator.certificates.RestrictedNamespace;
 import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
@@ -68,16 +69,18 @@ class InjectionOnApiServerTest {
     private final List<String> counted = Collections.synchronizedList(new ArrayList<>());
     private final CompletableFuture<ChainAndKey> firstCertificate = new CompletableFuture<>();
     private final KubernetesClient client;
+    private final KubernetesClient operator;
     private final AdmissionHandler handler;
     private final WebhookServer server;
     private final WebhookCertificate certificates;
     private FakeAutoscaler autoscaler;
 
-    InjectionOnApiServerTest(KubernetesClient client) {
-        this.client = client;
+    InjectionOnApiServerTest(ApiServer apiServer) {
+        this.client = apiServer.client();
+        this.operator = apiServer.operatorClient();
         this.handler = new AdmissionHandler(
                 SETTINGS,
-                new ApiLookup(client, (_, _) -> false, () -> false, () -> false),
+                new ApiLookup(operator, (_, _) -> false, () -> false, () -> false),
                 (decision, reason) -> counted.add(decision + ' ' + reason));
         this.server = new WebhookServer(vertx, 0, handler);
         this.certificates = certificates();
@@ -351,7 +354,7 @@ class InjectionOnApiServerTest {
 
     private WebhookCertificate certificates() {
         return new WebhookCertificate(
-                client,
+                operator,
                 new WebhookCertificate.Place(OPERATOR_NAMESPACE, SERVICE, CONFIGURATION),
                 InstantSource.system(),
                 certificate -> {

@@ -110,6 +110,11 @@ final class LocalNodeFiles {
         return NodeUser.hash(salt + configuration + users + certificate);
     }
 
+    /** See {@link ProvidedAuthority#nearExpiry}. */
+    Optional<Instant> nearExpiry(Instant now) {
+        return authority.flatMap(it -> it.nearExpiry(now));
+    }
+
     private String certify(ProvidedAuthority signer, SecretStore store, Instant now) {
         NodeSetNames names = node.names();
         Optional<Secret> before = store.find(names.namespace(), names.certificates());

@@ -3,6 +3,7 @@ package dev.holdfast.operator.nodeset.clusters;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.operator.api.ApplyErrors;
+import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.nodeset.clusters.LocalNodeFiles.UnusableCredentialsException;
@@ -16,6 +17,7 @@ import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.apps.StatefulSet;
 import io.javaoperatorsdk.operator.api.reconciler.Context;
 import java.time.Clock;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 
@@ -25,6 +27,7 @@ public final class LocalNodes {
     private final String cluster;
     private final Clock wallClock;
     private final NodeObjects owned;
+    private final EventRecorder events;
     private final LocalNodeRestart restart;
 
     /**
@@ -38,10 +41,16 @@ public final class LocalNodes {
 
     /** @param cluster the name of this cluster; empty if it has none */
     public LocalNodes(
-            String cluster, Clock wallClock, NodeObjects owned, NodeClient nodes, NodeReplacement replacement) {
+            String cluster,
+            Clock wallClock,
+            NodeObjects owned,
+            NodeClient nodes,
+            NodeReplacement replacement,
+            EventRecorder events) {
         this.cluster = cluster;
         this.wallClock = wallClock;
         this.owned = owned;
+        this.events = events;
         this.restart = new LocalNodeRestart(nodes, replacement);
     }
 
@@ -60,6 +69,7 @@ public final class LocalNodes {
             Optional<String> defect = Optional.empty();
             try {
                 LocalNodeFiles files = LocalNodeFiles.of(node, login, wallClock.instant());
+                files.nearExpiry(wallClock.instant()).ifPresent(end -> warnOfExpiry(set, login, end));
                 errors.attempt("Secret", () -> files.write(store, wallClock.instant()))
                         .ifPresent(fingerprint -> errors.collect("StatefulSet", () -> run(node, fingerprint, context)));
             } catch (UnusableCredentialsException e) {
@@ -71,6 +81,15 @@ public final class LocalNodes {
                     find(context, StatefulSet.class, node.objectName()),
                     find(context, Pod.class, NodeSetNames.pod(node.objectName())));
         });
+    }
+
+    /** Kubernetes drops an Event after an hour, and the next reconciliation then records it again. */
+    private void warnOfExpiry(RedisNodeSet set, ExternalLogin login, Instant end) {
+        events.warning(
+                set,
+                "AuthorityExpiring",
+                Long.toString(end.getEpochSecond()),
+                "the CA in Secret " + login.name() + " expires at " + end + "; renew it in all clusters before then");
     }
 
     private void run(LocalNode node, String fingerprint, Context<RedisNodeSet> context) {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec;
+import dev.holdfast.operator.ApiServer;
 import dev.holdfast.operator.RealApiServer;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.EventRecorder;
@@ -33,14 +34,14 @@ class HandoverCallsTest {
     private final List<String> calls = Collections.synchronizedList(new ArrayList<>());
 
     @Test
-    void eachOwnerIsReadOnceForAllHolders(KubernetesClient given) {
+    void eachOwnerIsReadOnceForAllHolders(ApiServer server) {
         List<Pod> pods = IntStream.range(0, 10)
                 .mapToObj(slot -> holder(slot, slot < 5 ? "old" : "new"))
                 .toList();
         DistributedLock lock = new DistributedLock();
         lock.setSpec(Serialization.unmarshal("exposure: {readinessGate: Holder}", DistributedLockSpec.class));
 
-        try (KubernetesClient client = recording(given)) {
+        try (KubernetesClient client = recording(server.operatorClient())) {
             Clock clock = Clock.systemUTC();
             Handover handover = new Handover(
                     client, new PodPatches(client, clock), new EventRecorder(client, clock), _ -> Cordon.NONE, clock);

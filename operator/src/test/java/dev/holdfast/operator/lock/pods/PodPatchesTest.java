@@ -3,6 +3,7 @@ package dev.holdfast.operator.lock.pods;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.contract.PodContract;
+import dev.holdfast.operator.ApiServer;
 import dev.holdfast.operator.RealApiServer;
 import io.fabric8.kubernetes.api.model.NamespaceBuilder;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -21,9 +22,9 @@ class PodPatchesTest {
     private final KubernetesClient client;
     private final PodPatches patches;
 
-    PodPatchesTest(KubernetesClient client) {
-        this.client = client;
-        this.patches = new PodPatches(client, Clock.systemUTC());
+    PodPatchesTest(ApiServer server) {
+        this.client = server.client();
+        this.patches = new PodPatches(server.operatorClient(), Clock.systemUTC());
         client.resource(new NamespaceBuilder()
                         .withNewMetadata()
                         .withName(NAMESPACE)

@@ -1,0 +1,58 @@
+package dev.holdfast.operator.api;
+
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.RedisNodeSet;
+import io.fabric8.kubernetes.api.model.HasMetadata;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+
+/**
+ * The right that the operator needs to adopt the {@linkplain Orphans orphans} of one resource on OpenShift. Only a user who may
+ * delete an object may change its owner there. RBAC limits that right only by names, which the chart cannot know.
+ *
+ * @param kinds as kubectl takes them
+ */
+public record AdoptionRight(HasMetadata owner, String kinds, List<String> names, String operatorNamespace) {
+
+    public static AdoptionRight of(DistributedLock lock, String operatorNamespace) {
+        return new AdoptionRight(
+                lock,
+                "secrets",
+                List.of(PodContract.lockObject(lock.getMetadata().getName())),
+                operatorNamespace);
+    }
+
+    public static AdoptionRight of(RedisNodeSet set, String operatorNamespace) {
+        NodeSetNames names = NodeSetNames.of(set);
+        Stream<String> nodes =
+                IntStream.range(0, NodeSetNames.addresses(set).size()).mapToObj(names::node);
+        Stream<String> others =
+                Stream.of(names.all(), names.nodeFiles(), names.backup(), names.credentials(), names.certificates());
+        return new AdoptionRight(
+                set,
+                "secrets,statefulsets.apps,poddisruptionbudgets.policy,networkpolicies.networking.k8s.io",
+                Stream.concat(others, nodes).toList(),
+                operatorNamespace);
+    }
+
+    /** The admission plugin OwnerReferencesPermissionEnforcement gives no reason but its sentence. */
+    static boolean isMissingIn(String refusal) {
+        return refusal.contains("cannot set an ownerRef on a resource you can't delete");
+    }
+
+    /** To delete the objects would lose passwords and votes, and an owner that is set by hand would admit pods too early. */
+    String advice() {
+        String create = "kubectl -n " + owner.getMetadata().getNamespace() + " create ";
+        String role = "holdfast-adopt-" + owner.getSingular() + '-'
+                + owner.getMetadata().getName();
+        return "this cluster lets the operator adopt only objects that it may delete; it deletes nothing, and this command"
+                + " grants the right for these names alone: "
+                + create + "role " + role + " --verb=delete --resource=" + kinds
+                + names.stream().map(name -> " --resource-name=" + name).collect(Collectors.joining())
+                + " && " + create + "rolebinding " + role + " --role=" + role
+                + " --serviceaccount=" + operatorNamespace + ":holdfast-operator";
+    }
+}

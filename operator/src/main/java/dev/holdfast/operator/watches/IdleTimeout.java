@@ -1,0 +1,60 @@
+package dev.holdfast.operator.watches;
+
+import java.net.http.HttpTimeoutException;
+import java.time.Duration;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+
+/**
+ * Fails a connection on which nothing has arrived for about ten seconds, and twelve at most. It counts its own periods, so a
+ * pause of this process fails no connection. Thread-safe.
+ */
+final class IdleTimeout {
+
+    /** Each period is up to a quarter shorter, so that the watches neither ping nor reconnect together. */
+    private static final Duration PERIOD = Duration.ofSeconds(2);
+
+    private static final int SILENT_PERIODS = 6;
+
+    private final AtomicInteger silentPeriods = new AtomicInteger();
+    private final CountDownLatch stopped = new CountDownLatch(1);
+
+    void start(Runnable eachPeriod, Consumer<HttpTimeoutException> onTimeout) {
+        Thread.ofVirtual().name("idle-timeout").start(() -> {
+            try {
+                while (!stopped.await(nextPeriod(), TimeUnit.NANOSECONDS)) {
+                    if (silentPeriods.incrementAndGet() < SILENT_PERIODS) {
+                        eachPeriod.run();
+                    } else if (stop()) {
+                        onTimeout.accept(new HttpTimeoutException("the API server has gone silent on this connection"));
+                    }
+                }
+            } catch (InterruptedException _) {
+                Thread.currentThread().interrupt();
+            }
+        });
+    }
+
+    private static long nextPeriod() {
+        return ThreadLocalRandom.current().nextLong(PERIOD.toNanos() * 3 / 4, PERIOD.toNanos());
+    }
+
+    /** Something has arrived. */
+    void reset() {
+        silentPeriods.set(0);
+    }
+
+    /** Returns true only for the first call, and false after the timeout. */
+    synchronized boolean stop() {
+        boolean wasRunning = isRunning();
+        stopped.countDown();
+        return wasRunning;
+    }
+
+    boolean isRunning() {
+        return stopped.getCount() > 0;
+    }
+}

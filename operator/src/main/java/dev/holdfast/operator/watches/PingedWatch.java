@@ -1,0 +1,96 @@
+package dev.holdfast.operator.watches;
+
+import java.net.HttpURLConnection;
+import java.net.URI;
+import java.net.http.WebSocket;
+import java.net.http.WebSocketHandshakeException;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Pings the WebSocket of a watch, and fails it if the API server is silent. The informer then resumes at its last version,
+ * without a list. A busy API server still sends pongs, because they need neither etcd nor a place in its queues.
+ */
+public final class PingedWatch implements WebSocket.Listener {
+
+    /** Fabric8 sets none for the first handshake of a watch. */
+    public static final Duration HANDSHAKE_TIMEOUT = Duration.ofSeconds(30);
+
+    private final Watches watches;
+    private final String path;
+    private final WebSocket.Listener reader;
+    private final IdleTimeout idle = new IdleTimeout();
+    private volatile Watches.@Nullable Watch watch;
+
+    private PingedWatch(Watches watches, String path, WebSocket.Listener reader) {
+        this.watches = watches;
+        this.path = path;
+        this.reader = reader;
+    }
+
+    public static CompletableFuture<WebSocket> open(
+            WebSocket.Builder builder, URI uri, WebSocket.Listener reader, Watches watches) {
+        return builder.buildAsync(uri, new PingedWatch(watches, uri.getPath(), reader))
+                .whenComplete((_, failure) -> {
+                    if (failure != null
+                            && failure.getCause() instanceof WebSocketHandshakeException refusal
+                            && refusal.getResponse().statusCode() == HttpURLConnection.HTTP_FORBIDDEN) {
+                        watches.onForbidden(uri.getPath());
+                    }
+                });
+    }
+
+    @Override
+    public void onOpen(WebSocket socket) {
+        watch = watches.add(path, () -> idle.isRunning() && !socket.isOutputClosed(), () -> ping(socket));
+        reader.onOpen(socket);
+        idle.start(() -> ping(socket), timeout -> {
+            socket.abort();
+            reader.onError(socket, timeout);
+        });
+    }
+
+    /** The pong repeats the time. A ping that cannot be sent only lets the timeout come. */
+    private void ping(WebSocket socket) {
+        var _ = socket.sendPing(ByteBuffer.allocate(Long.BYTES).putLong(0, watches.now()));
+    }
+
+    /** The informer requests one message at a time, so it has read all earlier events by now. */
+    @Override
+    public @Nullable CompletionStage<?> onPong(WebSocket socket, ByteBuffer message) {
+        idle.reset();
+        if (message.remaining() == Long.BYTES) {
+            Objects.requireNonNull(watch).confirm(message.getLong());
+        }
+        socket.request(1);
+        return null;
+    }
+
+    @Override
+    public @Nullable CompletionStage<?> onText(WebSocket socket, CharSequence part, boolean isLast) {
+        idle.reset();
+        return reader.onText(socket, part, isLast);
+    }
+
+    @Override
+    public @Nullable CompletionStage<?> onBinary(WebSocket socket, ByteBuffer part, boolean isLast) {
+        idle.reset();
+        return reader.onBinary(socket, part, isLast);
+    }
+
+    @Override
+    public @Nullable CompletionStage<?> onClose(WebSocket socket, int status, String reason) {
+        return idle.stop() ? reader.onClose(socket, status, reason) : null;
+    }
+
+    @Override
+    public void onError(WebSocket socket, Throwable failure) {
+        if (idle.stop()) {
+            reader.onError(socket, failure);
+        }
+    }
+}

@@ -1,0 +1,154 @@
+package dev.holdfast.operator;
+
+import static dev.holdfast.operator.TestNamespace.SOON;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.holdfast.redlock.redis.CutProxy;
+import dev.holdfast.redlock.redis.NodeSet.Endpoint;
+import io.fabric8.kubernetes.client.http.Interceptor;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Replica processes behind a proxy that forgets its connections, as a load balancer or a NAT does. */
+@Tag("slice-operator")
+@ExtendWith(RealApiServer.class)
+class SilentConnectionsTest {
+
+    /** Fabric8 alone renews a watch after five minutes at the earliest. */
+    private static final Duration TIMEOUT = Duration.ofSeconds(60);
+
+    private final ApiServer server;
+    private final Path directory;
+    private final Chart chart = Chart.render();
+    private final TestNamespace namespace;
+    private final CutProxy proxy;
+    private final List<OperatorProcess> replicas = new ArrayList<>();
+
+    SilentConnectionsTest(ApiServer server, @TempDir Path directory) throws IOException {
+        this.server = server;
+        this.directory = directory;
+        this.proxy = new CutProxy(
+                new Endpoint("127.0.0.1", server.client().getMasterUrl().getPort()));
+        this.namespace = TestNamespace.create(server.client());
+        chart.install(server.client());
+        namespace.createLock("payments", "{nodeSet: absent, exposure: {service: {ports: [{port: 80}]}}}");
+        namespace.pods().create("app-1", "10.1.1.1", "payments");
+        namespace.pods().create("app-2", "10.1.1.2", "payments");
+        namespace.pods().hold("app-1", "payments", 100);
+    }
+
+    @AfterEach
+    void stop() throws IOException {
+        replicas.forEach(OperatorProcess::close);
+        proxy.close();
+        chart.uninstall(server.client());
+    }
+
+    @Test
+    void aLeaderSaysThatItIsBlindAndResumesItsWatchesWithoutAList() throws Exception {
+        OperatorProcess leader = start("https://" + proxy.endpoint());
+        awaitEndpoint("10.1.1.1");
+        namespace.awaitHolder("payments", "app-1:100");
+        Instant forgotten = Instant.now();
+
+        proxy.forget();
+        namespace.pods().hold("app-2", "payments", 200);
+
+        await().atMost(SOON).until(() -> !hasCurrentCaches(leader));
+        awaitEndpoint("10.1.1.2");
+        assertThat(hasCurrentCaches(leader)).isTrue();
+        assertThat(leader.log()).doesNotContain("stopped reconciling");
+        assertThat(server.audit().callsOfAgent(namespace.name()))
+                .filteredOn(call -> call.at().isAfter(forgotten))
+                .extracting(ApiCall::verb)
+                .contains("patch")
+                .doesNotContain("list");
+    }
+
+    @Test
+    void aStandbyThatWinsTheLeaseWithDeadWatchesWaitsForThem() throws Exception {
+        OperatorProcess leader = start(server.client().getMasterUrl().toString());
+        awaitEndpoint("10.1.1.1");
+        OperatorProcess standby = start("https://" + proxy.endpoint());
+
+        proxy.forget();
+        namespace.pods().hold("app-2", "payments", 200);
+        awaitEndpoint("10.1.1.2");
+        leader.kill();
+        server.client()
+                .leases()
+                .inNamespace(Chart.NAMESPACE)
+                .withName(LeaderElection.LEASE)
+                .delete();
+
+        await().atMost(SOON).until(() -> !hasCurrentCaches(standby));
+        assertThat(await().atMost(TIMEOUT).until(standby::metrics, it -> it.contains("holdfast_operator_leading 1.0")))
+                .contains("holdfast_operator_caches_current 1.0");
+        namespace.pods().hold("app-1", "payments", 300);
+        awaitEndpoint("10.1.1.1");
+    }
+
+    /** An informer uses plain HTTP after its first WebSocket has failed. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void quietWatchesStayCurrentAndSilentOnesHoldReconciliationsBack(boolean isPlainHttp) {
+        var config = server.operatorConfig(Chart.NAMESPACE)
+                .withMasterUrl("https://" + proxy.endpoint())
+                .withOnlyHttpWatches(isPlainHttp)
+                .withRequestTimeout(2000);
+        try (Loops loops = Loops.start(server, namespace, config, new Interceptor() {})) {
+            awaitEndpoint("10.1.1.1");
+            await().during(Duration.ofSeconds(7)).atMost(SOON).until(loops.reconciliation::hasCurrentCaches);
+
+            proxy.forget();
+            await().atMost(SOON).until(() -> !loops.reconciliation.hasCurrentCaches());
+            List<Boolean> sawCurrentCaches = new CopyOnWriteArrayList<>();
+            loops.reconciliation.threads.executor.execute(
+                    () -> sawCurrentCaches.add(loops.reconciliation.hasCurrentCaches()));
+
+            await().atMost(TIMEOUT).until(() -> !sawCurrentCaches.isEmpty());
+            assertThat(sawCurrentCaches).containsExactly(true);
+        }
+    }
+
+    private OperatorProcess start(String apiServer) throws IOException {
+        OperatorProcess replica = OperatorProcess.start(
+                server,
+                directory,
+                "holdfast-operator-" + replicas.size(),
+                Map.of(
+                        "KUBERNETES_MASTER",
+                        apiServer,
+                        "KUBERNETES_USER_AGENT",
+                        namespace.name(),
+                        "HOLDFAST_WATCH_NAMESPACES",
+                        namespace.name()));
+        replicas.add(replica);
+        await().atMost(TIMEOUT)
+                .untilAsserted(() ->
+                        assertThat(hasCurrentCaches(replica)).as(replica.log()).isTrue());
+        return replica;
+    }
+
+    private static boolean hasCurrentCaches(OperatorProcess replica) {
+        return replica.metrics().contains("holdfast_operator_caches_current 1.0");
+    }
+
+    private void awaitEndpoint(String address) {
+        await().atMost(TIMEOUT).until(() -> namespace.endpoints("payments"), List.of(address)::equals);
+    }
+}
