@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,6 +24,9 @@ const (
 	mostLateResponses = 3
 	mostKeys          = 16 // of one call
 )
+
+// With it, the sidecar ends the waiting requests of a frozen process.
+var pidHeader = http.Header{"Holdfast-Pid": {strconv.Itoa(os.Getpid())}}
 
 // An Option changes how keys are acquired.
 type Option func(*keyRequest)
@@ -332,5 +336,5 @@ func (c *Client) sendWhileAlive(ctx context.Context, wait time.Duration, k keyRe
 			}
 		}
 	}).Stop()
-	return c.send(ctx, request{method: http.MethodPost, path: k.path, body: k})
+	return c.send(ctx, request{method: http.MethodPost, path: k.path, body: k, header: pidHeader})
 }

@@ -21,6 +21,8 @@ const (
 	reservedKeys   = 100  // for tries, and for the further keys of holders
 	callsPerKey    = 4
 	groupsPerKey   = 32
+	extraPlaces    = 256 // of all lines together, beyond the first one of each
+	groupPlaces    = 64  // of those, only for groups, which may otherwise wait for a key that they do not need
 	mostInFlight   = 64
 	mostCancelling = 4
 )
@@ -37,6 +39,7 @@ type queue struct {
 	used             int // keys that are held or requested
 	wanted           int // those, and the keys that wait for room
 	cancelling       int // requests
+	extra            int // places that lines have taken
 	urgent, ordinary list.List
 }
 
@@ -63,6 +66,7 @@ type line struct {
 
 	// The mutex of the queue guards these fields.
 	calls            int
+	extra, closed    int     // places that it has taken, and that it may still take
 	refusal, failure outcome // the latest ones
 }
 
@@ -164,11 +168,21 @@ func (q *queue) wait(ctx context.Context, k keyRequest, call func() outcome) (o 
 func (q *queue) join(id lineID, size int) *line {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.lines[id] == nil {
-		q.lines[id] = &line{id: id, sent: make(chan struct{}, size)}
+	l := q.lines[id]
+	if l == nil {
+		l = &line{id: id, sent: make(chan struct{}, size)}
+		q.lines[id] = l
+		// Requests that wait must not fill the pod, so their line begins with one place.
+		for ; id.kind != "first" && id.kind != "expired" && l.closed < size-1; l.closed++ {
+			l.sent <- struct{}{}
+		}
 	}
-	q.lines[id].calls++
-	return q.lines[id]
+	hasRoom := q.extra < extraPlaces-groupPlaces || (id.kind == "group" && q.extra < extraPlaces)
+	if l.calls++; l.calls > 1+l.extra && l.closed > 0 && hasRoom {
+		l.extra, l.closed, q.extra = l.extra+1, l.closed-1, q.extra+1
+		l.exit()
+	}
+	return l
 }
 
 func (q *queue) leave(l *line) {
@@ -176,6 +190,7 @@ func (q *queue) leave(l *line) {
 	defer q.mu.Unlock()
 	if l.calls--; l.calls == 0 {
 		delete(q.lines, l.id)
+		q.extra -= l.extra
 	}
 }
 

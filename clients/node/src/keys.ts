@@ -15,6 +15,8 @@ const CALLS_PER_KEY = 4;
 const GROUPS_PER_KEY = 32;
 const MOST_IN_FLIGHT = 64;
 const CANCEL = { "Holdfast-Cancel": "true" };
+/** With it, the sidecar ends the waiting requests of a frozen process. */
+const PID = { "Holdfast-Pid": String(process.pid) };
 
 type KeyWork<T> = (term: Term, response: Response) => T | PromiseLike<T>;
 type HeldKeys = { ids: string[]; term: Term }[];
@@ -124,8 +126,8 @@ export class KeyCall {
   }
 
   /** Calls of different kinds never wait behind each other. */
-  #join(kind: string, id: string, size: number): Line {
-    return this.#queue.join(`${kind} ${String(this.#isNested)} ${id}`, size);
+  #join(kind: string, id: string, size: number, most = size): Line {
+    return this.#queue.join(`${kind} ${String(this.#isNested)} ${id}`, size, most, kind === "group");
   }
 
   /** Returns nothing if the call's wait ends before it is sent. */
@@ -133,7 +135,7 @@ export class KeyCall {
     const { waitMs = 0, signal } = options;
     const watches = waitMs === 0 && !this.#keys;
     // In sorted order, groups never wait in a cycle.
-    const lines = [...this.#ids].sort().map((id) => (this.#keys ? this.#join("group", id, GROUPS_PER_KEY) : this.#join(watches ? "watch" : "wait", id, CALLS_PER_KEY)));
+    const lines = [...this.#ids].sort().map((id) => (this.#keys ? this.#join("group", id, 1, GROUPS_PER_KEY) : this.#join(watches ? "watch" : "wait", id, 1, CALLS_PER_KEY)));
     const entered: Line[] = [];
     try {
       for (const line of lines) {
@@ -293,7 +295,7 @@ export class KeyCall {
 
   /** Waits as long as the sidecar lives, because lockDelay may add minutes to the wait. */
   #send(body: object, waitMs: number, signal?: AbortSignal): Promise<Response> {
-    return this.#sidecar.send(["POST", this.#path, body], waitMs + PING_MS, signal, true);
+    return this.#sidecar.send(["POST", this.#path, body, PID], waitMs + PING_MS, signal, true);
   }
 
   /**

@@ -8,6 +8,10 @@ import { Sleeper } from "./sleeper.js";
 const POD_KEYS = 1000;
 /** For tries, and for the further keys of holders. */
 const RESERVED_KEYS = 100;
+/** Of all lines together, beyond those with which they begin. */
+const EXTRA_PLACES = 256;
+/** Of those, only for groups, which may otherwise wait for a key that they do not need. */
+const GROUP_PLACES = 64;
 const MOST_CANCELLING = 4;
 const LONGEST_SLEEP_MS = 3_600_000;
 
@@ -27,6 +31,7 @@ async function awaitRemoval(queue: Set<Sleeper> | Map<Sleeper, number>, sleeper:
 /** The calls of one kind for one key, of which a few are at the sidecar. */
 export class Line {
   calls = 0;
+  extraPlaces = 0;
   refusal: Outcome | undefined;
   failure: Outcome | undefined;
   readonly #waiting = new Set<Sleeper>();
@@ -69,6 +74,7 @@ export class Queue {
   /** Those, and the keys that wait for room. */
   #wanted = 0;
   #cancelling = 0;
+  #extraPlaces = 0;
 
   static of(url: string): Queue {
     let queue = Queue.#byUrl.get(url);
@@ -76,16 +82,22 @@ export class Queue {
     return queue;
   }
 
-  /** Call `leave` afterwards. */
-  join(id: string, size: number): Line {
+  /** The line begins with `size` places, and grows to `most` while extra places are left. Call `leave` afterwards. */
+  join(id: string, size: number, most: number, isGroup: boolean): Line {
     let line = this.#lines.get(id);
     if (!line) this.#lines.set(id, (line = new Line(id, size)));
-    line.calls++;
+    if (size + line.extraPlaces < Math.min(++line.calls, most) && this.#extraPlaces < EXTRA_PLACES - (isGroup ? 0 : GROUP_PLACES)) {
+      this.#extraPlaces++;
+      line.extraPlaces++;
+      line.exit();
+    }
     return line;
   }
 
   leave(line: Line): void {
-    if (--line.calls === 0) this.#lines.delete(line.id);
+    if (--line.calls > 0) return;
+    this.#lines.delete(line.id);
+    this.#extraPlaces -= line.extraPlaces;
   }
 
   /** Waits for room among the pod's keys. Call `free` afterwards, unless this rejects. */

@@ -116,16 +116,16 @@ class KeyCall:
         self._watches, self._skips_wait = not self._wait and "keys" not in self._body, False
         return await self._wait_in_lines() or await self._after_wait(expired)
 
-    def _line(self, kind: str, key: object, size: int) -> Line:
+    def _line(self, kind: str, key: object, size: int, most: int = 0) -> Line:
         """Calls of different kinds never wait behind each other."""
-        return self._queue.line((kind, self._is_nested, key), size)
+        return self._queue.line((kind, self._is_nested, key), size, most or size)
 
     async def _wait_in_lines(self) -> Term | None:
         """Returns None if the call's wait ends before it is sent."""
         if "keys" in self._body:  # In sorted order, groups never wait in a cycle.
-            lines = [self._line("group", key, _GROUPS_PER_KEY) for key in sorted(set(self._ids))]
+            lines = [self._line("group", key, 1, _GROUPS_PER_KEY) for key in sorted(set(self._ids))]
         else:
-            lines = [self._line("watch" if self._watches else "wait", self._ids[0], _CALLS_PER_KEY)]
+            lines = [self._line("watch" if self._watches else "wait", self._ids[0], 1, _CALLS_PER_KEY)]
         try:
             for line in lines:
                 if not await line.enter(self._ticket, math.inf if self._watches else self._begun + self._wait):
@@ -262,7 +262,9 @@ class KeyCall:
         wait = step or ({"waitFor": "vanished"} if watches else {"wait": f"{math.ceil(left * 1000)}ms"})
         self._body["requestId"] = os.urandom(16).hex()
         self._pending = self._body | wait
-        return await self._sidecar.send(Request("POST", self._path, self._pending), left + PING_TIMEOUT, waits=True)
+        # With the header, the sidecar ends the waiting requests of a frozen process.
+        request = Request("POST", self._path, self._pending, f"Holdfast-Pid: {os.getpid()}\r\n")
+        return await self._sidecar.send(request, left + PING_TIMEOUT, waits=True)
 
     async def _find_lease(self, original: Json) -> Response:
         """Returns the lease of a request whose response did not arrive, without waiting again.

@@ -23,6 +23,8 @@ from ._sidecar import RETRY_DELAY, TIMEOUT, Response, Sidecar
 
 _POD_KEYS = 1000  # The sidecar holds or awaits no more.
 _RESERVED_KEYS = 100  # For tries, and for the further keys of holders.
+_EXTRA_PLACES = 256  # Of all lines together, beyond those with which they begin.
+_GROUP_PLACES = 64  # Of those, only for groups, which may otherwise wait for a key that they do not need.
 _MOST_CANCELLING = 4
 _random = random.SystemRandom()
 
@@ -78,24 +80,38 @@ def _first(tickets: Tickets, count: int) -> list[Ticket]:
 class Line:
     """The calls of one kind for one key, of which the first few are at the sidecar."""
 
-    def __init__(self, size: int) -> None:
+    def __init__(self, size: int, most: int, extra_places: "dict[Line, int]") -> None:
         self.refusal: Outcome | None = None
         self.failure: Outcome | None = None
         self._size = size
+        self._most = most
+        self._extra_places = extra_places
         self._tickets: Tickets = OrderedDict()
 
     async def enter(self, ticket: Ticket, until: float) -> bool:
         """Returns whether the call has reached the front in time. Call ``exit`` in any case."""
         self._tickets[ticket] = None
-        return len(self._tickets) <= self._size or await ticket.wait(
-            lambda: ticket in _first(self._tickets, self._size), until
+        extra, limit = self._extra_places, _EXTRA_PLACES - (0 if ticket.keys > 1 else _GROUP_PLACES)
+        if self._places() < min(len(self._tickets), self._most) and sum(extra.copy().values()) < limit:
+            extra[self] = min(extra.get(self, 0) + 1, self._most - self._size)
+            self._wake()
+        return len(self._tickets) <= self._places() or await ticket.wait(
+            lambda: ticket in _first(self._tickets, self._places()), until
         )
 
     def exit(self, ticket: Ticket) -> None:
         self._tickets.pop(ticket, None)
         if self._tickets:
-            for each in _first(self._tickets, self._size):
-                each.wake()
+            self._wake()
+        else:
+            self._extra_places.pop(self, None)
+
+    def _places(self) -> int:
+        return self._size + self._extra_places.get(self, 0)
+
+    def _wake(self) -> None:
+        for each in _first(self._tickets, self._places()):
+            each.wake()
 
 
 class Queue:
@@ -104,15 +120,16 @@ class Queue:
     def __init__(self) -> None:
         self.asking: set[Ticket] = set()  # The calls that have room, and no outcome yet.
         self._lines: WeakValueDictionary[Hashable, Line] = WeakValueDictionary()
+        self._extra_places: dict[Line, int] = {}
         self._used: dict[Ticket, int] = {}  # The keys that are held or requested.
         self._wanted: dict[Ticket, int] = {}  # Those, and the keys that wait for room.
         self._cancelling: set[Ticket] = set()
         self._urgent: Tickets = OrderedDict()
         self._ordinary: Tickets = OrderedDict()
 
-    def line(self, name: Hashable, size: int) -> Line:
-        """A line lasts while a call refers to it."""
-        return self._lines.setdefault(name, Line(size))
+    def line(self, name: Hashable, size: int, most: int) -> Line:
+        """A line lasts while a call refers to it. It grows from ``size`` places to ``most`` while any are left."""
+        return self._lines.setdefault(name, Line(size, most, self._extra_places))
 
     async def reserve(self, ticket: Ticket, until: float, *, is_urgent: bool) -> None:
         """Waits for room among the pod's keys. Call ``free`` in any case."""

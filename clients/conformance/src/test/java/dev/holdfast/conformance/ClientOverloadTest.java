@@ -74,6 +74,90 @@ class ClientOverloadTest extends Scenarios {
         });
     }
 
+    /** Without a limit for all queues, these calls would request 1,024 keys. The languages take turns, because they share the pod. */
+    @Test
+    void waitersForManyKeysBlockNoOtherKey() {
+        Semaphore pod = new Semaphore(1);
+        bed.run(each -> {
+            pod.acquire();
+            try {
+                String hot = each.name() + "-hot";
+                List<Call> holders = calls(16, i -> call(each.b(), "key", "hold", LONG, hot + i));
+                holders.forEach(holder -> holder.await("start", 1));
+                List<String> sent = requests(each, hot);
+                List<Call> waiters =
+                        calls(512, i -> call(each.a(), "keys", "return", LONGEST, hot + i % 16, each.name() + i));
+                await().atMost(LONG)
+                        .during(Duration.ofSeconds(1))
+                        .until(
+                                () -> sent.stream()
+                                        .filter(body -> !body.contains("\"0ms\""))
+                                        .count(),
+                                count -> count >= 16 + 256);
+
+                assertThat(call(each.a(), "key", "return", ZERO, each.name()).result())
+                        .isEqualTo("ok");
+
+                holders.forEach(Call::cancel);
+                assertThat(waiters).allMatch(waiter -> waiter.result().equals("ok"));
+            } finally {
+                pod.release();
+            }
+        });
+    }
+
+    @Test
+    void waitersForSingleKeysLeavePlacesForGroups() {
+        Semaphore pod = new Semaphore(1);
+        bed.run(each -> {
+            pod.acquire();
+            try {
+                String hot = each.name() + "-hot";
+                List<Call> holders = calls(90, i -> call(each.b(), "key", "hold", LONG, hot + i));
+                holders.forEach(holder -> holder.await("start", 1));
+                List<String> sent = requests(each, hot);
+                List<Call> waiters = calls(360, i -> call(each.a(), "key", "return", LONGEST, hot + i % 90));
+                String shared = each.name() + "-z";
+                await().atMost(LONG).during(Duration.ofSeconds(1)).until(() -> sent.size() >= 90 + 192);
+                call(each.a(), "keys", "return", LONGEST, hot + 0, shared);
+                await().atMost(LONG).until(() -> sent.stream().anyMatch(body -> body.contains(shared)));
+
+                assertThat(call(each.a(), "keys", "return", LONGEST, each.name(), shared)
+                                .result())
+                        .isEqualTo("ok");
+
+                holders.forEach(Call::cancel);
+                assertThat(waiters).allMatch(waiter -> waiter.result().equals("ok"));
+            } finally {
+                pod.release();
+            }
+        });
+    }
+
+    /** Otherwise its four requests would get the key in turn, each for a lease. */
+    @ParameterizedTest
+    @ValueSource(strings = {"key", "keys"})
+    void frozenProcessBlocksAKeyOnlyOnce(String kind) {
+        bed.run(each -> {
+            Call holder = each.inB("key", "hold", LONG, "hot");
+            holder.await("start", 1);
+            List<Call> frozen = calls(4, _ -> each.inA(kind, "return", LONGEST, "hot"));
+            await().atMost(LONG).until(() -> waiters(each.lock("key")) == 4);
+            int before = expiredLeases(each.lock("key"));
+
+            each.a().signal("STOP");
+            try {
+                holder.cancel();
+                await().atMost(LONG).until(() -> waiters(each.lock("key")) == 0);
+                assertThat(each.inB("key", "return", LONG, "hot").result()).isEqualTo("ok");
+                assertThat(expiredLeases(each.lock("key"))).isEqualTo(before + 1);
+            } finally {
+                each.a().signal("CONT");
+            }
+            assertThat(frozen).allMatch(call -> call.result().equals("ok"));
+        });
+    }
+
     @Test
     void callsWhoseWaitEndsInTheQueueLearnThatTheKeyIsHeld() {
         bed.run(each -> {
@@ -230,7 +314,14 @@ class ClientOverloadTest extends Scenarios {
     }
 
     private int waiters(String lock) throws Exception {
-        String name = "holdfast_lock_waiters{lock=\"" + lock + "\"} ";
+        return metric("holdfast_lock_waiters{lock=\"" + lock + "\"} ");
+    }
+
+    private int expiredLeases(String lock) throws Exception {
+        return metric("holdfast_lock_leases_ended_total{lock=\"" + lock + "\",reason=\"expired\"} ");
+    }
+
+    private int metric(String name) throws Exception {
         return bed.a
                 .metrics()
                 .lines()

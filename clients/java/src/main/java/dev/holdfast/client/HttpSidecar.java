@@ -157,6 +157,8 @@ final class HttpSidecar implements Sidecar {
             case 409 -> body.has("holder") ? notHeld(body) : new Answer.KnownRequest();
             default -> null;
         };
+        // With it, the sidecar ends the waiting requests of a frozen process.
+        request.header("Holdfast-Pid", Long.toString(ProcessHandle.current().pid()));
         if (wait.cancels()) {
             request.header("Holdfast-Cancel", "true");
         }

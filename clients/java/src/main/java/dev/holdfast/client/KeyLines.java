@@ -14,20 +14,27 @@ import org.jspecify.annotations.Nullable;
  */
 final class KeyLines {
 
+    /** So many extra places are only for groups, which may otherwise wait for a key that they do not need. */
+    private static final int GROUP_PLACES = 64;
+
     /** Calls of different kinds never wait behind each other. */
     enum Kind {
-        WAIT(4),
-        WATCH(4),
-        GROUP(32),
-        EXPIRED(4),
+        WAIT(1, 4),
+        WATCH(1, 4),
+        GROUP(1, 32),
+        EXPIRED(4, 4),
         /** For all keys together. */
-        FIRST(64);
+        FIRST(64, 64);
 
         /** How many of its calls for one key may be at the sidecar. */
         final int size;
 
-        Kind(int size) {
+        /** The same while extra places are left. */
+        final int most;
+
+        Kind(int size, int most) {
             this.size = size;
+            this.most = most;
         }
     }
 
@@ -45,11 +52,20 @@ final class KeyLines {
 
     private final Map<Id, Line> lines = new ConcurrentHashMap<>();
 
+    /** All lines share these, so that requests that wait do not fill the pod. */
+    private final Semaphore extraPlaces = new Semaphore(256);
+
     /** The caller must close the line once. */
     Line join(Id id) {
         return lines.compute(id, (same, present) -> {
             Line line = present == null ? new Line(id) : present;
             line.calls++;
+            if (id.kind.size + line.extra < Math.min(line.calls, id.kind.most)
+                    && (id.kind == Kind.GROUP || extraPlaces.availablePermits() > GROUP_PLACES)
+                    && extraPlaces.tryAcquire()) {
+                line.extra++;
+                line.room.release();
+            }
             return line;
         });
     }
@@ -61,8 +77,9 @@ final class KeyLines {
         private final Id id;
         private final Semaphore room;
 
-        /** Changes only within an update of the map. */
+        // Both change only within an update of the map.
         private int calls;
+        private int extra;
 
         private Line(Id id) {
             this.id = id;
@@ -80,7 +97,9 @@ final class KeyLines {
 
         @Override
         public void close() {
-            lines.compute(id, (same, present) -> --calls == 0 ? null : this);
+            if (lines.compute(id, (same, present) -> --calls == 0 ? null : this) == null) {
+                extraPlaces.release(extra);
+            }
         }
     }
 }

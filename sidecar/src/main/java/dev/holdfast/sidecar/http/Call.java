@@ -29,6 +29,8 @@ import org.slf4j.LoggerFactory;
 /** One HTTP call, and its answer. Use it on its event loop only, except {@link #onEventLoop}. */
 final class Call {
 
+    private static final int LONGEST_PID = 20;
+
     /** In bytes. This is many times what any call needs. */
     static final int LARGEST_BODY = 4096;
 
@@ -53,6 +55,7 @@ final class Call {
     private final boolean reportsFailedStart;
     private final boolean runsOnce;
     private final boolean cancels;
+    private final Optional<String> pid;
     private final List<Runnable> atEnd = new ArrayList<>(4);
     private Optional<WorkerHeaders> worker = Optional.empty();
     private @Nullable Buffer body;
@@ -78,6 +81,7 @@ final class Call {
         this.reportsFailedStart = request.headers().contains("Holdfast-Failed");
         this.runsOnce = request.headers().contains("Holdfast-Once");
         this.cancels = request.headers().contains("Holdfast-Cancel");
+        this.pid = Optional.ofNullable(request.getHeader("Holdfast-Pid")).filter(it -> it.length() <= LONGEST_PID);
         this.endsConnection = request.version() == HttpVersion.HTTP_1_0
                 || request.headers().contains(HttpHeaders.CONNECTION, HttpHeaders.CLOSE, true);
         request.response().endHandler(_ -> end()).closeHandler(_ -> end()).exceptionHandler(_ -> end());
@@ -114,6 +118,11 @@ final class Call {
     /** Whether a client cancels its earlier request for keys. An older sidecar reads it as a request without a wait. */
     boolean cancels() {
         return cancels;
+    }
+
+    /** The process of a client that requests keys. */
+    Optional<String> pid() {
+        return pid;
     }
 
     /** Whether the program of holdfast-run has failed at its last start. */

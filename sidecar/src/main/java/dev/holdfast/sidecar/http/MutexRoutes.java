@@ -31,6 +31,7 @@ final class MutexRoutes {
 
     private final Locks locks;
     private final Requests requests = new Requests();
+    private final WaitingProcesses processes = new WaitingProcesses();
 
     MutexRoutes(Locks locks) {
         this.locks = locks;
@@ -207,6 +208,7 @@ final class MutexRoutes {
                 lease -> answer(call, 201, lease, mutex, asked),
                 refused -> call.refuse(refusal(refused, mutex)));
         id.ifPresent(known -> requests.remember(known, terms, outcome, mutex::now));
+        call.pid().ifPresent(pid -> processes.add(pid, terms, outcome));
     }
 
     /** Answers a request whose id was sent before. */
@@ -336,7 +338,8 @@ final class MutexRoutes {
             case Outcome.Refused(Acquisition.NoQuorum none) -> Problem.unavailable(none.toString());
             case Outcome.Refused(Acquisition.Cancelled _), Outcome.Stopping _ ->
                 Problem.unavailable("the sidecar is shutting down");
-            case Outcome.Cancelled _ -> Problem.unavailable("another request has cancelled this one");
+            case Outcome.Cancelled _ ->
+                Problem.unavailable("the request was cancelled, or its process has let a key expire");
             case Outcome.KeyRefused(var key, var reason) -> {
                 Problem problem = refusal(new Outcome.Refused(reason), mutex);
                 if (problem.status() == 409) {
