@@ -8,6 +8,7 @@ import dev.holdfast.operator.api.Poller;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.nodeset.redis.NodeBars;
 import dev.holdfast.operator.nodeset.redis.NodeEntries;
+import io.fabric8.kubernetes.client.KubernetesClientException;
 import io.javaoperatorsdk.operator.processing.event.ResourceID;
 import io.javaoperatorsdk.operator.processing.event.source.inbound.SimpleInboundEventSource;
 import java.time.Duration;
@@ -134,12 +135,19 @@ final class ClaimCheck extends SimpleInboundEventSource<DistributedLock> {
                 }
             }
             read(set, asked);
-        } catch (RuntimeException e) {
+        } catch (IllegalArgumentException | KubernetesClientException e) {
             // The set's status says what is wrong with its addresses or credentials.
             log.atDebug()
                     .addKeyValue("name", set.getName())
                     .addKeyValue("reason", String.valueOf(e.getMessage()))
                     .log("cannot check the claims of pods against a node set");
+        } catch (RuntimeException e) {
+            if (isRunning()) {
+                log.atWarn()
+                        .setCause(e)
+                        .addKeyValue("name", set.getName())
+                        .log("the check of the pods' claims has failed unexpectedly; the operator tries again");
+            }
         } finally {
             setsBeingRead.remove(set);
         }
