@@ -4,6 +4,7 @@ import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
@@ -15,9 +16,16 @@ record BenchmarkOptions(
         Optional<Path> redisServer,
         Optional<Path> report,
         Path home) {
-    /** These rows look at one part in detail, and have reports of their own. */
-    private static final Set<String> ON_REQUEST =
-            Set.of("releases", "clients", "busy", "tuning", "cpu", "overload", "pod", "elections");
+    /** These rows look at one part in detail, and have reports of their own, with these titles. */
+    private static final Map<String, String> ON_REQUEST = Map.of(
+            "busy", "The engine on a busy machine",
+            "clients", "The clients and their rivals",
+            "cpu", "The CPU that many locks need",
+            "overload", "Overload",
+            "pod", "A pod's start and memory",
+            "releases", "The sidecar and its releases",
+            "tuning", "The sidecar's Java options",
+            "elections", "Overload");
 
     static final String USAGE = """
             usage: benchmarks/run [--quick] [--only ROW]... [--contestant NAME]... [--redis-server PATH] [--report FILE]
@@ -59,8 +67,18 @@ record BenchmarkOptions(
             throw new IllegalArgumentException(USAGE);
         }
         return all.stream()
-                .filter(row -> rows.isEmpty() ? !ON_REQUEST.contains(row.name()) : rows.contains(row.name()))
+                .filter(row -> rows.isEmpty() ? !ON_REQUEST.containsKey(row.name()) : rows.contains(row.name()))
                 .toList();
+    }
+
+    String title() {
+        var titles = rows.stream()
+                .filter(ON_REQUEST::containsKey)
+                .map(ON_REQUEST::get)
+                .distinct()
+                .sorted()
+                .toList();
+        return titles.isEmpty() ? "The engine and its rivals" : String.join("; ", titles);
     }
 
     boolean wants(Contestant contestant) {

@@ -38,10 +38,13 @@ final class BenchmarksMain {
         var folder = Files.createTempDirectory(target, "run-").toAbsolutePath();
         var all = new Contestants(options.home());
         var rows = options.select(all.rows());
+        if (!options.quick() || options.report().isPresent()) {
+            QuietMachine.await();
+        }
         try (var processes = new StartedProcesses();
                 var _ = all.cluster) {
             var servers = new RedisServers(options, folder, processes);
-            var main = new BenchmarksMain(options, new Report(servers.redisServer()), servers.start());
+            var main = new BenchmarksMain(options, new Report(options.title(), servers.redisServer()), servers.start());
             var isWhole = true;
             for (var row : rows) {
                 isWhole &= main.tryToRun(row);

@@ -21,10 +21,10 @@ final class Report {
     private final List<String> lines = new ArrayList<>();
     private final List<Verdict> verdicts = new ArrayList<>();
 
-    Report(Path redisServer) throws IOException {
-        lines.add("# Benchmarks, " + LocalDate.now(ZoneOffset.UTC));
+    Report(String title, Path redisServer) throws IOException {
+        lines.add("# " + title + ", " + LocalDate.now(ZoneOffset.UTC));
         lines.add("");
-        lines.add("All contestants in one run on one machine, in alternating rounds. Machine: "
+        lines.add("All contestants ran in one run on one machine. Machine: "
                 + Runtime.getRuntime().availableProcessors() + " cores (" + processor() + "), Linux "
                 + kernelVersion() + "; Java " + System.getProperty("java.version") + "; Redis: "
                 + firstLine(redisServer.toString(), "--version") + version("etcd") + version("node")
