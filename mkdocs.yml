@@ -29,10 +29,16 @@ markdown_extensions:
   - pymdownx.superfences
   - toc: {permalink: true}
 
+# These pages are for maintainers. Links lead to them.
+not_in_nav: |
+  decisions.md
+  threads.md
+
 nav:
   - Start:
       - Overview: README.md
       - first-steps.md
+      - guarantees.md
       - glossary.md
       - comparison.md
       - Switch from another tool: migrate.md
@@ -80,9 +86,6 @@ nav:
       - CHANGELOG.md
       - Older versions: compatibility/UPGRADING.md
   - Design:
-      - guarantees.md
       - how-it-works.md
       - measurements.md
       - SECURITY.md
-      - decisions.md
-      - threads.md
