@@ -145,6 +145,7 @@ var causes = map[string]cause{
 	"NodeSilent|CredentialsUnusable":                          ofSet(true, "LocalNodeReady"),
 	"RolloutBlocked":                                          ofEvent(true, healthy, "u1"),
 	"SuspensionBroken":                                        ofEvent(false, paused, "u1"),
+	"AuthorityExpiring":                                       ofEvent(false, healthy, ""),
 	"ConfigurationRefused":                                    ofEvent(false, healthy, ""),
 }
 

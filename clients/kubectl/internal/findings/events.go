@@ -58,7 +58,7 @@ func (r *Report) checkWarnings(warnings []warning, err error) {
 			r.addAboutLock(Fault, lock, w.Message, "kubectl -n "+about.Namespace+" delete pod "+pod)
 		case w.Reason == "SuspensionBroken" && w.IsAbout(lock) && lock.IsPaused():
 			r.addAboutLock(Remark, lock, "its pause was not certain "+dated, "")
-		case w.Reason == "ConfigurationRefused" && set >= 0:
+		case (w.Reason == "ConfigurationRefused" || w.Reason == "AuthorityExpiring") && set >= 0:
 			r.addAboutSet(Remark, r.NodeSets[set], dated)
 		}
 	}

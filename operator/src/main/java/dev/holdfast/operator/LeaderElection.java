@@ -187,7 +187,7 @@ final class LeaderElection implements AutoCloseable {
                         .log(
                                 refusal()
                                         .orElse(
-                                                "cannot reconcile; the operator tries again. Check that the whole chart is installed, with CRDs and roles"));
+                                                "cannot reconcile; the operator tries again. If that lasts, check that the whole chart is installed, with CRDs and roles"));
             }
             news.drainPermits(); // The election that has just ended leaves one, which would end the pause.
             if (!closed) {
@@ -213,7 +213,11 @@ final class LeaderElection implements AutoCloseable {
             election = elector(won, lost).start();
             standIn.start();
             hasReadLocks = true;
+            var _ = started.failure.thenRun(news::release);
             while (!lost.get() && !closed && !started.isOutdated()) {
+                if (started.failure.isDone()) {
+                    throw new IllegalStateException("an informer has stopped", started.failure.resultNow());
+                }
                 if (won.get() && !leading) {
                     if (!awaitCaches(started, lost)) {
                         return;

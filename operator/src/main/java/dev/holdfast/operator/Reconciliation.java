@@ -38,6 +38,7 @@ import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -59,6 +60,9 @@ final class Reconciliation implements AutoCloseable {
     final NamespaceNodeSets namespaces;
     final LockReconciler lockReconciler;
     final NodeSetReconciler setReconciler;
+
+    /** Completes when an informer has stopped for good. Only new loops help then. */
+    final CompletableFuture<Throwable> failure = new CompletableFuture<>();
 
     private final KubernetesClient client;
     private final Set<String> leftOut;
@@ -101,6 +105,9 @@ final class Reconciliation implements AutoCloseable {
                 .withUseSSAToPatchPrimaryResource(true)
                 .withExecutorService(threads.executor)
                 .withReconciliationTerminationTimeout(LAST_WORDS)
+                // The default handler ends the process, and the webhook with it.
+                .withInformerStoppedHandler(
+                        (_, cause) -> Optional.ofNullable(cause).ifPresent(failure::complete))
                 .withMetrics(metrics));
         this.sharedSets = new SharedSets(client, nodes, settings.clusterName());
         this.setReconciler = new NodeSetReconciler(

@@ -2,12 +2,16 @@ package dev.holdfast.operator;
 
 import static dev.holdfast.operator.TestNamespace.SOON;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.redlock.redis.CutProxy;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
+import io.fabric8.kubernetes.client.http.BasicBuilder;
+import io.fabric8.kubernetes.client.http.HttpRequest;
 import io.fabric8.kubernetes.client.http.Interceptor;
 import java.io.IOException;
+import java.net.URI;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -123,6 +127,21 @@ class SilentConnectionsTest {
             await().atMost(TIMEOUT).until(() -> !sawCurrentCaches.isEmpty());
             assertThat(sawCurrentCaches).containsExactly(true);
         }
+    }
+
+    /** An API server that starts may refuse a watch after its list. By default, the SDK would end this process. */
+    @Test
+    void aRefusedWatchFailsOnlyTheLoops() {
+        Interceptor spoilWatches = new Interceptor() {
+            @Override
+            public void before(BasicBuilder builder, HttpRequest request, RequestTags tags) {
+                builder.uri(
+                        URI.create(request.uri().toString().replace("watch=true", "watch=true&fieldSelector=wrong")));
+            }
+        };
+
+        assertThatThrownBy(() -> Loops.start(server, namespace, server.operatorConfig(Chart.NAMESPACE), spoilWatches))
+                .hasStackTraceContaining("400 on websocket");
     }
 
     private OperatorProcess start(String apiServer) throws IOException {

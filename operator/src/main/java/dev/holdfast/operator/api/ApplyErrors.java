@@ -87,7 +87,12 @@ public final class ApplyErrors {
         boolean isTaken =
                 e.getStatus() != null && ALREADY_EXISTS.equals(e.getStatus().getReason());
         lacksAdoptionRight |= AdoptionRight.isMissingIn(String.valueOf(said));
-        String message = kind + " refused: " + (isTaken ? TAKEN : "") + said;
+        String message = kind
+                + (PASSING.contains(e.getCode())
+                        ? " not written, because the API server is busy or does not respond: "
+                        : " refused: ")
+                + (isTaken ? TAKEN : "")
+                + said;
         log.atWarn()
                 .addKeyValue("kind", kind)
                 .addKeyValue("status", e.getCode())

@@ -65,7 +65,10 @@ public final class ClusterNodeSet {
                     e.getStatus() == null ? e.getMessage() : e.getStatus().getMessage();
             String message = "the API server refuses the chart's clusterNodeSet: " + reason;
             if (found == null || e.getCode() != INVALID) {
-                log.warn(message);
+                log.warn(
+                        e.getStatus() == null
+                                ? "cannot apply the chart's clusterNodeSet; the operator tries again: " + reason
+                                : message);
             } else {
                 events.warning(
                         found,

@@ -1,5 +1,6 @@
 package dev.holdfast.operator.watches;
 
+import java.io.EOFException;
 import java.net.HttpURLConnection;
 import java.net.URI;
 import java.net.http.WebSocket;
@@ -19,6 +20,8 @@ public final class PingedWatch implements WebSocket.Listener {
 
     /** Fabric8 sets none for the first handshake of a watch. */
     public static final Duration HANDSHAKE_TIMEOUT = Duration.ofSeconds(30);
+
+    private static final int CLOSED_ABNORMALLY = 1006;
 
     private final Watches watches;
     private final String path;
@@ -84,6 +87,11 @@ public final class PingedWatch implements WebSocket.Listener {
 
     @Override
     public @Nullable CompletionStage<?> onClose(WebSocket socket, int status, String reason) {
+        if (status == CLOSED_ABNORMALLY) {
+            // Fabric8 would try to send this status back, and list again if the watch was young.
+            socket.abort();
+            onError(socket, new EOFException("the connection of a watch was closed"));
+        }
         return idle.stop() ? reader.onClose(socket, status, reason) : null;
     }
 
