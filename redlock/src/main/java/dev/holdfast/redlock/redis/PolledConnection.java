@@ -16,6 +16,7 @@ final class PolledConnection {
 
     private final NodeConnection commands;
     private final ReplyReader reader;
+    private volatile boolean isReading;
 
     private PolledConnection(PolledSocket socket, Socket plain, NodeConnection commands, ReplyReader reader) {
         this.socket = socket;
@@ -49,11 +50,14 @@ final class PolledConnection {
             socket.getChannel().configureBlocking(false);
             reader.watch(socket.getChannel(), () -> {
                 try {
+                    isReading = true;
                     socket.beginTurn();
                     replies.receive();
                 } catch (IOException | RuntimeException | Error e) {
                     onFailure.accept(e); // First, or a write might fail with a less useful reason.
                     abort();
+                } finally {
+                    isReading = false;
                 }
             });
         } catch (IOException e) {
@@ -61,10 +65,10 @@ final class PolledConnection {
         }
     }
 
-    /** Whether bytes have arrived that the reader has not read yet. Any thread may call this. */
+    /** Whether bytes have arrived that the reader has not passed on yet. Any thread may call this. */
     boolean hasUnread() {
         try {
-            return socket.getChannel().socket().getInputStream().available() > 0;
+            return socket.getChannel().socket().getInputStream().available() > 0 || isReading;
         } catch (IOException _) {
             return false;
         }

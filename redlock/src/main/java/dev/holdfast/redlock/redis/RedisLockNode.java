@@ -13,6 +13,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -54,6 +55,9 @@ final class RedisLockNode implements LockNode {
     private final Serial tasks;
     /** Replies and notifications, in the order in which the node sent them. */
     private final Serial deliveries;
+
+    /** Those that the reader has passed on, and that wait for a task. */
+    private final AtomicInteger unhandledAnswers = new AtomicInteger();
 
     private volatile @Nullable PolledConnection opened;
     private volatile boolean closed;
@@ -198,7 +202,7 @@ final class RedisLockNode implements LockNode {
 
     private void begin(PolledConnection fresh, Handshake checked, Optional<Marker> admitted) {
         isConnecting = false;
-        if (closed || (connection != null && (!isSilent(environment.now()) || connection.hasUnread()))) {
+        if (closed || (connection != null && (!isSilent(environment.now()) || hasResponded(connection)))) {
             fresh.abort();
             return;
         }
@@ -208,7 +212,13 @@ final class RedisLockNode implements LockNode {
         connection = fresh;
         try {
             fresh.listen(
-                    answer -> tasks.run(() -> take(fresh, () -> onAnswer(answer))),
+                    answer -> {
+                        unhandledAnswers.incrementAndGet();
+                        tasks.run(() -> {
+                            unhandledAnswers.decrementAndGet();
+                            take(fresh, () -> onAnswer(answer));
+                        });
+                    },
                     message -> tasks.run(() -> take(fresh, () -> onMessage(message))),
                     failure -> tasks.run(() -> take(fresh, () -> fail(failure))));
         } catch (RuntimeException | Error e) {
@@ -507,12 +517,17 @@ final class RedisLockNode implements LockNode {
         if (stalled > 0) {
             forEachPending(pending -> pending.age.skip(stalled, now));
         }
-        if (connection == null || !timeouts.mayWaitForReader(now) || !connection.hasUnread()) {
+        if (connection == null || !timeouts.mayWaitForReader(now) || !hasResponded(connection)) {
             failOverdue(now);
         }
         if (!inFlight.isEmpty() || !nextQueue().isEmpty()) {
             checkLater();
         }
+    }
+
+    /** Looks in the order in which a response travels, so that it cannot slip past. */
+    private boolean hasResponded(PolledConnection open) {
+        return open.hasUnread() || unhandledAnswers.get() > 0;
     }
 
     private void failOverdue(Tick now) {
