@@ -77,6 +77,7 @@ class OpenApiTest {
         get(200, LOCK, "/v1/locks/payments?until=held&timeout=1ms", pods.portOfB);
         get(200, LOCK, "/v1/locks/teams?until=held", pods.portOfA);
         get(200, LOCK + "/status", "/v1/locks/payments/status", pods.portOfA);
+        get(200, LOCK + "/standby", "/v1/locks/payments/standby", pods.portOfA);
         get(200, LOCK + "/held", "/v1/locks/payments/held", pods.portOfA);
         get(423, LOCK + "/held", "/v1/locks/payments/held", pods.portOfB);
         get(200, LOCK + "/here", "/v1/locks/payments/here", pods.portOfA);
@@ -84,11 +85,26 @@ class OpenApiTest {
         get(200, "/", "/", pods.portOfB);
         get(200, "/openapi.yaml", "/openapi.yaml", pods.portOfA);
         for (String path : List.of(
-                "/v1/locks", LOCK, LOCK + "/status", LOCK + "/held", LOCK + "/here", LOCK + "/events", "/", "/sse")) {
+                "/v1/locks",
+                LOCK,
+                LOCK + "/status",
+                LOCK + "/standby",
+                LOCK + "/held",
+                LOCK + "/here",
+                LOCK + "/events",
+                "/",
+                "/sse")) {
             get(400, path, path.replace("{lock}", "payments") + "?x=1", pods.portOfA);
         }
-        for (String path :
-                List.of(LOCK, LOCK + "/status", LOCK + "/held", LOCK + "/here", LOCK + "/events", "/", "/sse")) {
+        for (String path : List.of(
+                LOCK,
+                LOCK + "/status",
+                LOCK + "/standby",
+                LOCK + "/held",
+                LOCK + "/here",
+                LOCK + "/events",
+                "/",
+                "/sse")) {
             get(404, path, path.replace("{lock}", "payments"), portWithoutLocks);
         }
         resign(400, pods.portOfA, "payments", "{\"x\":1}");
