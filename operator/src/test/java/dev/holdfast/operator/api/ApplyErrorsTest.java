@@ -39,7 +39,7 @@ class ApplyErrorsTest {
             throw answer(-1);
         });
 
-        assertThat(errors.text()).startsWith("Secret refused: ");
+        assertThat(errors.text()).startsWith("Secret not written, because the API server is busy");
     }
 
     @ParameterizedTest
