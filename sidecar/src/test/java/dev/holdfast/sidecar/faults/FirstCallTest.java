@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import dev.holdfast.kit.CommandLine;
 import dev.holdfast.redlock.redis.RedisCluster;
 import io.vertx.core.json.JsonObject;
+import java.io.Writer;
 import java.net.ConnectException;
 import java.net.Socket;
 import java.net.URI;
@@ -49,7 +50,12 @@ class FirstCallTest {
 
             JsonObject orders = SidecarProcess.config(
                     "orders", "Mutex", LEASE, cluster.set(), cluster.set().nodes());
-            Files.writeString(file, orders.encode());
+            try (Writer pipe = Files.newBufferedWriter(file)) {
+                // The sidecar reads the file again for the addresses of the nodes, and a pipe would block it.
+                Files.delete(file);
+                Files.writeString(file, orders.encode());
+                pipe.write(orders.encode());
+            }
 
             assertThat(new String(call.getInputStream().readAllBytes(), StandardCharsets.UTF_8))
                     .startsWith("HTTP/1.1 201")
