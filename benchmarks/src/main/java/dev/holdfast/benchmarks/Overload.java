@@ -34,20 +34,20 @@ record Overload(Contestants all, Path home) implements Row {
 
     private static final int PROBER = 1;
 
-    private enum Keys {
+    private enum KeySpread {
         ONE("one key"),
         OWN("a key each");
 
         private final String title;
 
-        Keys(String title) {
+        KeySpread(String title) {
             this.title = title;
         }
     }
 
     /** @param after the time of a call after the load, as a multiple of that before it */
     private record Point(
-            Keys keys, int callers, double rate, long failed, boolean isKept, double after, Optional<Cost> cost) {}
+            KeySpread keys, int callers, double rate, long failed, boolean isKept, double after, Optional<Cost> cost) {}
 
     /** @param requests to one Redis node, for each completed call */
     private record Cost(double requests, long connections, long mebibytes) {}
@@ -68,14 +68,14 @@ record Overload(Contestants all, Path home) implements Row {
         var verdicts = new ArrayList<Verdict>();
         if (!quick) {
             try (var service = open(testbed, present.getFirst())) {
-                measure(service, Keys.OWN, 64, WARM_UP_OF_CLIENT);
+                measure(service, KeySpread.OWN, 64, WARM_UP_OF_CLIENT);
             }
         }
         for (var contestant : present) {
             var points = new ArrayList<Point>();
-            for (var keys : List.of(Keys.OWN, Keys.ONE)) {
+            for (var keys : List.of(KeySpread.OWN, KeySpread.ONE)) {
                 try (var service = open(testbed, contestant)) {
-                    measure(service, Keys.OWN, 64, WARM_UP);
+                    measure(service, KeySpread.OWN, 64, WARM_UP);
                     measure(service, keys, 10, MEASURE);
                     for (var callers : quick ? List.of(CALLERS.getFirst(), CALLERS.getLast()) : CALLERS) {
                         points.add(measure(service, keys, callers, MEASURE));
@@ -123,7 +123,7 @@ record Overload(Contestants all, Path home) implements Row {
                         : MeasuredSidecar.start(testbed, "pod", LEASE));
     }
 
-    private static Point measure(KeyService service, Keys keys, int callers, Duration time) throws Exception {
+    private static Point measure(KeyService service, KeySpread keys, int callers, Duration time) throws Exception {
         service.prepare(callers + 2);
         var prefix = System.nanoTime() + "-";
         var before = probe(service, prefix + "before");
@@ -141,7 +141,7 @@ record Overload(Contestants all, Path home) implements Row {
             holds.await();
             IntStream.range(2, callers + 2)
                     .forEach(caller -> load.submit(() -> {
-                        var key = prefix + (keys == Keys.ONE ? "hot" : caller + "-own");
+                        var key = prefix + (keys == KeySpread.ONE ? "hot" : caller + "-own");
                         while (!isOver.get()) {
                             (service.withKey(caller, key, () -> {}) ? completed : failed).increment();
                         }
@@ -203,15 +203,15 @@ record Overload(Contestants all, Path home) implements Row {
 
     private static List<Verdict> judge(List<Point> points) {
         return List.of(
-                Target.OVERLOAD_OF_ONE_KEY.judge(shareOfBest(points, Keys.ONE)),
-                Target.OVERLOAD_OF_MANY_KEYS.judge(shareOfBest(points, Keys.OWN)),
+                Target.OVERLOAD_OF_ONE_KEY.judge(shareOfBest(points, KeySpread.ONE)),
+                Target.OVERLOAD_OF_MANY_KEYS.judge(shareOfBest(points, KeySpread.OWN)),
                 Target.KEYS_LOST_IN_OVERLOAD.judge(
                         (double) points.stream().filter(point -> !point.isKept).count()),
                 Target.MEMORY_IN_OVERLOAD.judge(most(points, point -> point.cost.orElseThrow().mebibytes)),
                 Target.AFTER_OVERLOAD.judge(Statistics.median(points, Point::after)));
     }
 
-    private static double shareOfBest(List<Point> points, Keys keys) {
+    private static double shareOfBest(List<Point> points, KeySpread keys) {
         var own = points.stream().filter(point -> point.keys == keys).toList();
         return own.getLast().rate / most(own, Point::rate);
     }

@@ -248,7 +248,7 @@ public final class Holdfast implements AutoCloseable {
                 }
                 return true;
             }
-            KeyLines.Refusal refusal = result.refusal();
+            KeyLines.LastRefusal refusal = result.refusal();
             if (refusal != null && refusal.answer().isKept()) {
                 return false;
             }

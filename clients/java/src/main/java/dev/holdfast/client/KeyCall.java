@@ -2,7 +2,7 @@ package dev.holdfast.client;
 
 import dev.holdfast.client.Holdfast.TimedAnswer;
 import dev.holdfast.client.KeyLines.Kind;
-import dev.holdfast.client.KeyLines.Refusal;
+import dev.holdfast.client.KeyLines.LastRefusal;
 import dev.holdfast.client.QueuedCall.Result;
 import dev.holdfast.client.Sidecar.Answer;
 import dev.holdfast.client.Sidecar.Answer.Held;
@@ -166,7 +166,7 @@ final class KeyCall {
 
     private Result result(TimedAnswer reply) {
         return reply.answer() instanceof NotHeld refused && !refused.equals(TIMED_OUT)
-                ? new Result(Optional.empty(), new Refusal(refused, reply.asked(), System.nanoTime()))
+                ? new Result(Optional.empty(), new LastRefusal(refused, reply.asked(), System.nanoTime()))
                 : new Result(lease(reply), null);
     }
 

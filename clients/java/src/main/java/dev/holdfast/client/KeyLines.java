@@ -42,7 +42,7 @@ final class KeyLines {
     record Id(Kind kind, String key, boolean isNested) {}
 
     /** The times are readings of {@link System#nanoTime}. */
-    record Refusal(NotHeld answer, long askedAt, long answeredAt) {}
+    record LastRefusal(NotHeld answer, long askedAt, long answeredAt) {}
 
     /** The time is a reading of {@link System#nanoTime}. */
     record Failure(HoldfastException exception, long at) {}
@@ -50,15 +50,15 @@ final class KeyLines {
     /** How many calls have room in the pod, and no outcome yet. */
     final AtomicInteger asking = new AtomicInteger();
 
-    private final Map<Id, Line> lines = new ConcurrentHashMap<>();
+    private final Map<Id, KeyLine> lines = new ConcurrentHashMap<>();
 
     /** All lines share these, so that requests that wait do not fill the pod. */
     private final Semaphore extraPlaces = new Semaphore(256);
 
     /** The caller must close the line once. */
-    Line join(Id id) {
+    KeyLine join(Id id) {
         return lines.compute(id, (same, present) -> {
-            Line line = present == null ? new Line(id) : present;
+            KeyLine line = present == null ? new KeyLine(id) : present;
             line.calls++;
             if (id.kind.size + line.extra < Math.min(line.calls, id.kind.most)
                     && (id.kind == Kind.GROUP || extraPlaces.availablePermits() > GROUP_PLACES)
@@ -71,8 +71,8 @@ final class KeyLines {
     }
 
     /** The calls of one kind for one key, and how the latest ones have ended without it. */
-    final class Line implements AutoCloseable {
-        volatile @Nullable Refusal refusal;
+    final class KeyLine implements AutoCloseable {
+        volatile @Nullable LastRefusal refusal;
         volatile @Nullable Failure failure;
         private final Id id;
         private final Semaphore room;
@@ -81,7 +81,7 @@ final class KeyLines {
         private int calls;
         private int extra;
 
-        private Line(Id id) {
+        private KeyLine(Id id) {
             this.id = id;
             this.room = new Semaphore(id.kind.size, true);
         }

@@ -1,9 +1,9 @@
 package dev.holdfast.client;
 
 import dev.holdfast.client.KeyLines.Failure;
+import dev.holdfast.client.KeyLines.KeyLine;
 import dev.holdfast.client.KeyLines.Kind;
-import dev.holdfast.client.KeyLines.Line;
-import dev.holdfast.client.KeyLines.Refusal;
+import dev.holdfast.client.KeyLines.LastRefusal;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -21,7 +21,7 @@ final class QueuedCall {
     private static final Duration LEAST_FOR_LAST_REQUEST = Duration.ofSeconds(1);
 
     /** @param refusal null unless the sidecar has refused the keys */
-    record Result(Optional<Lease> lease, @Nullable Refusal refusal) {}
+    record Result(Optional<Lease> lease, @Nullable LastRefusal refusal) {}
 
     /** Sends the requests of the call. */
     interface Sender {
@@ -66,7 +66,7 @@ final class QueuedCall {
      */
     Result await(Kind kind, Duration wait, Sender sender, Sender withoutWait) throws InterruptedException {
         // All calls for the key keep this line, so that its refusal outlasts the call that got it.
-        try (Line expired = join(Kind.EXPIRED, String.join("\n", keys))) {
+        try (KeyLine expired = join(Kind.EXPIRED, String.join("\n", keys))) {
             Sender waiting = () -> ask(sender, withoutWait, false);
             Result result = kind == Kind.WATCH ? watch(waiting) : enter(kind, keys, wait, waiting);
             return result != null ? result : afterWait(expired, () -> ask(withoutWait, withoutWait, true));
@@ -90,7 +90,7 @@ final class QueuedCall {
     }
 
     private Result sendFirst(Sender withoutWait) throws InterruptedException {
-        try (Line line = join(Kind.FIRST, "")) {
+        try (KeyLine line = join(Kind.FIRST, "")) {
             enterInTime(line);
             try {
                 return withoutWait.send();
@@ -100,13 +100,13 @@ final class QueuedCall {
         }
     }
 
-    private void enterInTime(Line line) throws InterruptedException {
+    private void enterInTime(KeyLine line) throws InterruptedException {
         if (!line.enter(Math.max(left(timeout), LEAST_FOR_LAST_REQUEST.toNanos()))) {
             throw PodKeys.overloaded();
         }
     }
 
-    private Line join(Kind kind, String key) {
+    private KeyLine join(Kind kind, String key) {
         return lines.join(new KeyLines.Id(kind, key, isNested));
     }
 
@@ -116,7 +116,7 @@ final class QueuedCall {
         if (rest.isEmpty()) {
             return send(sender, isNested);
         }
-        try (Line line = join(kind, rest.get(0))) {
+        try (KeyLine line = join(kind, rest.get(0))) {
             if (!line.enter(left(wait))) {
                 return null;
             }
@@ -130,12 +130,12 @@ final class QueuedCall {
 
     /** This call has no deadline of its own. It returns null if the calls ahead of it have seen that the holder lives. */
     private @Nullable Result watch(Sender sender) throws InterruptedException {
-        try (Line line = join(Kind.WATCH, keys.get(0))) {
+        try (KeyLine line = join(Kind.WATCH, keys.get(0))) {
             if (!line.enter(Long.MAX_VALUE)) {
                 return null;
             }
             try {
-                Refusal refusal = line.refusal;
+                LastRefusal refusal = line.refusal;
                 Failure failure = line.failure;
                 if (refusal != null && refusal.answeredAt() - begun >= 0) {
                     return null;
@@ -152,11 +152,11 @@ final class QueuedCall {
     }
 
     /** Only the sidecar knows whether the key is held. Calls whose waits end together share one response. */
-    private Result afterWait(Line expired, Sender sender) throws InterruptedException {
+    private Result afterWait(KeyLine expired, Sender sender) throws InterruptedException {
         long endedAt = System.nanoTime();
         enterInTime(expired);
         try {
-            Refusal refusal = expired.refusal;
+            LastRefusal refusal = expired.refusal;
             if (refusal != null && refusal.askedAt() - begun >= 0 && endedAt - refusal.askedAt() <= SHARED_FOR) {
                 return new Result(Optional.empty(), refusal);
             }
@@ -166,7 +166,7 @@ final class QueuedCall {
         }
     }
 
-    private Result sendAndRecord(Sender sender, Line line) throws InterruptedException {
+    private Result sendAndRecord(Sender sender, KeyLine line) throws InterruptedException {
         try {
             Result result = send(sender, isNested);
             if (result.refusal != null) {

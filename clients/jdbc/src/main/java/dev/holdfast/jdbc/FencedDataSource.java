@@ -40,7 +40,7 @@ public final class FencedDataSource implements DataSource {
     private final HeldConnections held = new HeldConnections();
 
     @SuppressWarnings("ThreadLocalUsage") // Each DataSource has its own.
-    private final ThreadLocal<@Nullable Guards> current = new ThreadLocal<>();
+    private final ThreadLocal<@Nullable ThreadFences> current = new ThreadLocal<>();
 
     /** Wraps a DataSource, and stores tokens in the table {@code fence}. Only transactions that use this wrapper are guarded. */
     public FencedDataSource(DataSource database) {
@@ -124,7 +124,7 @@ public final class FencedDataSource implements DataSource {
     }
 
     private <E extends Exception> void guard(List<Wanted> wanted, Work<E> work) throws E, SQLException {
-        Guards outer = guards();
+        ThreadFences outer = guards();
         List<Wanted> added =
                 wanted.stream().filter(each -> !each.isAmong(outer.fences())).toList();
         if (added.isEmpty()) {
@@ -146,8 +146,8 @@ public final class FencedDataSource implements DataSource {
         }
     }
 
-    private Guards guards() {
-        return Objects.requireNonNullElse(current.get(), Guards.NONE);
+    private ThreadFences guards() {
+        return Objects.requireNonNullElse(current.get(), ThreadFences.NONE);
     }
 
     private List<Fence> fences() {
@@ -167,7 +167,7 @@ public final class FencedDataSource implements DataSource {
     }
 
     /** Stores the tokens on an idle connection of this thread, or else on one from the pool. */
-    private Guards store(List<Wanted> wanted, Guards outer) throws SQLException {
+    private ThreadFences store(List<Wanted> wanted, ThreadFences outer) throws SQLException {
         SQLException unfit = null;
         for (HeldConnection connection : held.ofOneDatabase()) {
             try {

@@ -15,16 +15,16 @@ import java.util.stream.Stream;
  *     have chosen another database since that one was opened, and only a new connection can show that.
  * @param database that of the held connection
  */
-record Guards(List<Fence> fences, List<Wanted> unconfirmed, String database) {
+record ThreadFences(List<Fence> fences, List<Wanted> unconfirmed, String database) {
 
-    static final Guards NONE = new Guards(List.of(), List.of(), "");
+    static final ThreadFences NONE = new ThreadFences(List.of(), List.of(), "");
 
-    Guards with(List<Fence> stored) {
+    ThreadFences with(List<Fence> stored) {
         return withUnconfirmed(stored, List.of(), database);
     }
 
-    Guards withUnconfirmed(List<Fence> stored, List<Wanted> tokens, String in) {
-        return new Guards(
+    ThreadFences withUnconfirmed(List<Fence> stored, List<Wanted> tokens, String in) {
+        return new ThreadFences(
                 Stream.concat(fences.stream(), stored.stream())
                         .distinct()
                         .sorted(Fence.ORDER)
@@ -34,7 +34,7 @@ record Guards(List<Fence> fences, List<Wanted> unconfirmed, String database) {
     }
 
     /** Stores the unconfirmed tokens where a new connection leads. An earlier fence stays if that database has it too. */
-    Guards confirmOn(Connection connection) throws SQLException {
+    ThreadFences confirmOn(Connection connection) throws SQLException {
         if (!connection.getAutoCommit() && HeldConnection.databaseOf(connection).equals(database)) {
             return NONE.with(fences); // It may have joined an open transaction, which storing a token would end.
         }
