@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.conformance.Driver.Call;
 import dev.holdfast.conformance.Languages.Language;
+import dev.holdfast.redlock.redis.RedisProcess;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.net.http.HttpResponse;
@@ -351,6 +352,12 @@ class ClientOverloadTest extends Scenarios {
                 }
             });
 
+            // Pod a reconnects to each node at another time. Until then, pod b must take an entry there for a holder's.
+            for (int node = 0; node < 3; node++) {
+                RedisProcess server = bed.nodes.server(node);
+                await().atMost(LONG)
+                        .until(() -> server.heldBy("a").stream().noneMatch(entry -> entry.contains(each.lock("key"))));
+            }
             for (String key : List.of("released", "never-granted")) {
                 String url = each.urlOfB() + "/v1/locks/" + each.lock("key") + "/keys/" + key;
                 await().atMost(LONG).until(() -> !new JsonObject(send("GET", url)).getBoolean("held", true));
