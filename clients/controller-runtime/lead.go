@@ -1,11 +1,10 @@
 package holdfastctrl
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
+	"net/url"
 	"os"
 	"time"
 
@@ -46,7 +45,8 @@ func lead(mgr manager.Manager, client *holdfast.Client, lock string, setup func(
 		http: mgr.GetHTTPClient(), server: server, client: client, lock: lock, log: log, second: second,
 		firstTimeout: firstTimeout * second, timeout: firstTimeout * second, longestBackOff: longestBackOff * second,
 	}
-	api.http.Transport = watches{cmp.Or(api.http.Transport, http.DefaultTransport), api}
+	// Each watch shows a kind that the controller may read.
+	wrapWatches(api.http, api, func(watch url.URL) { api.addProbe(firstObject(watch)) })
 	first := &warmUp{Manager: mgr}
 	if err := setup(first); err != nil {
 		return err

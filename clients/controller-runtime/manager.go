@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"os"
 	"strings"
 	"sync"
@@ -55,6 +56,7 @@ func newManager(config *rest.Config, client *holdfast.Client, lock string, optio
 	}
 	m.log = m.GetLogger().WithValues("lock", lock)
 	m.api = &apiServer{client: client, lock: lock, log: m.log, second: second, firstTimeout: renewDeadline * second, timeout: renewDeadline * second}
+	wrapWatches(m.GetHTTPClient(), m.api, func(url.URL) {})
 	config = cmp.Or(options.LeaderElectionConfig, m.GetConfig())
 	if m.api.http, err = rest.HTTPClientFor(config); err != nil {
 		return nil, err
@@ -96,7 +98,7 @@ func (m *singleTerm) Start(process context.Context) error {
 			case <-m.wanted:
 				stop(m.campaign(ctx, func(term context.Context) {
 					stop(fmt.Errorf("leader election lost: %w", context.Cause(term)))
-					m.exitInTime(process)
+					m.exitInTime(process, context.Cause(term))
 				}))
 			case <-ctx.Done():
 			}
@@ -139,9 +141,12 @@ func (m *singleTerm) campaign(ctx context.Context, onEnd func(term context.Conte
 
 // exitInTime ends the process before another pod can lead. If the manager has stopped for a reason of its own, the sidecar
 // still extends the validity, and a process that lingers would keep the lock for ever.
-func (m *singleTerm) exitInTime(process context.Context) {
+func (m *singleTerm) exitInTime(process context.Context, cause error) {
 	isLimited := process.Err() == nil && m.lease.Check() == nil
 	limit := time.Now().Add(renewDeadline * m.api.second)
+	if errors.Is(cause, errCutOff) {
+		limit = time.Now().Add(m.api.second) // Its reconciliations cannot finish, and a Lease would not wait for them either.
+	}
 	for m.lease.ValidFor() > timeToExit && (!isLimited || time.Now().Before(limit)) {
 		time.Sleep(validityPeriod)
 	}

@@ -172,6 +172,23 @@ func TestLeaderStaysIfTheStandbyNoticesTheReturnFirst(t *testing.T) {
 	none(r, r.ended, "the leader has ended")
 }
 
+func TestWatchesOfALeaderWaitForTheEndOfAnOutage(t *testing.T) {
+	r := newReplica(t)
+	mgr := r.manager(lock)
+	r.run(mgr)
+	next(r, mgr.Elected())
+	r.isCutOff.Store(true)
+	time.Sleep(6 * second)
+
+	status := r.watch(mgr)
+
+	none(r, status, "an informer would back off")
+	r.isCutOff.Store(false)
+	if got := next(r, status); got != http.StatusOK {
+		t.Errorf("the watch has the status %d", got)
+	}
+}
+
 func TestLeaderWithAnOldSidecarEndsAsWithALease(t *testing.T) {
 	r := newReplica(t)
 	r.isOld = true

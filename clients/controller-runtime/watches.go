@@ -1,17 +1,23 @@
 package holdfastctrl
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 	"strings"
 )
 
-// watches is the transport of a manager whose standbys keep their caches filled. Each watch shows a kind that the
-// controller may read. A watch that fails in an outage waits for its end, because an informer would back off for up to a
-// minute, and the standby could not lead meanwhile.
+// watches is the transport of a manager that outlives an outage of the API server. A watch that fails in the outage waits
+// for its end. An informer would otherwise back off for up to a minute, and as long again before it lists, so a leader
+// would miss changes and a standby could not lead.
 type watches struct {
-	next http.RoundTripper
-	api  *apiServer
+	next   http.RoundTripper
+	api    *apiServer
+	onOpen func(watch url.URL)
+}
+
+func wrapWatches(client *http.Client, api *apiServer, onOpen func(watch url.URL)) {
+	client.Transport = watches{cmp.Or(client.Transport, http.DefaultTransport), api, onOpen}
 }
 
 func (w watches) RoundTrip(request *http.Request) (*http.Response, error) {
@@ -20,7 +26,7 @@ func (w watches) RoundTrip(request *http.Request) (*http.Response, error) {
 		return response, err
 	}
 	if err == nil && response.StatusCode == http.StatusOK {
-		w.api.addProbe(firstObject(*request.URL))
+		w.onOpen(*request.URL)
 	} else if end := w.api.outageEnd(); end != nil {
 		if err == nil {
 			_ = response.Body.Close()
