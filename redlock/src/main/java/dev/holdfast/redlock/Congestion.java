@@ -3,6 +3,7 @@ package dev.holdfast.redlock;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * How long requests wait because the nodes or this process lack CPU. As in TCP Vegas, that is the time of a response less
@@ -17,6 +18,9 @@ final class Congestion {
 
     /** A delay fades by this part of the time since, because the work that has waited would bring it back at once. */
     private static final int FADING = 4;
+
+    /** Once a node responds again, other processes need up to this long to reconnect and to repeat their releases. */
+    private static final long RECOVERY = Duration.ofSeconds(2).toNanos();
 
     private final Node[] nodes;
     private final int quorum;
@@ -37,7 +41,9 @@ final class Congestion {
         Node from = nodes[node];
         from.owed--;
         from.isFailing = reply instanceof Reply.Unreachable;
-        if (!from.isFailing) {
+        if (from.isFailing) {
+            from.failedAt = now;
+        } else {
             from.silentSince = now;
             // A refusal may come without a round trip.
             from.fastest = reply instanceof Reply.NoVote ? from.fastest : Math.min(from.fastest, took);
@@ -52,6 +58,13 @@ final class Congestion {
     /** Whether the last request to this node got no response. */
     boolean isFailing(int node) {
         return nodes[node].isFailing;
+    }
+
+    /** How many nodes have just failed to respond, so that they may have entries of other processes' failed attempts. */
+    long failedLately(Tick now) {
+        return Arrays.stream(nodes)
+                .filter(node -> node.failedAt != null && now.leastSince(node.failedAt) < RECOVERY)
+                .count();
     }
 
     /** The recent delay of a quorum, or 0. */
@@ -72,6 +85,7 @@ final class Congestion {
         private Tick peakAt;
         private int owed;
         private boolean isFailing;
+        private @Nullable Tick failedAt;
         private Tick silentSince;
 
         Node(Tick now) {

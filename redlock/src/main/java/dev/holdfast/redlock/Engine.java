@@ -255,6 +255,11 @@ final class Engine {
         return congestion.isFailing(node);
     }
 
+    /** See {@link Congestion#failedLately}. */
+    long failedLately() {
+        return congestion.failedLately(now());
+    }
+
     /** Whether the reply counts towards a quorum that a lease or a waiter relies on. */
     private static boolean isVote(Request request) {
         return request instanceof Request.Acquire

@@ -22,6 +22,11 @@ final class SlotContender {
 
     private static final int MOST_SPLITS = 5;
 
+    /** How often an uncertain refusal is retried, and the first pause in nanoseconds, which then doubles. */
+    private static final int MOST_RETRIES = 5;
+
+    private static final long FIRST_RETRY = Duration.ofMillis(50).toNanos();
+
     private final Contenders contenders;
     private final Engine engine;
     private final Claims claims;
@@ -56,6 +61,7 @@ final class SlotContender {
     private long backOff;
     private boolean standingDown;
     private int splits;
+    private int retries;
 
     /** Whether another process held the lock, and since when a quorum of nodes is free. The two measure hand-overs. */
     private boolean sawHolder;
@@ -279,7 +285,7 @@ final class SlotContender {
             noteHolder();
         }
         if ((onlyFromVanished && why instanceof Acquisition.Kept) || isInTime()) {
-            finish(why); // No holder vanished.
+            giveUp(why); // No holder vanished.
             return;
         }
         callListener(() -> listener.onRefusal(why));
@@ -292,7 +298,7 @@ final class SlotContender {
             boundWait(now);
         }
         if (now.mostSince(startedAt) >= wait) {
-            finish(lastRefusal);
+            giveUp(lastRefusal);
             return;
         }
         state = State.WAITING;
@@ -352,12 +358,12 @@ final class SlotContender {
         Tick now = engine.now();
         long until = watch.untilTakeable(queue.waiterId(), startedAt, now);
         if (onlyFromVanished && until > 0 && (isInTime() || sawLiveHolder() || isKept())) {
-            finish(Attempt.refusal(engine, watch, startedAt, Duration.ofNanos(until))
+            giveUp(Attempt.refusal(engine, watch, startedAt, Duration.ofNanos(until))
                     .orElse(lastRefusal));
             return;
         }
         if (onlyIfOverdue && until == 0 && sawRelease()) {
-            finish(lastRefusal);
+            giveUp(lastRefusal);
             return;
         }
         if (!queue.isJoined()) {
@@ -425,11 +431,33 @@ final class SlotContender {
         if (state == State.WAITING) {
             Tick now = engine.now();
             Duration until = Duration.ofNanos(watch.untilTakeable(queue.waiterId(), startedAt, now));
-            finish(
+            giveUp(
                     until.equals(Patience.FOREVER)
                             ? lastRefusal
                             : Attempt.refusal(engine, watch, startedAt, until).orElse(lastRefusal));
         }
+    }
+
+    /** Callers skip their work after a refusal. So if it may come from attempts that have all failed, this one tries again. */
+    private void giveUp(Acquisition why) {
+        if (retries < MOST_RETRIES && isUncertain(why)) {
+            state = State.ATTEMPTING;
+            cancelNext();
+            double jitter = 1 + engine.environment.random().nextDouble();
+            next = engine.after((long) (jitter * (FIRST_RETRY << retries++)), this::attempt);
+        } else {
+            finish(why);
+        }
+    }
+
+    /** With one node down, two contenders can split the votes. After an outage, even a quorum can show a failed attempt. */
+    private boolean isUncertain(Acquisition why) {
+        if (why instanceof Acquisition.Contended && watched.isEmpty()) {
+            return engine.failedLately() > 0;
+        }
+        return (why instanceof Acquisition.HeldByAnother || why instanceof Acquisition.Contended)
+                && engine.nodes() - engine.failedLately() < engine.quorum
+                && !watch.sawRenewal(startedAt);
     }
 
     private void cancelNext() {

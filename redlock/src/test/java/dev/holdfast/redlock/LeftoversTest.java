@@ -11,6 +11,8 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /** What a process has left on nodes that did not respond must block no caller afterwards. */
 class LeftoversTest {
@@ -89,6 +91,59 @@ class LeftoversTest {
 
         assertThat(tryOnce(b, KEY)).isInstanceOf(Acquisition.HeldByAnother.class);
         assertThat(tryOnce(a, KEY)).isInstanceOf(Acquisition.Acquired.class);
+    }
+
+    static List<Duration> waits() {
+        return List.of(Duration.ZERO, Duration.ofMillis(100), Contender.WHILE_OVERDUE);
+    }
+
+    @ParameterizedTest
+    @MethodSource("waits")
+    void callJustAfterAnOutageOutlastsTheFailedAttemptOfAnotherProcess(Duration wait) {
+        reachable(false);
+        ask(b, KEY, Duration.ZERO);
+        nodes.pass(SECOND);
+        reachable(true);
+        deliver(foreignAcquisition());
+
+        CompletableFuture<Acquisition> result = ask(b, KEY, wait);
+        nodes.pass(Duration.ofMillis(500));
+        deliver(foreignRelease());
+        nodes.pass(SECOND.multipliedBy(2));
+
+        assertThat(result).isCompletedWithValueMatching(Acquisition.Acquired.class::isInstance);
+    }
+
+    @Test
+    void callWhoseVotesWereSplitWhileANodeFailsGetsTheKey() {
+        nodes.server(2).reachable(false);
+        nodes.server(1).write(foreignAcquisition());
+
+        CompletableFuture<Acquisition> result = ask(b, KEY, Duration.ZERO);
+        nodes.pass(SECOND);
+        nodes.server(1).write(foreignRelease());
+        nodes.pass(SECOND.multipliedBy(2));
+
+        assertThat(result).isCompletedWithValueMatching(Acquisition.Acquired.class::isInstance);
+    }
+
+    @Test
+    void heldKeyIsRefusedAtOnceWhileOneNodeFails() {
+        nodes.server(2).reachable(false);
+        acquire(KEY);
+        ask(b, KEY, Duration.ZERO);
+        nodes.pass(SECOND);
+
+        assertThat(tryOnce(b, KEY)).isInstanceOf(Acquisition.HeldByAnother.class);
+    }
+
+    private Request foreignAcquisition() {
+        return new Request.Acquire(
+                KEY.name(), "x.1@c", 1, 10_000, 0, Request.Witness.NOTHING, "", new VirtualProcess(nodes).wallMicros());
+    }
+
+    private static Request foreignRelease() {
+        return new Request.Release(KEY.name(), "x.1@c", 2, 60_000, Departure.UNREPORTED, "", 0);
     }
 
     @Test

@@ -79,11 +79,15 @@ class SlowNodesTest {
         askForKeys(1);
         nodes.pass(LEASE.dividedBy(2));
         nodes.server(1).write(new Request.Acquire(LOCK.name(), "x.1@b", 1, 10_000, 0, Request.Witness.NOTHING, "", 5));
+        nodes.server(0).onCall(sent::addAll);
 
         CompletableFuture<Acquisition> result = ask(a, LOCK, Duration.ZERO);
         nodes.pass(VirtualNodes.ROUND_TRIP.multipliedBy(2));
 
+        assertThat(count(Request.Release.class)).isOne();
+        nodes.pass(Duration.ofSeconds(4));
         assertThat(result).isCompletedWithValueMatching(Acquisition.Contended.class::isInstance);
+        assertThat(count(Request.Acquire.class)).isBetween(2L, 6L);
     }
 
     /** Another process holds these locks, and this one waits for all of them. */
