@@ -17,6 +17,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
@@ -311,6 +312,22 @@ class ClientOverloadTest extends Scenarios {
             await().during(Duration.ofSeconds(1)).until(() -> heads.size() == 8);
             over.countDown();
             assertThat(next.result()).isEqualTo("ok");
+        });
+    }
+
+    /** The lease is over for the client when its response comes, but has only just begun for the sidecar. */
+    @Test
+    void callWhoseRequestWasLateDoesNotTakeItsOwnLeaseForAHolder() {
+        bed.run(each -> {
+            AtomicBoolean isFirst = new AtomicBoolean(true);
+            each.proxy().requests = (head, body) -> {
+                if (head.contains("/acquire") && isFirst.getAndSet(false)) {
+                    Thread.sleep(LEASE.plusMillis(500));
+                }
+                return body;
+            };
+
+            assertThat(each.inA("keys", "return", ZERO, "late").result()).isEqualTo("ok");
         });
     }
 

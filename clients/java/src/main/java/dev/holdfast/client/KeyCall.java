@@ -29,6 +29,7 @@ final class KeyCall {
     private static final Duration GRACE = Duration.ofMillis(500);
 
     private static final Duration SHORT_PING_TIMEOUT = Duration.ofSeconds(2);
+    private static final Duration LATE_RELEASE_TIMEOUT = Duration.ofSeconds(1);
     private static final int MOST_LATE_ANSWERS = 3;
 
     /** It comes from no sidecar, so other calls must not take it for a refusal. */
@@ -164,23 +165,34 @@ final class KeyCall {
         }
     }
 
-    private Result result(TimedAnswer reply) {
+    private Result result(TimedAnswer reply) throws InterruptedException {
         return reply.answer() instanceof NotHeld refused && !refused.equals(TIMED_OUT)
                 ? new Result(Optional.empty(), new LastRefusal(refused, reply.asked(), System.nanoTime()))
                 : new Result(lease(reply), null);
     }
 
     /** Returns empty if this process does not hold the keys, or must already stop. */
-    private Optional<Lease> lease(TimedAnswer reply) {
+    private Optional<Lease> lease(TimedAnswer reply) throws InterruptedException {
         if (reply.answer() instanceof Held held) {
             Lease lease = holdfast.keyLease(lock, name, held, reply.asked());
             if (lease.isHeld() && !held.isHandingOver()) {
                 holdfast.announce(lease);
                 return Optional.of(lease);
             }
-            lease.close();
+            if (!lease.release(Duration.ZERO)) {
+                releaseLate(held);
+            }
         }
         return Optional.empty();
+    }
+
+    /** If the request was late, the sidecar still holds a lease that is over here, and would refuse the next request. */
+    private void releaseLate(Held held) throws InterruptedException {
+        try {
+            sidecar.release(lock, held, Duration.ZERO).get(LATE_RELEASE_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);
+        } catch (ExecutionException | TimeoutException e) {
+            // The lease expires by itself.
+        }
     }
 
     private TimedAnswer send(Wait terms) throws InterruptedException {
