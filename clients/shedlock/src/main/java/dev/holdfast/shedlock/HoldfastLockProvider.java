@@ -2,7 +2,6 @@ package dev.holdfast.shedlock;
 
 import dev.holdfast.client.Holdfast;
 import dev.holdfast.client.HoldfastException;
-import dev.holdfast.client.Lease;
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
@@ -46,17 +45,8 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
     @Override
     public Optional<SimpleLock> lock(LockConfiguration terms) {
         try {
-            Optional<Lease> acquired = holdfast.tryAcquire(lock, terms.getName());
-            acquired.ifPresent(lease -> {
-                lease.onClientClose(() -> {}); // ShedLock cannot stop the task, and its scheduler may wait for it.
-                lease.lost()
-                        .thenAccept(reason -> LOG.log(
-                                Level.WARNING,
-                                "the lock of {0} was lost, so another pod may run it now: {1}",
-                                terms.getName(),
-                                reason));
-            });
-            return acquired.map(lease -> new Held(lease, terms));
+            return holdfast.tryAcquire(lock, terms.getName())
+                    .map(lease -> new Held(TaskKey.of(holdfast, lock, terms.getName(), lease), terms));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return Optional.empty();
@@ -67,7 +57,7 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
 
     private static final class Held extends AbstractSimpleLock {
 
-        private final Lease lease;
+        private final TaskKey key;
         private final long lockedAt = System.nanoTime();
 
         /** Completes when the lock is unlocked or extended. */
@@ -76,13 +66,13 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
         /** Completes with {@link #isOver}, or when lockAtMostFor has passed and the key is released. */
         private final CompletableFuture<Void> end;
 
-        Held(Lease lease, LockConfiguration terms) {
+        Held(TaskKey key, LockConfiguration terms) {
             super(terms);
-            this.lease = lease;
+            this.key = key;
             end = isOver.orTimeout(terms.getLockAtMostFor().toNanos(), TimeUnit.NANOSECONDS)
                     .exceptionallyAsync(timeout -> {
                         LOG.log(Level.WARNING, "{0} was unlocked, because lockAtMostFor has passed", terms.getName());
-                        lease.close();
+                        key.close();
                         return null;
                     });
         }
@@ -100,14 +90,14 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
             }
             if (rest.compareTo(SHORTEST_KEPT) >= 0) {
                 // The Redis nodes keep the key, even if this pod ends.
-                if (!lease.release(rest.compareTo(LONGEST_KEPT) < 0 ? rest : LONGEST_KEPT)) {
+                if (!key.release(rest.compareTo(LONGEST_KEPT) < 0 ? rest : LONGEST_KEPT)) {
                     LOG.log(Level.WARNING, "{0} could not be kept for lockAtLeastFor", lockConfiguration.getName());
                 }
             } else if (rest.isNegative()) {
-                lease.close();
+                key.close();
             } else {
                 CompletableFuture.delayedExecutor(rest.toNanos(), TimeUnit.NANOSECONDS)
-                        .execute(lease::close);
+                        .execute(key::close);
             }
         }
 
@@ -120,7 +110,7 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
             // The timer may be late, so the clock decides.
             boolean isInTime = held().compareTo(lockConfiguration.getLockAtMostFor()) < 0 && isOver.complete(null);
             end.join();
-            return isInTime && lease.isHeld() ? Optional.of(new Held(lease, terms)) : Optional.empty();
+            return isInTime && key.isHeld() ? Optional.of(new Held(key, terms)) : Optional.empty();
         }
     }
 }

@@ -1,6 +1,7 @@
 package dev.holdfast.shedlock;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import java.time.Duration;
 import java.util.Optional;
@@ -10,7 +11,7 @@ import net.javacrumbs.shedlock.core.SimpleLock;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Kills a process that holds a lock, which ShedLock's own tests do not do. */
+/** Kills a process that holds a lock, and freezes Redis nodes, which ShedLock's own tests do not do. */
 @Tag("thorough")
 class CrashTest {
 
@@ -32,6 +33,27 @@ class CrashTest {
             assertThat(pods.provider(1).lock(terms(longName, Duration.ZERO))).isEmpty();
             assertThat(pods.provider(1).lock(terms(longName + 2, Duration.ZERO)))
                     .isPresent();
+        }
+    }
+
+    @Test
+    void runningTaskGetsItsLockBackAfterAnOutageOfRedis() throws Exception {
+        try (Pods pods = new Pods()) {
+            SimpleLock running =
+                    pods.provider(0).lock(terms("nightly", Duration.ZERO)).orElseThrow();
+            String first = pods.state("nightly");
+
+            pods.cluster.server(0).freeze();
+            pods.cluster.server(1).freeze();
+            Thread.sleep(Pods.LEASE.multipliedBy(2).toMillis());
+            pods.cluster.server(0).thaw();
+            pods.cluster.server(1).thaw();
+
+            await().atMost(Duration.ofSeconds(30))
+                    .until(() -> pods.state("nightly"), now -> now.contains("\"held\":true") && !now.equals(first));
+            assertThat(pods.provider(1).lock(terms("nightly", Duration.ZERO))).isEmpty();
+            running.unlock();
+            await().atMost(Duration.ofSeconds(30)).until(() -> !pods.isLocked("nightly"));
         }
     }
 

@@ -61,9 +61,14 @@ final class Pods implements AutoCloseable {
         return provider(last);
     }
 
-    boolean isLocked(String name) {
-        String state = HttpCalls.get(sidecars.get(0).base() + "/v1/locks/orders/keys/" + name)
+    /** As JSON, with the holder's fencing token. */
+    String state(String name) {
+        return HttpCalls.get(sidecars.get(0).base() + "/v1/locks/orders/keys/" + name)
                 .body();
+    }
+
+    boolean isLocked(String name) {
+        String state = state(name);
         return state.contains("\"held\":true") || !state.contains("\"keptForMs\":0");
     }
 
