@@ -20,6 +20,8 @@ final class TaskKey {
     /** Of one request, so that the end of the task ends the requests soon. */
     private static final Duration WAIT = Duration.ofSeconds(10);
 
+    private static final Duration POLL = Duration.ofMillis(100);
+
     private final Holdfast holdfast;
     private final String lock;
     private final String key;
@@ -76,19 +78,27 @@ final class TaskKey {
     /** Runs on a thread of its own. A key that {@code maxHold} has ended stays free. */
     private void onLost(Lease lost, String reason) {
         LOG.log(Level.WARNING, "the lock of {0} was lost, so another pod may run it now: {1}", key, reason);
-        if (isOutage()) {
-            lost.close();
-            try {
+        try {
+            if (isOutage()) {
+                lost.close();
                 acquireAgain();
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
             }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
         }
     }
 
-    private boolean isOutage() {
+    /** The sidecar may need some seconds more to report Redis nodes that are frozen. */
+    private boolean isOutage() throws InterruptedException {
+        long end = System.nanoTime() + WAIT.toNanos();
         try {
-            return "NoQuorum".equals(holdfast.states().get(lock));
+            while (isWanted() && System.nanoTime() - end < 0) {
+                if ("NoQuorum".equals(holdfast.states().get(lock))) {
+                    return true;
+                }
+                Thread.sleep(POLL.toMillis());
+            }
+            return false;
         } catch (HoldfastException e) {
             return true;
         }

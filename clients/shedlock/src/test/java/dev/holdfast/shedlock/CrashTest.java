@@ -45,7 +45,8 @@ class CrashTest {
 
             pods.cluster.server(0).freeze();
             pods.cluster.server(1).freeze();
-            Thread.sleep(Pods.LEASE.multipliedBy(2).toMillis());
+            await().atMost(Duration.ofSeconds(30)).until(() -> !pods.hasQuorum());
+            Thread.sleep(Pods.LEASE);
             pods.cluster.server(0).thaw();
             pods.cluster.server(1).thaw();
 

@@ -61,6 +61,10 @@ final class Pods implements AutoCloseable {
         return provider(last);
     }
 
+    boolean hasQuorum() {
+        return !"NoQuorum".equals(clients.get(0).states().get("orders"));
+    }
+
     /** As JSON, with the holder's fencing token. */
     String state(String name) {
         return HttpCalls.get(sidecars.get(0).base() + "/v1/locks/orders/keys/" + name)
