@@ -80,6 +80,8 @@ final class LeaderElection implements AutoCloseable {
     private volatile boolean hasReadLocks;
     private volatile boolean leading;
     private volatile boolean isUnauthorized;
+    private volatile long leaseVersion;
+    private volatile boolean wasEtcdRestored;
     private volatile BooleanSupplier lacksQuorum = () -> false;
 
     /**
@@ -138,8 +140,12 @@ final class LeaderElection implements AutoCloseable {
 
     private @Nullable Lease readLease() {
         try {
+            long before = leaseVersion;
             Lease lease = lease().get();
             isUnauthorized = false;
+            if (lease != null) {
+                compareVersions(before, lease.getMetadata().getResourceVersion());
+            }
             return lease;
         } catch (KubernetesClientException e) {
             if (e.getCode() == HttpURLConnection.HTTP_UNAUTHORIZED && !isUnauthorized) {
@@ -147,6 +153,28 @@ final class LeaderElection implements AutoCloseable {
                 log.error(UNAUTHORIZED);
             }
             throw e;
+        }
+    }
+
+    /** After a restore of etcd, a watch waits in silence for a version that does not exist yet, and still responds to pings. */
+    private void compareVersions(long before, String now) {
+        if (now.matches("\\d{1,18}")) {
+            long version = Long.parseLong(now);
+            leaseVersion = version;
+            if (version < before) {
+                log.warn("etcd has returned to an earlier state, so this replica reads all objects again");
+                wasEtcdRestored = true;
+                news.release();
+            }
+        }
+    }
+
+    /** A standby needs no call, because its {@link StandIn} reads the Lease. */
+    private void lookForRestore() {
+        try {
+            readLease();
+        } catch (KubernetesClientException e) {
+            log.atDebug().setCause(e).log("cannot read the lease");
         }
     }
 
@@ -196,11 +224,12 @@ final class LeaderElection implements AutoCloseable {
         }
     }
 
-    /** Runs new loops until the lease is lost, or until newer loops could read more namespaces. */
+    /** Runs new loops until the lease is lost, etcd is restored, or newer loops could read more namespaces. */
     private void campaign() {
         AtomicBoolean won = new AtomicBoolean();
         AtomicBoolean lost = new AtomicBoolean();
         Future<?> election = CompletableFuture.completedFuture(null);
+        wasEtcdRestored = false;
         try (Reconciliation started = loops.apply(client);
                 StandIn standIn = new StandIn(this::readLease, identity, started::newSweep, started::hasCurrentCaches);
                 Poller standby = new Poller("standby-watch", STANDBY_POLL, () -> {
@@ -214,7 +243,7 @@ final class LeaderElection implements AutoCloseable {
             standIn.start();
             hasReadLocks = true;
             var _ = started.failure.thenRun(news::release);
-            while (!lost.get() && !closed && !started.isOutdated()) {
+            while (!lost.get() && !closed && !wasEtcdRestored && !started.isOutdated()) {
                 if (started.failure.isDone()) {
                     throw new IllegalStateException("an informer has stopped", started.failure.resultNow());
                 }
@@ -234,7 +263,12 @@ final class LeaderElection implements AutoCloseable {
                     started.guardRollbacks();
                     started.applyClusterNodeSet();
                 }
-                if (!awaitNews(VACANT) && !won.get() && isVacant()) {
+                if (awaitNews(VACANT)) {
+                    continue;
+                }
+                if (won.get()) {
+                    lookForRestore();
+                } else if (isVacant()) {
                     throw new IllegalStateException("no replica renews the lease; the election starts again");
                 }
             }
@@ -259,7 +293,8 @@ final class LeaderElection implements AutoCloseable {
     private boolean awaitCaches(Reconciliation started, AtomicBoolean lost) {
         long began = System.nanoTime();
         started.watches.ping();
-        while (!lost.get() && !closed) {
+        lookForRestore();
+        while (!lost.get() && !closed && !wasEtcdRestored) {
             if (started.watches.areCurrentAt(began)) {
                 return true;
             }
