@@ -59,6 +59,7 @@ final class Attempt {
     private int heldByOthers;
     private boolean dirty;
     private boolean decided;
+    private boolean isCheckDue;
     private @Nullable Lease lease;
 
     /**
@@ -112,6 +113,10 @@ final class Attempt {
         Tick now = engine.now();
         claim.onWriteReply(node, sent, reply);
         count(node, sent, now, reply);
+        decideOnce(now);
+    }
+
+    private void decideOnce(Tick now) {
         if (!decided) {
             decide(now);
             if (decided) {
@@ -203,6 +208,13 @@ final class Attempt {
         boolean isReasonKnown = cast >= quorum || cast + pending < quorum;
         if ((possible < quorum && isReasonKnown) || (cast >= quorum && isSplit(possible))) {
             refuse(refusal(cast, now), now);
+        } else if (cast >= quorum && heldByOthers > 0 && !isCheckDue) {
+            // No reply comes from a node that has just frozen.
+            isCheckDue = true;
+            engine.after(Congestion.SILENCE / 2, () -> {
+                isCheckDue = false;
+                decideOnce(engine.now());
+            });
         }
     }
 

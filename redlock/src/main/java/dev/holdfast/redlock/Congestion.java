@@ -22,6 +22,9 @@ final class Congestion {
     /** Once a node responds again, other processes need up to this long to reconnect and to repeat their releases. */
     private static final long RECOVERY = Duration.ofSeconds(2).toNanos();
 
+    /** A node that owes responses counts as failing after this silence. Its timeouts may have grown to many times that. */
+    static final long SILENCE = Duration.ofMillis(500).toNanos();
+
     private final Node[] nodes;
     private final int quorum;
 
@@ -55,15 +58,16 @@ final class Congestion {
         }
     }
 
-    /** Whether the last request to this node got no response. */
-    boolean isFailing(int node) {
-        return nodes[node].isFailing;
+    /** Whether the last request to this node got no response, or the node has gone silent since. */
+    boolean isFailing(int node, Tick now) {
+        return nodes[node].isFailing || nodes[node].isSilent(now);
     }
 
     /** How many nodes have just failed to respond, so that they may have entries of other processes' failed attempts. */
     long failedLately(Tick now) {
         return Arrays.stream(nodes)
-                .filter(node -> node.failedAt != null && now.leastSince(node.failedAt) < RECOVERY)
+                .filter(node ->
+                        node.isSilent(now) || (node.failedAt != null && now.leastSince(node.failedAt) < RECOVERY))
                 .count();
     }
 
@@ -91,6 +95,10 @@ final class Congestion {
         Node(Tick now) {
             this.peakAt = now;
             this.silentSince = now;
+        }
+
+        boolean isSilent(Tick now) {
+            return owed > 0 && now.leastSince(silentSince) >= SILENCE;
         }
 
         long faded(Tick now) {

@@ -252,7 +252,7 @@ final class Engine {
 
     /** See {@link Congestion#isFailing}. */
     boolean isFailing(int node) {
-        return congestion.isFailing(node);
+        return congestion.isFailing(node, now());
     }
 
     /** See {@link Congestion#failedLately}. */

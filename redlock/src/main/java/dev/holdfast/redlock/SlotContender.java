@@ -285,7 +285,7 @@ final class SlotContender {
             noteHolder();
         }
         if ((onlyFromVanished && why instanceof Acquisition.Kept) || isInTime()) {
-            giveUp(why); // No holder vanished.
+            finish(why); // No holder vanished.
             return;
         }
         callListener(() -> listener.onRefusal(why));
@@ -363,7 +363,7 @@ final class SlotContender {
             return;
         }
         if (onlyIfOverdue && until == 0 && sawRelease()) {
-            giveUp(lastRefusal);
+            finish(lastRefusal);
             return;
         }
         if (!queue.isJoined()) {
@@ -450,14 +450,18 @@ final class SlotContender {
         }
     }
 
-    /** With one node down, two contenders can split the votes. After an outage, even a quorum can show a failed attempt. */
+    /**
+     * With one node down, two contenders can split the votes. After an outage, even a quorum can show a failed attempt. A
+     * contender that waits only for an overdue holder must not take the lock on a release, so it believes what it sees.
+     */
     private boolean isUncertain(Acquisition why) {
-        if (why instanceof Acquisition.Contended && watched.isEmpty()) {
-            return engine.failedLately() > 0;
-        }
-        return (why instanceof Acquisition.HeldByAnother || why instanceof Acquisition.Contended)
-                && engine.nodes() - engine.failedLately() < engine.quorum
-                && !watch.sawRenewal(startedAt);
+        return !onlyIfOverdue
+                && switch (why) {
+                    case Acquisition.Contended _ -> engine.failedLately() > 0;
+                    case Acquisition.HeldByAnother _ ->
+                        engine.nodes() - engine.failedLately() < engine.quorum && !watch.sawRenewal(startedAt);
+                    default -> false;
+                };
     }
 
     private void cancelNext() {

@@ -17,7 +17,7 @@ class ClusterSimulationTest {
         Campaign campaign = Campaign.run(
                 Settings::across,
                 Long.getLong("simulation.first", 1),
-                Long.getLong("simulation.schedules", Extent.of(7, 70, 70)),
+                Long.getLong("simulation.schedules", Extent.of(14, 70, 70)),
                 THREADS);
         System.out.println(campaign.summary());
         assertThat(campaign.failures()).as("%s", campaign.summary()).isEmpty();

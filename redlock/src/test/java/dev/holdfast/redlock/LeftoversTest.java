@@ -12,7 +12,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What a process has left on nodes that did not respond must block no caller afterwards. */
 class LeftoversTest {
@@ -93,13 +93,8 @@ class LeftoversTest {
         assertThat(tryOnce(a, KEY)).isInstanceOf(Acquisition.Acquired.class);
     }
 
-    static List<Duration> waits() {
-        return List.of(Duration.ZERO, Duration.ofMillis(100), Contender.WHILE_OVERDUE);
-    }
-
-    @ParameterizedTest
-    @MethodSource("waits")
-    void callJustAfterAnOutageOutlastsTheFailedAttemptOfAnotherProcess(Duration wait) {
+    /** The entry of another process is on all nodes, and goes half a second after the call. */
+    private CompletableFuture<Acquisition> callJustAfterAnOutage(Duration wait) {
         reachable(false);
         ask(b, KEY, Duration.ZERO);
         nodes.pass(SECOND);
@@ -110,8 +105,20 @@ class LeftoversTest {
         nodes.pass(Duration.ofMillis(500));
         deliver(foreignRelease());
         nodes.pass(SECOND.multipliedBy(2));
+        return result;
+    }
 
-        assertThat(result).isCompletedWithValueMatching(Acquisition.Acquired.class::isInstance);
+    @ParameterizedTest
+    @ValueSource(ints = {0, 100})
+    void callJustAfterAnOutageOutlastsTheFailedAttemptOfAnotherProcess(int waitMillis) {
+        assertThat(callJustAfterAnOutage(Duration.ofMillis(waitMillis)))
+                .isCompletedWithValueMatching(Acquisition.Acquired.class::isInstance);
+    }
+
+    @Test
+    void tryJustAfterAnOutageDoesNotTakeTheKeyOnItsRelease() {
+        assertThat(callJustAfterAnOutage(Contender.WHILE_OVERDUE))
+                .isCompletedWithValueMatching(Acquisition.HeldByAnother.class::isInstance);
     }
 
     @Test

@@ -90,6 +90,18 @@ class SlowNodesTest {
         assertThat(count(Request.Acquire.class)).isBetween(2L, 6L);
     }
 
+    @Test
+    void contendersThatSplitTheVotesDoNotWaitForTheLongTimeoutOfANodeThatHasJustFrozen() {
+        nodes.server(2).freezeAfterSlowResponses();
+        nodes.server(1).write(new Request.Acquire(LOCK.name(), "x.1@b", 1, 10_000, 0, Request.Witness.NOTHING, "", 5));
+        nodes.server(0).onCall(sent::addAll);
+
+        ask(a, LOCK, Duration.ZERO);
+        nodes.pass(Duration.ofSeconds(1));
+
+        assertThat(count(Request.Release.class)).isPositive();
+    }
+
     /** Another process holds these locks, and this one waits for all of them. */
     private List<CompletableFuture<Acquisition>> standBy(int locks, List<Lease> held) {
         Redlock holder = nodes.client("b", LEASE);

@@ -238,6 +238,7 @@ public final class VirtualNodes {
         private final List<Runnable> onConnection = new ArrayList<>();
         private Consumer<List<Request>> onCall = _ -> {};
         private boolean isReachable = true;
+        private int timeoutFactor = 1;
         private long downUntil;
         private boolean isFull;
         private long requests;
@@ -266,6 +267,12 @@ public final class VirtualNodes {
         void reachable(boolean is) {
             isReachable = is;
             onConnection.forEach(Runnable::run);
+        }
+
+        /** As {@link #reachable}, but the node has been slow, so its timeouts are at their longest. */
+        void freezeAfterSlowResponses() {
+            isReachable = false;
+            timeoutFactor = 8;
         }
 
         /** Shows the requests that a process sends together {@link #withFixedLatency}, even if they never arrive. */
@@ -371,7 +378,9 @@ public final class VirtualNodes {
         }
 
         private void timeOut(Request request, Consumer<Reply> reply) {
-            process.after(request.timeout().toNanos(), () -> reply.accept(new Reply.Unreachable("no answer in time")));
+            process.after(
+                    server.timeoutFactor * request.timeout().toNanos(),
+                    () -> reply.accept(new Reply.Unreachable("no answer in time")));
         }
 
         private void mistreat(Request request, Consumer<Reply> reply) {
