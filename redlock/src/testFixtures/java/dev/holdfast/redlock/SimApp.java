@@ -84,7 +84,8 @@ abstract sealed class SimApp permits SimContender, SimLeader {
     }
 
     void sending(int entry, String attempt) {
-        sent.put(entry, new Sent(attempt));
+        // An attempt asks a node again after a leftover. The grants of the other nodes still count then.
+        sent.merge(entry, new Sent(attempt), (last, next) -> last.attempt.equals(attempt) ? last : next);
         countAttempt();
         simulation.checker.sent(entry, attempt);
     }
