@@ -116,8 +116,9 @@ class ReplacedSidecarTest {
     @Test
     void leasesAndConditionOutlastANewImageEvenIfTheirFileWasDeleted() throws Exception {
         SidecarProcess sidecar = start(PATIENCE, state);
-        String held = pod.condition("payments");
         long token = sidecar.state().orElseThrow().getLong("fencingToken");
+        String held =
+                await().atMost(PATIENCE).until(() -> pod.condition("payments"), it -> !it.contains("never asked"));
         String key = new JsonObject(sidecar.acquireLater("key", "{}").get().body()).getString("leaseId");
         try (TestPod.History history = pod.history("payments")) {
             Files.delete(state.resolve(
