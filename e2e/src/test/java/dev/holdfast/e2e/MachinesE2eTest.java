@@ -23,6 +23,8 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Loses, cuts off and drains machines. Each has a Redis node and a pod that competes for the lock, and two have a
@@ -150,8 +152,26 @@ class MachinesE2eTest {
                 .containsExactly(holder);
     }
 
-    @Test
+    @ParameterizedTest
+    @ValueSource(strings = {"cut-api", "pause-kubelet"})
     @Order(5)
+    void holderThatKubernetesCannotReachHandsOverAlthoughItReachesRedis(String fault) {
+        Leader before = holderOnABreakableMachine();
+        String machine = machineOf(workers.pod(before));
+        Instant began = Instant.now();
+
+        inflict(fault, machine);
+        Leader next = workers.holder();
+        workers.awaitShown(next);
+        repair(machine);
+
+        WorkLog log = awaitRecovery("Kubernetes cannot reach the holder (" + fault + ")", began);
+        assertThat(log.leaders().inOrder()).containsExactly(before, next);
+        assertThat(log.longestGap()).isLessThan(TAKEOVER);
+    }
+
+    @Test
+    @Order(6)
     void drainOfTheHoldersMachineHandsTheLockOver() {
         Leader before = holderOnABreakableMachine();
         String machine = machineOf(workers.pod(before));
@@ -174,7 +194,7 @@ class MachinesE2eTest {
 
     /** The drain has left two nodes on one machine, and the drained one takes pods again since that test ended. */
     @Test
-    @Order(6)
+    @Order(7)
     void redisNodesSpreadAgainAfterTheDrain() {
         Leader holder = workers.holder();
         Instant began = Instant.now();

@@ -21,8 +21,11 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -92,10 +95,12 @@ class StaleClaimsTest {
 
         assertThat(first.release().get()).isTrue();
         assertThat(lost.release().get()).isTrue();
-        Lease second = acquire(engine(team.nodes("web"), "web-2"), web);
+        Redlock silent = engine(team.nodes("web"), "web-2");
+        Lease second = acquire(silent, web);
 
         awaitNamed("jobs", "jobs-1");
         awaitNamed("web", "web-1, web-2");
+        await().atMost(SOON).until(() -> unreachableFor(silent), Set.of("web")::equals);
         Runnable areWithdrawn = () -> {
             assertThat(shop.holderOf("web")).isEmpty();
             assertThat(shop.endpoints("web")).isEmpty();
@@ -127,6 +132,7 @@ class StaleClaimsTest {
         await().atMost(SOON).until(() -> shop.endpoints("web"), List.of("10.1.1.2")::equals);
         await().atMost(SOON)
                 .until(() -> degraded("web").isEmpty() && degraded("jobs").isEmpty());
+        await().atMost(SOON).until(() -> unreachableFor(silent), Set.of()::equals);
     }
 
     @Test
@@ -189,6 +195,13 @@ class StaleClaimsTest {
     private void run(String pod, String lock, String address) {
         team.run(pod, lock, address);
         pods.runSidecar(pod);
+    }
+
+    /** The locks that the operator asks this pod to leave to others. */
+    private static Set<String> unreachableFor(Redlock engine) {
+        CompletableFuture<Optional<Map<String, Long>>> read = new CompletableFuture<>();
+        engine.unreachable().enlist("", Duration.ZERO, read::complete);
+        return read.join().map(Map::keySet).orElse(Set.of("no quorum"));
     }
 
     private Redlock engine(NodeSet nodes, String pod) {

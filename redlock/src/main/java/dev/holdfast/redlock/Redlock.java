@@ -265,6 +265,16 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
+     * The names of the locks that this process should leave to others, because Kubernetes cannot reach it. Only the
+     * operator writes this roster.
+     *
+     * @hidden
+     */
+    public Roster unreachable() {
+        return new Roster(engine, Roster.nameOfUnreachable(claims.holder));
+    }
+
+    /**
      * No lease promises a moment later than this time from now, because the application will have ended by then. Earlier
      * promises stay, renewals go on, and a later call can only bring the moment nearer.
      *

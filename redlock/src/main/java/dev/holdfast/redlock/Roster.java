@@ -28,6 +28,11 @@ public final class Roster implements AutoCloseable {
         this.name = name;
     }
 
+    /** The name of the roster of {@link Redlock#unreachable}, for a holder's name on the nodes. */
+    public static String nameOfUnreachable(String holder) {
+        return "#unreachable@" + holder;
+    }
+
     /**
      * Writes this process's entry, and reads all entries from a quorum of nodes. Nodes may differ, so the result may have
      * several entries of one process.

@@ -12,6 +12,8 @@ import dev.holdfast.sidecar.workers.WorkerReport;
 import dev.holdfast.sidecar.workers.WorkerReport.Demand;
 import dev.holdfast.sidecar.workers.WorkerReport.Status;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -21,7 +23,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Decides this pod's priority for one Leader lock, by the table in {@code docs/leader.md}. It also hands the lock over if
- * the application has never asked for it, and another pod waits. Thread-safe, and never blocks.
+ * the application has never asked for it or Kubernetes cannot reach the pod, and another pod waits. Thread-safe, and never blocks.
  */
 final class Priority {
 
@@ -41,6 +43,7 @@ final class Priority {
     private Standing ofPod = Standing.WORKS;
     private WorkerReport workers = WorkerReport.FIRST;
     private boolean isStarved;
+    private boolean isUnreachable;
     private boolean wasNeverReady;
     private boolean hasHandOverTimeout;
     private boolean isCheckPending;
@@ -97,6 +100,27 @@ final class Priority {
         apply();
     }
 
+    /** See {@link UnreachableWatch}. With {@code WhenHeld}, this only lets other standbys go first. */
+    synchronized void onUnreachable(boolean now) {
+        isUnreachable = now;
+        apply();
+    }
+
+    /** Hands the lock over if a pod waits that is better than an unreachable one. */
+    synchronized void yieldToReachablePod() {
+        if (judgesApplication) {
+            election.term()
+                    .filter(term -> !term.isHandingOver())
+                    .ifPresent(term -> election.isBetterWaiting(whileUnreachable())
+                            .thenAccept(waits -> election.handOver(term.fencingToken(), "", () -> waits)));
+        }
+    }
+
+    /** An unreachable pod gets no traffic. Without exposure it may still work, so it goes before an idle pod. */
+    private Standing whileUnreachable() {
+        return isIdleUntil(IdleUntil.Ready) ? Standing.FAILING : Standing.DEGRADED;
+    }
+
     /** What the operator and the plugin learn through the pod's condition. It takes no monitor. */
     Set<Flag> flags() {
         return flags;
@@ -150,7 +174,8 @@ final class Priority {
     }
 
     private void apply() {
-        election.stand(decide(), waits());
+        Standing best = isUnreachable ? whileUnreachable() : Standing.WORKS;
+        election.stand(Collections.max(List.of(decide(), best)), waits());
         Set<Flag> now = Stream.of(Flag.values()).filter(this::shows).collect(Collectors.toUnmodifiableSet());
         if (!now.equals(flags)) {
             flags = now;

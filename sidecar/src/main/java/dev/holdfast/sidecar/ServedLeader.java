@@ -44,6 +44,11 @@ final class ServedLeader implements ServedLock {
         return election;
     }
 
+    /** The uid of the lock's node set, which is immutable while this process runs. */
+    String nodeSet() {
+        return config.nodeSet().uid();
+    }
+
     @Override
     public String name() {
         return election.lock();

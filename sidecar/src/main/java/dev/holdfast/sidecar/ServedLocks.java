@@ -1,12 +1,18 @@
 package dev.holdfast.sidecar;
 
+import static java.util.stream.Collectors.groupingBy;
+import static java.util.stream.Collectors.toMap;
+
 import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.contract.Sharing;
+import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.Roster;
 import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.config.LockConfig;
+import dev.holdfast.sidecar.kubernetes.OwnPod;
 import dev.holdfast.sidecar.metrics.SidecarMetrics;
 import dev.holdfast.sidecar.state.SavedState;
 import dev.holdfast.sidecar.workers.WorkerReport;
@@ -74,6 +80,16 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
             spread(sharded);
         }
         all.forEach(ServedLock::start);
+    }
+
+    /** Starts one {@link UnreachableWatch} for each node set that has Leader locks. */
+    void watchUnreachable(OwnPod pod, Environment environment) {
+        only(ServedLeader.class)
+                .collect(groupingBy(ServedLeader::nodeSet, toMap(ServedLeader::name, ServedLeader::priority)))
+                .forEach((uid, locks) -> {
+                    Roster roster = Objects.requireNonNull(engines.get(uid)).unreachable();
+                    new UnreachableWatch(roster, pod, environment, locks).start();
+                });
     }
 
     private static void spread(List<Shards> locks) {

@@ -308,6 +308,7 @@ public final class SidecarMain {
         locks.start();
         // Last, because TLS takes the event loop's time from the first callers.
         conditions.ifPresent(PodConditions::start);
+        conditions.ifPresent(pod -> locks.watchUnreachable(pod, environment));
         watch.start();
         cpu.start();
     }

@@ -3,6 +3,7 @@ package dev.holdfast.sidecar;
 import dev.holdfast.contract.LockFile.IdleUntil;
 import dev.holdfast.contract.Start;
 import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.VirtualNodes;
 import dev.holdfast.redlock.VirtualProcess;
@@ -43,6 +44,7 @@ final class SimulatedPod implements WorkerHost {
 
     final Sidecar sidecar;
     final VirtualProcess process;
+    final Redlock engine;
     final Election election;
     final Priority priority;
     Application application = Application.NEVER_ASKS;
@@ -57,7 +59,7 @@ final class SimulatedPod implements WorkerHost {
         this.nodes = nodes;
         this.sidecar = sidecar;
         this.process = new VirtualProcess(nodes);
-        var engine = nodes.client(name, Duration.ofMinutes(1), process);
+        this.engine = nodes.client(name, Duration.ofMinutes(1), process);
         this.election = new VirtualElection(engine, lock, process, ElectionFault.NONE).election;
         StartPolicy start = StartPolicy.of(sidecar == Sidecar.WHEN_HELD ? Start.WhenHeld : Start.Always, Map.of());
         this.priority = new Priority(election, start, process, () -> {});

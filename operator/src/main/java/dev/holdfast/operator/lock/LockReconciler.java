@@ -102,6 +102,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                 sources.ended,
                 new LockObjects(ownNodeSet, patches, cover, nodeSets.sidecarImage()),
                 new Handover(client, patches, events, sources.cordoned::of, wallClock),
+                new UnreachablePods(nanoClock, name -> UnreachablePods.isLost(client, name)),
                 new PodNudges(patches, wallClock),
                 new OutageTimers(nanoClock),
                 new LockStatus(client, events, wallClock),

@@ -72,6 +72,7 @@ final class LockReconciliation {
             EndedPods ended,
             LockObjects objects,
             Handover handover,
+            UnreachablePods unreachable,
             PodNudges nudges,
             OutageTimers outages,
             LockStatus status,
@@ -146,6 +147,7 @@ final class LockReconciliation {
             expose(holders, across);
             Succession succession = tools.handover.plan(lock, holders, errors);
             Optional<PreferredCondition> preferred = handOver(succession, across, pause);
+            markUnreachable(nodes, holders);
             nudgeSidecars(nodes, () -> tools.nudges.send(lock, holders, across.isPausedElsewhere()));
             Suspension.Shown shown = tools.suspension.shown(lock, isPaused, nodes, pause, holders);
             HolderStatus status =
@@ -248,6 +250,21 @@ final class LockReconciliation {
         holders.holds().stream()
                 .filter(hold -> hold.token() == asked.get().token())
                 .forEach(hold -> tools.suspension.ask(holders.lock(), hold.pod(), asked.get()));
+    }
+
+    private void markUnreachable(LockNodes nodes, LockHolders holders) {
+        if (lock.getSpec().mode() == Mode.Leader
+                && nodes instanceof LockNodes.Ready ready
+                && ready.quorum()
+                && set.isPresent()) {
+            tools.unreachable
+                    .update(
+                            lock,
+                            holders,
+                            tools.wallClock.instant(),
+                            (pod, stays) -> tools.bars.markUnreachable(set.get(), ready.nodes(), name, pod, stays))
+                    .ifPresent(requeues::add);
+        }
     }
 
     private void nudgeSidecars(LockNodes nodes, Supplier<Optional<Duration>> nudges) {

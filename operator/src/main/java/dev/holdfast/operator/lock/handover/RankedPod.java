@@ -57,7 +57,7 @@ record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, in
         if (!waitsToStart() && containersReady().isEmpty()) {
             return Optional.of("its containers are not ready");
         }
-        if (isOnLostMachine()) {
+        if (LockHolders.isOnLostKubernetesNode(pod)) {
             return Optional.of("its Kubernetes node does not answer");
         }
         if (LockHolders.lacksWorker(lock, pod)) {
@@ -126,17 +126,6 @@ record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, in
 
     boolean waitsToStart() {
         return Start.WhenHeld.name().equals(annotation(PodContract.START_ANNOTATION));
-    }
-
-    /**
-     * On a lost machine, all that the kubelet and the sidecar have written stays. Kubernetes only sets {@code Ready} to
-     * false, and unlike a kubelet it gives no reason.
-     */
-    private boolean isOnLostMachine() {
-        return condition("Ready", "False")
-                .filter(ready ->
-                        Objects.requireNonNullElse(ready.getReason(), "").isEmpty())
-                .isPresent();
     }
 
     private Optional<PodCondition> containersReady() {

@@ -24,6 +24,7 @@ import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedSet;
@@ -328,6 +329,18 @@ public record LockHolders(
     /** Whether the pod's program runs under holdfast-run, and so only while the pod holds the lock. */
     public static boolean isSupervised(String lock, Pod pod) {
         return message(lock, pod).has(Flag.SUPERVISED);
+    }
+
+    /**
+     * On a lost Kubernetes node, all that the kubelet and the sidecar have written stays. Kubernetes only sets {@code Ready} to
+     * false, and unlike a kubelet it gives no reason.
+     */
+    public static boolean isOnLostKubernetesNode(Pod pod) {
+        return Stream.ofNullable(pod.getStatus())
+                .flatMap(status -> status.getConditions().stream())
+                .filter(condition -> "Ready".equals(condition.getType()) && "False".equals(condition.getStatus()))
+                .anyMatch(ready ->
+                        Objects.requireNonNullElse(ready.getReason(), "").isEmpty());
     }
 
     /** Whether all workers of the pod have ended or fallen silent. A holder says so only if no other pod takes over. */

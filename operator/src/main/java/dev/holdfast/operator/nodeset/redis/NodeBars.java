@@ -11,6 +11,7 @@ import dev.holdfast.redlock.redis.EndedLeases;
 import dev.holdfast.redlock.redis.LockBar;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.SharedNodes;
+import dev.holdfast.redlock.redis.UnreachableHolder;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -18,7 +19,7 @@ import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 
-/** Makes the nodes refuse suspended locks, as {@link LockBar} says, frees the locks of ended pods, and reads entries. Calls block for round trips. Thread-safe. */
+/** Makes the nodes refuse suspended locks, as {@link LockBar} says, frees the locks of ended pods, marks unreachable ones, and reads entries. Calls block for round trips. Thread-safe. */
 public final class NodeBars {
 
     private final NodeClient nodes;
@@ -108,11 +109,23 @@ public final class NodeBars {
      * sidecar could not wait for. Returns at once, because a silent node must not delay the next holder's Service.
      */
     public void release(RedisNodeSet set, LockFile.Nodes told, String lock, String pod, Map<Integer, Long> tokens) {
-        String holder = told.sharing()
-                .map(sharing -> Sharing.holder(pod, sharing.cluster()))
-                .orElse(pod);
+        String holder = holder(told, pod);
         NodeSet on = nodes.shared(set, credentials.apply(set), it -> nodesOf(it, told));
         Thread.ofVirtual().name("release-ended").start(() -> EndedLeases.release(on, lock, holder, tokens, true));
+    }
+
+    /** See {@link UnreachableHolder#mark}. Returns at once, because one Redis node is often as unreachable as the pod. */
+    public void markUnreachable(RedisNodeSet set, LockFile.Nodes told, String lock, String pod, Duration stays) {
+        NodeSet on = nodes.shared(set, credentials.apply(set), it -> nodesOf(it, told));
+        Thread.ofVirtual()
+                .name("mark-unreachable")
+                .start(() -> UnreachableHolder.mark(on, lock, holder(told, pod), stays));
+    }
+
+    private static String holder(LockFile.Nodes told, String pod) {
+        return told.sharing()
+                .map(sharing -> Sharing.holder(pod, sharing.cluster()))
+                .orElse(pod);
     }
 
     /** See {@link NodeClient#entries}. */

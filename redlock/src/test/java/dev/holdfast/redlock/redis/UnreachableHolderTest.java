@@ -1,0 +1,52 @@
+package dev.holdfast.redlock.redis;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.holdfast.redlock.Redlock;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.Test;
+
+class UnreachableHolderTest {
+    private static final Duration MINUTE = Duration.ofMinutes(1);
+
+    @Test
+    void onlyTheNamedProcessIsToldAndReadsItsMarks() throws Exception {
+        try (RedisCluster cluster = new RedisCluster(3, MINUTE);
+                Redlock marked = cluster.client("pod-0");
+                Redlock other = cluster.client("pod-1")) {
+            AtomicInteger calls = new AtomicInteger();
+            marked.unreachable().watch(calls::incrementAndGet);
+            await("each node has confirmed the subscription").until(() -> calls.get() == 3);
+
+            UnreachableHolder.mark(cluster.set(), "web", "pod-0", MINUTE);
+            UnreachableHolder.mark(cluster.set(), "mail", "pod-0", MINUTE);
+            await().until(() -> calls.get() == 9);
+            assertThat(marks(marked)).containsExactlyInAnyOrder("web", "mail");
+            assertThat(marks(other)).isEmpty();
+
+            UnreachableHolder.mark(cluster.set(), "web", "pod-0", Duration.ZERO);
+            assertThat(marks(marked)).containsExactly("mail");
+
+            UnreachableHolder.mark(cluster.set(), "mail", "pod-0", Duration.ofMillis(1));
+            await().until(() -> marks(marked).isEmpty());
+        }
+    }
+
+    private static Set<String> marks(Redlock engine) {
+        return await().until(() -> read(engine), Optional::isPresent)
+                .orElseThrow()
+                .keySet();
+    }
+
+    private static Optional<Map<String, Long>> read(Redlock engine) {
+        CompletableFuture<Optional<Map<String, Long>>> read = new CompletableFuture<>();
+        engine.unreachable().enlist("", Duration.ZERO, read::complete);
+        return read.join();
+    }
+}
