@@ -21,6 +21,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class DocumentsTest {
     private static final Path ROOT = Path.of("..");
     private static final Path DOCS = ROOT.resolve("docs");
+    private static final List<Path> FOR_MAINTAINERS = List.of(DOCS.resolve("decisions.md"), DOCS.resolve("threads.md"));
     private static final Pattern INCLUDED =
             Pattern.compile("<!-- the text of (\\S+) -->\n(?:\n```\\w*\n.*?\n```\n)?", Pattern.DOTALL);
     private static final Pattern LINK = Pattern.compile("\\]\\(([^)#\\s]*)(#[^)\\s]*)?\\)");
@@ -110,9 +111,8 @@ class DocumentsTest {
 
     @Test
     void manualNamesNoCommitsAndNoTests() throws IOException {
-        var forMaintainers = List.of(DOCS.resolve("decisions.md"), DOCS.resolve("threads.md"));
         for (var page : pages()) {
-            if (page.startsWith(DOCS) && !forMaintainers.contains(page)) {
+            if (page.startsWith(DOCS) && !FOR_MAINTAINERS.contains(page)) {
                 assertThat(Files.readString(page).replaceAll("<!--.*-->", ""))
                         .as(page.toString())
                         .doesNotContainPattern("`[0-9a-f]{7,8}`|[a-z2]Test\\b");
@@ -121,7 +121,7 @@ class DocumentsTest {
     }
 
     @Test
-    void indexListsEveryPage() throws IOException {
+    void indexListsEveryPageForUsers() throws IOException {
         var index = DOCS.resolve("README.md");
         var listed = LINK.matcher(Files.readString(index))
                 .results()
@@ -129,7 +129,7 @@ class DocumentsTest {
                 .collect(Collectors.toSet());
 
         assertThat(pages())
-                .filteredOn(page -> page.startsWith(DOCS) && !page.equals(index))
+                .filteredOn(page -> page.startsWith(DOCS) && !page.equals(index) && !FOR_MAINTAINERS.contains(page))
                 .hasSizeGreaterThan(20)
                 .allMatch(page -> listed.contains(page.normalize()), "is in docs/README.md");
     }
