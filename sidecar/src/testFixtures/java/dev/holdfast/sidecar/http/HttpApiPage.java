@@ -100,7 +100,7 @@ final class HttpApiPage {
         for (JsonObject parameter : parameters) {
             if (parameter.getString("in").equals("query")) {
                 JsonObject schema = parameter.getJsonObject("schema");
-                String otherwise = schema.containsKey("default") ? ", else " + schema.getString("default") : "";
+                String otherwise = schema.containsKey("default") ? ", default " + schema.getString("default") : "";
                 String name = "`" + parameter.getString("name") + "`";
                 given.add(item(name, "query, " + type(schema) + otherwise, text(parameter)));
             } else if (parameter.getString("in").equals("header")) {
