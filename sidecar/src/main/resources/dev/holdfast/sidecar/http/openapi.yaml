@@ -18,7 +18,7 @@ info:
     ## Validity
 
     `validForMs` is the validity: no other pod holds the lock before this time has passed, however the lock changes hands. The sidecar computes
-    each response at the moment when it writes the response, so it never reports an expired lock as held, even without a network.
+    each response as it writes it, so it never reports an expired lock as held, even without a network.
 
     Only you can end the validity earlier: by `resign` with the token, by releasing a key, or by exiting because your pod ends. In the last case, the
     next holder waits at least for the rest of the validity or for the lock's `lockDelay`, whichever is shorter. That protects a query that
@@ -58,7 +58,7 @@ servers:
 tags:
   - name: locks
     description: |
-      These calls are about the locks of this pod. The sidecar campaigns for the locks of mode Leader by itself. It acquires shards only while you poll for them.
+      The sidecar campaigns for the locks of mode Leader by itself. It acquires shards only while you poll for them.
 
       A request applies to the whole pod, unless it has the header `Holdfast-Worker`. With that header it applies to one *worker*, such as one
       process of a web server. Each term and each shard has one worker, and the pod's other workers wait as standbys. A worker follows these steps:
@@ -70,11 +70,11 @@ tags:
 
       | if a worker | then |
       |---|---|
-      | stops polling | Its validity is no longer extended. One lease after its last poll, and after `lockDelay`, another worker or another pod gets a new token. With `WhenHeld`, the pod keeps the lock and its token for its next worker. |
+      | stops polling | Its validity is no longer extended. When one lease and then `lockDelay` have passed since its last poll, another worker or another pod gets a new token. With `WhenHeld`, the pod keeps the lock and its token for its next worker. |
       | closes its connection without resigning | The sidecar assumes a crash. A worker of this pod that first appears after the crash continues the term at once, with the same token. |
-      | is the second worker of its pod to crash within ten minutes | The term ends when its validity has passed, and other pods get priority. This does not apply with `WhenHeld`. It also does not apply if the worker sent the line break, and had had the term for at least a second. |
-      | is the last worker of its pod to end or to stop polling | The pod hands over when the term has ended and another pod waits. The pod gives up its shards in any case. If a request without a worker's id makes the pod take shards again, they go back to the other pods, if there are any. |
-      | still sends its token during a hand-over | Its validity is extended for up to `handOverTimeoutMs`, 30 seconds by default. If it stops polling, the hand-over waits for one lease after its last poll, within that time. Neither applies to a pause, `maxHold`, a failed `appHealth`, the pod's end, or `holdfast-run`. |
+      | is the second worker of its pod to crash within ten minutes | The term ends when its validity has passed, and other pods get priority. This does not apply with `WhenHeld`, or if the worker sent the line break at least a second into its term. |
+      | is the last worker of its pod to end or to stop polling | The pod hands over when the term has ended and another pod waits. The pod gives up its shards in any case. If a request without a worker's id makes the pod take shards again, those shards go back to the other pods, if there are any. |
+      | still sends its token during a hand-over | Its validity is extended for up to `handOverTimeoutMs`, 30 seconds by default. If it stops polling, the hand-over waits for one lease after its last poll, within the same limit. Neither rule applies under `holdfast-run`, or if the hand-over is caused by a pause, `maxHold`, a failed `appHealth` or the pod's end. |
   - name: processes
     description: |
       A process that has workers for several Leader locks can send all their polls in one request, and receive all their events on one connection. That costs
@@ -85,13 +85,13 @@ tags:
       2. Collect the polls that become due within a few milliseconds, and send them in one request. Send only one such request at a time. Never send a poll that the worker itself has not asked for.
       3. When a worker has finished its work and ends, send `ended` for it. Close the connection only after the work of all workers has stopped.
 
-      An older sidecar responds to these calls with 404. Each worker must then use the calls of its own lock.
+      Sidecars of 0.0.5 and older respond to these calls with 404. Each worker must then use the calls of its own lock.
   - name: keys
     description: These calls acquire the keys of a lock of mode Mutex. Each key has one holder at a time.
   - name: leases
     description: These calls read, renew and release the keys that you hold. Each lease has the id that `acquire` returned.
   - name: drop-ins
-    description: These calls imitate the API of other sidecars, so that programs which were written for those work unchanged.
+    description: These calls imitate other sidecars, so that programs written for those sidecars work unchanged.
   - name: description
 paths:
   /v1/locks:
@@ -166,10 +166,10 @@ paths:
     get:
       operationId: getLockStatus
       tags: [locks]
-      summary: The state of a lock, without a claim to it
+      summary: The state of a lock, without asking for it
       description: |
         Use this call for status pages and health checks. It does not make the pod take shards, delays no hand-over, and does not count as a sign that the application
-        works. It guarantees nothing, so each `validForMs` is 0. Do not guard work with it. An older sidecar responds with 404.
+        works. It guarantees nothing, so each `validForMs` is 0. Do not guard work with it. Sidecars of 0.0.5 and older respond with 404.
       responses:
         "200":
           description: The state at the instant of the response.
@@ -190,8 +190,8 @@ paths:
       tags: [locks]
       summary: Whether another pod could take over
       description: |
-        A leader that cannot do its work can use this call to decide whether giving way would help. The sidecar asks the Redis nodes.
-        Only for mode Leader. An older sidecar responds with 404.
+        A leader that cannot do its work can use this call to decide whether resigning would help. The sidecar asks the Redis nodes.
+        Only for mode Leader. Sidecars of 0.0.6 and older respond with 404.
       responses:
         "200":
           description: The state at the instant of the response.
@@ -383,7 +383,7 @@ paths:
       description: |
         Each event is `poll`. Its data names the locks whose workers must poll, as in `{"locks":["payments"]}`. The first event names no lock, which means that all workers must poll.
 
-        A worker uses this connection from its next poll on. If that worker has a dedicated connection, the sidecar closes the dedicated one. If the process closes this connection, with or without a line break
+        A worker uses this connection from its next poll on. The sidecar then closes any dedicated connection of that worker. If the process closes this connection, with or without a line break
         before the close, the effect on each worker is the same as on a dedicated connection. This stream has no timeout, gives no validity, and does not count as polling.
       responses:
         "200":
@@ -484,7 +484,7 @@ paths:
                 wait:
                   description: |
                     How long to wait while another caller holds the key, from 0s to 5m. The default is 0s. If the last holder
-                    vanished, the call also waits for the lock's lockDelay.
+                    failed without releasing the key, the call also waits for the lock's lockDelay.
                   $ref: "#/components/schemas/Duration"
                 waitFor:
                   description: |
@@ -566,7 +566,7 @@ paths:
         - name: wait
           in: query
           description: |
-            How long to wait while another caller holds the key, from 0s to 5m. If the last holder vanished, the call also waits for
+            How long to wait while another caller holds the key, from 0s to 5m. If the last holder failed without releasing the key, the call also waits for
             the lock's lockDelay. The stream begins when you hold the key.
           schema: {$ref: "#/components/schemas/Duration", default: 0s}
           example: 5s
@@ -695,8 +695,8 @@ paths:
         - name: keepFor
           in: query
           description: |
-            From 1s to 24h. No pod can acquire the key for this long after the release. Use it for a job that must not run again soon. This time is not a
-            lease. It ends by the clocks of the Redis nodes, and the operator copies it to Redis nodes that restart.
+            From 1s to 24h. No pod can acquire the key for this long after the release. Use it for a job that must not run again soon. Unlike a
+            lease, this time is measured by the clocks of the Redis nodes, and the operator copies it to Redis nodes that restart.
           schema: {$ref: "#/components/schemas/Duration"}
           example: 5m
       responses:
@@ -750,8 +750,8 @@ paths:
     get:
       operationId: leaderName
       tags: [drop-ins]
-      summary: The pod that holds the pod's first lock of mode Leader
-      description: This is the API of the leader-elector sidecars. Your pod leads if `name` equals its host name.
+      summary: The name of the leader
+      description: This is the API of the leader-elector sidecars. If your pod has several Leader locks, the call shows only one, normally the first by name. Your pod leads if `name` equals its host name.
       responses:
         "200":
           description: The holder.
@@ -793,9 +793,9 @@ paths:
         - **A key can be lost before a long expiry, and you are not told.** That happens if the sidecar is dead, frozen or cut off from
           most Redis nodes for `maxLeaseDuration`, one minute by default. If that would do harm, use `acquire` and its fencing token.
         - **After the holder's sidecar has died, a call can take one lease**: the holder's expiry or `maxLeaseDuration`, whichever is
-          shorter. Calls fail at once until that lease should have ended. The next call watches the key for one lease, and then succeeds.
+          shorter. Calls fail at once until that lease is due to end. The next call watches the key for one lease, and then succeeds.
         - If the holder's pod shuts down normally, the Redis nodes refuse the key until the expiry, as after `keepFor`, but for 24 hours at most.
-        - After an expiry or the death of the holder's sidecar, the next successful call waits for the lock's `lockDelay`, which is 0s by default.
+        - After a key has expired or its holder's sidecar has died, the next successful call waits for the lock's `lockDelay`, which is 0s by default.
         - All applications that name the lock share its keys. Dapr separates them by app id, so give each application its own lock.
         - The sidecar speaks only HTTP, as curl and Dapr's JavaScript SDK do. The SDKs for Java and Go lock over gRPC.
 
@@ -1115,15 +1115,15 @@ components:
         pollAfterMs:
           type: integer
           minimum: 0
-          description: Only in the response to a worker's poll. When to poll again, at most 3400. For a holder that is just after the next renewal.
+          description: Only in the response to a worker's poll. When to poll again, at most 3400. A holder is told to poll just after the next renewal.
         leaseDurationMs:
           type: integer
           minimum: 1
-          description: Only in the response to a worker's poll. The lock's `leaseDuration`. Older sidecars leave it out.
+          description: Only in the response to a worker's poll. The lock's `leaseDuration`. Sidecars of 0.0.6 and older leave it out.
         handOverTimeoutMs:
           type: integer
           minimum: 1
-          description: Only in the response to a worker's poll. How long a hand-over waits for work that is still stopping. Older sidecars leave it out, and wait for 30 s.
+          description: Only in the response to a worker's poll. How long a hand-over waits for work that is still stopping. Sidecars of 0.0.6 and older leave it out, and wait for 30 s.
         unhealthy:
           type: string
           description: Only for `holdfast-run`. Says that its program has failed `appHealth`, or has not passed it yet.
