@@ -22,8 +22,8 @@ final class BenchmarksMain {
 
     public static void main(String[] arguments) throws Exception {
         try {
-            var isWhole = run(BenchmarkOptions.parse(List.of(arguments)));
-            System.exit(isWhole ? 0 : 1); // Some clients leave threads behind.
+            var hasPassed = run(BenchmarkOptions.parse(List.of(arguments)));
+            System.exit(hasPassed ? 0 : 1); // Some clients leave threads behind.
         } catch (IllegalArgumentException e) {
             System.err.println(e.getMessage());
             System.exit(2);
@@ -45,25 +45,24 @@ final class BenchmarksMain {
                 var _ = all.cluster) {
             var servers = new RedisServers(options, folder, processes);
             var main = new BenchmarksMain(options, new Report(options.title(), servers.redisServer()), servers.start());
-            var isWhole = true;
+            var hasPassed = true;
             for (var row : rows) {
-                isWhole &= main.tryToRun(row);
+                hasPassed &= main.tryToRun(row);
                 if (options.report().isPresent()) {
                     Files.writeString(options.report().get(), main.report.markdown());
                 }
             }
             System.out.print(main.report.markdown());
-            return isWhole;
+            return hasPassed;
         } finally {
             Testbed.delete(folder);
         }
     }
 
-    /** A row that fails must not cost the results of the others. */
+    /** A row that fails must not cost the results of the others. Returns whether it has run and kept its bounds. */
     private boolean tryToRun(Row row) {
         try {
-            run(row);
-            return true;
+            return run(row);
         } catch (Exception e) {
             System.err.println("the row " + row.name() + " has failed: " + e);
             report.absent("the row `" + row.name() + "`", "it has failed");
@@ -71,7 +70,7 @@ final class BenchmarksMain {
         }
     }
 
-    private void run(Row row) throws Exception {
+    private boolean run(Row row) throws Exception {
         var present = new ArrayList<Contestant>();
         for (var contestant : row.contestants()) {
             if (options.wants(contestant) && isPresent(contestant)) {
@@ -79,10 +78,17 @@ final class BenchmarksMain {
             }
         }
         if (present.isEmpty()) {
-            return;
+            return true;
         }
         System.err.println("running " + row.name() + " ...");
-        report.add(row.run(testbed, present, options.quick()));
+        var section = row.run(testbed, present, options.quick());
+        report.add(section);
+        for (var missed : section.missedBounds()) {
+            System.err.printf(
+                    "the row %s has missed a bound: %s is %s instead of %s%n",
+                    row.name(), missed.figure(), missed.measured(), missed.target());
+        }
+        return section.missedBounds().isEmpty();
     }
 
     private boolean isPresent(Contestant contestant) throws Exception {

@@ -59,7 +59,8 @@ record Busy(Contestants all) implements Row {
         Result.ratio(all.holdfast, all.nodeRedlock, busy, Figures::p50)
                 .ifPresent(ratio -> verdicts.add(Target.ONE_CALLER_WHEN_BUSY.judge(ratio)));
         Result.ratio(all.holdfast, all.nodeRedlock, busy, Figures::rate)
-                .ifPresent(ratio -> verdicts.add(Target.MANY_CALLERS_WHEN_BUSY.judge(ratio)));
+                .ifPresent(ratio -> verdicts.addAll(
+                        List.of(Target.AHEAD_WHEN_BUSY.judge(ratio), Target.MANY_CALLERS_WHEN_BUSY.judge(ratio))));
         Result.ratio(all.overHttp, all.nodeRedlock, busy, Figures::rate)
                 .ifPresent(ratio -> verdicts.add(Target.MANY_CALLERS_BY_HTTP_WHEN_BUSY.judge(ratio)));
         return new Section(

@@ -46,6 +46,7 @@ record Callers(Contestants all) implements Row {
                     rate(sorted.getFirst()) + "–" + rate(sorted.getLast()),
                     Rounds.times(Result.ratio(all.holdfast, result.contestant(), results, Double::doubleValue))));
         }
+        var toNodeRedlock = Result.ratio(all.holdfast, all.nodeRedlock, results, Double::doubleValue);
         return new Section(
                 "Acquire + release, 3 local nodes, " + CALLERS + " callers on distinct keys",
                 rounds.measured() + " rounds of " + time.toSeconds() + " s each, in turn. Pairs per second in the"
@@ -54,10 +55,10 @@ record Callers(Contestants all) implements Row {
                 List.of("contestant", "pairs/s", "of the rounds", "Holdfast / this"),
                 lines,
                 Stream.of(
-                                Result.ratio(all.holdfast, all.nodeRedlock, results, Double::doubleValue)
-                                        .map(Target.MANY_CALLERS::judge),
+                                toNodeRedlock.map(Target.AHEAD_OF_NODE_REDLOCK::judge),
+                                toNodeRedlock.map(Target.MANY_CALLERS::judge),
                                 Result.ratio(all.holdfast, all.redsync, results, Double::doubleValue)
-                                        .map(Target.MANY_CALLERS_IN_GO::judge))
+                                        .map(Target.AHEAD_OF_REDSYNC::judge))
                         .flatMap(Optional::stream)
                         .toList());
     }

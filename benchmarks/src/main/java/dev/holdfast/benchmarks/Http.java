@@ -45,7 +45,6 @@ record Http(String name, Contestants all, List<Contestant> contestants) implemen
                 contestant -> contestant.pairs(testbed),
                 session -> new Sample(List.of(session.latencies(ROUND)), session.throughput(CALLERS, ROUND)));
         var lines = new ArrayList<List<String>>();
-        var verdicts = new ArrayList<Verdict>();
         for (var result : results) {
             var statistics = new Statistics(result.rounds().stream()
                     .flatMap(sample -> sample.nanos().stream())
@@ -59,11 +58,15 @@ record Http(String name, Contestants all, List<Contestant> contestants) implemen
                     rate(rates.get(rates.size() / 2)),
                     rate(rates.getFirst()) + "–" + rate(rates.getLast()),
                     Rounds.times(Result.ratio(all.overHttp, result.contestant(), results, Sample::rate))));
-            if (result.contestant().equals(all.overHttp)) {
-
-                Result.ratio(all.overHttp, all.nodeRedlock, results, Sample::rate)
-                        .ifPresent(ratio -> verdicts.add(Target.MANY_CALLERS_BY_HTTP.judge(ratio)));
-            }
+        }
+        var verdicts = new ArrayList<Verdict>();
+        Result.ratio(all.overHttp, all.nodeRedlock, results, Sample::rate)
+                .ifPresent(ratio -> verdicts.add(Target.MANY_CALLERS_BY_HTTP.judge(ratio)));
+        if (contestants.getLast() instanceof ReleasedSidecar lastRelease) {
+            Result.ratio(all.overHttp, lastRelease, results, Sample::p50)
+                    .ifPresent(ratio -> verdicts.add(Target.TIME_AS_RELEASED.judge(ratio)));
+            Result.ratio(all.overHttp, lastRelease, results, Sample::rate)
+                    .ifPresent(ratio -> verdicts.add(Target.RATE_AS_RELEASED.judge(ratio)));
         }
         return new Section(
                 "Acquire + release by HTTP, 3 local nodes",

@@ -61,10 +61,11 @@ final class Report {
         if (!verdicts.isEmpty()) {
             all.addAll(List.of("", "## Targets", ""));
             all.addAll(table(
-                    List.of("figure", "target", "measured", "reached"),
+                    List.of("figure", "kind", "target", "measured", "reached"),
                     verdicts.stream()
                             .map(verdict -> List.of(
                                     verdict.figure(),
+                                    verdict.kind().word(),
                                     verdict.target(),
                                     verdict.measured(),
                                     verdict.reached() ? "yes" : "**no**"))

@@ -4,44 +4,81 @@ import dev.holdfast.benchmarks.Row.Verdict;
 import java.math.BigDecimal;
 import java.util.Locale;
 
-/** All figures that Holdfast aims at, in the order of the report. */
+/** All figures by which the reports judge Holdfast. */
 enum Target {
-    OPERATOR_START("the operator with 10,000 locks, start", Bound.AT_MOST, 10, "× a tenth"),
-    OPERATOR_HEAP("the operator with 10,000 locks, heap", Bound.AT_MOST, 10, "× a tenth"),
-    OPERATOR_DELAY("the operator with 10,000 locks, delay of one change", Bound.AT_MOST, 1, "× a tenth"),
-    ONE_CALLER("one caller, p50", Bound.AT_MOST, 1.2, "× node-redlock"),
-    MANY_CALLERS("64 callers, pairs/s", Bound.AT_LEAST, 3.5, "× node-redlock"),
-    MANY_CALLERS_IN_GO("64 callers, pairs/s", Bound.AT_LEAST, 1, "× redsync"),
-    MANY_CALLERS_BY_HTTP("64 callers by HTTP, pairs/s", Bound.AT_LEAST, 1, "× node-redlock"),
-    ONE_CALLER_WHEN_BUSY("busy machine, one caller, p50", Bound.AT_MOST, 1.2, "× node-redlock"),
-    MANY_CALLERS_WHEN_BUSY("busy machine, 64 callers, pairs/s", Bound.AT_LEAST, 3, "× node-redlock"),
-    MANY_CALLERS_BY_HTTP_WHEN_BUSY("busy machine, 64 callers by HTTP, pairs/s", Bound.AT_LEAST, 1, "× node-redlock"),
-    CLIENT_OVERHEAD("time of a pair with a client, the highest ratio", Bound.AT_MOST, 1.15, "× bare HTTP calls"),
-    WAITING_PODS("100 pods that wait for one key, time", Bound.AT_MOST, 12, "× 10 pods"),
-    STANDBYS("5,000 locks with a standby each, CPU of a node", Bound.AT_MOST, 1.5, "× without standbys"),
-    RENEWALS("5,000 locks without standbys, CPU of a node", Bound.AT_MOST, 2, "× Redisson"),
-    IDLE_LOAD("an idle sidecar, CPU", Bound.AT_MOST, 0.37, "× its request"),
-    OVERLOAD_OF_ONE_KEY("10,000 callers of one key, completed calls", Bound.AT_LEAST, 0.8, "× the best rate"),
-    OVERLOAD_OF_MANY_KEYS("10,000 callers with a key each, completed calls", Bound.AT_LEAST, 0.8, "× the best rate"),
-    KEYS_LOST_IN_OVERLOAD("held keys that an overload costs", Bound.AT_MOST, 0, "keys"),
-    MEMORY_IN_OVERLOAD("the sidecar in an overload, anonymous memory", Bound.AT_MOST, 160, "MiB"),
-    AFTER_OVERLOAD("a call two seconds after an overload, median time", Bound.AT_MOST, 1.1, "× before"),
-    ELECTIONS_LED("1,000 elections, those with a leader", Bound.AT_LEAST, 1, "× client-go"),
-    ELECTIONS_KEPT("1,000 elections, those that keep their first term", Bound.AT_LEAST, 1, "× all");
+    /** An overload is no failure of a part, so docs/guarantees.md lets it cost no holder its key. */
+    KEYS_LOST_IN_OVERLOAD(Kind.BOUND, "held keys that an overload costs", Side.AT_MOST, 0, "keys"),
+    /** This is the chart's default limit, above which the kernel kills the sidecar. */
+    MEMORY_IN_OVERLOAD(Kind.BOUND, "the sidecar in an overload, anonymous memory", Side.AT_MOST, 160, "MiB"),
+    /**
+     * The engine's callers share their calls to the Redis nodes, and those of the rivals do not. So the engine must be
+     * ahead on any processor. By how much depends on the processor, and is an aim.
+     */
+    AHEAD_OF_NODE_REDLOCK(Kind.BOUND, "64 callers, pairs/s", Side.AT_LEAST, 1, "× node-redlock"),
+    /** As {@link #AHEAD_OF_NODE_REDLOCK}. */
+    AHEAD_OF_REDSYNC(Kind.BOUND, "64 callers, pairs/s", Side.AT_LEAST, 1, "× redsync"),
+    /** As {@link #AHEAD_OF_NODE_REDLOCK}. Both contestants have the same busy neighbors. */
+    AHEAD_WHEN_BUSY(Kind.BOUND, "busy machine, 64 callers, pairs/s", Side.AT_LEAST, 1, "× node-redlock"),
+    /**
+     * A version must not be slower than the last release, which takes turns with it. The margin is for noise, which
+     * moves this ratio by up to a tenth.
+     */
+    TIME_AS_RELEASED(Kind.BOUND, "one caller by HTTP, p50", Side.AT_MOST, 1.25, "× the last release"),
+    /** As {@link #TIME_AS_RELEASED}, with the same margin. */
+    RATE_AS_RELEASED(Kind.BOUND, "64 callers by HTTP, pairs/s", Side.AT_LEAST, 0.8, "× the last release"),
 
-    private enum Bound {
+    OPERATOR_START(Kind.AIM, "the operator with 10,000 locks, start", Side.AT_MOST, 10, "× a tenth"),
+    OPERATOR_HEAP(Kind.AIM, "the operator with 10,000 locks, heap", Side.AT_MOST, 10, "× a tenth"),
+    OPERATOR_DELAY(Kind.AIM, "the operator with 10,000 locks, delay of one change", Side.AT_MOST, 1, "× a tenth"),
+    ONE_CALLER(Kind.AIM, "one caller, p50", Side.AT_MOST, 1.2, "× node-redlock"),
+    MANY_CALLERS(Kind.AIM, "64 callers, pairs/s", Side.AT_LEAST, 3.5, "× node-redlock"),
+    MANY_CALLERS_BY_HTTP(Kind.AIM, "64 callers by HTTP, pairs/s", Side.AT_LEAST, 1, "× node-redlock"),
+    ONE_CALLER_WHEN_BUSY(Kind.AIM, "busy machine, one caller, p50", Side.AT_MOST, 1.2, "× node-redlock"),
+    MANY_CALLERS_WHEN_BUSY(Kind.AIM, "busy machine, 64 callers, pairs/s", Side.AT_LEAST, 3, "× node-redlock"),
+    MANY_CALLERS_BY_HTTP_WHEN_BUSY(
+            Kind.AIM, "busy machine, 64 callers by HTTP, pairs/s", Side.AT_LEAST, 1, "× node-redlock"),
+    CLIENT_OVERHEAD(
+            Kind.AIM, "time of a pair with a client, the highest ratio", Side.AT_MOST, 1.15, "× bare HTTP calls"),
+    WAITING_PODS(Kind.AIM, "100 pods that wait for one key, time", Side.AT_MOST, 12, "× 10 pods"),
+    STANDBYS(Kind.AIM, "5,000 locks with a standby each, CPU of a node", Side.AT_MOST, 1.5, "× without standbys"),
+    RENEWALS(Kind.AIM, "5,000 locks without standbys, CPU of a node", Side.AT_MOST, 2, "× Redisson"),
+    IDLE_LOAD(Kind.AIM, "an idle sidecar, CPU", Side.AT_MOST, 0.37, "× its request"),
+    OVERLOAD_OF_ONE_KEY(Kind.AIM, "10,000 callers of one key, completed calls", Side.AT_LEAST, 0.8, "× the best rate"),
+    OVERLOAD_OF_MANY_KEYS(
+            Kind.AIM, "10,000 callers with a key each, completed calls", Side.AT_LEAST, 0.8, "× the best rate"),
+    AFTER_OVERLOAD(Kind.AIM, "a call two seconds after an overload, median time", Side.AT_MOST, 1.1, "× before"),
+    ELECTIONS_LED(Kind.AIM, "1,000 elections, those with a leader", Side.AT_LEAST, 1, "× client-go"),
+    ELECTIONS_KEPT(Kind.AIM, "1,000 elections, those that keep their first term", Side.AT_LEAST, 1, "× all");
+
+    enum Kind {
+        /**
+         * It follows from a promise, or is a ratio to a rival or to the last release in the same run. It holds on slow
+         * and fast processors, so a miss is a regression, and fails the run.
+         */
+        BOUND,
+        /** Nothing promises it, or it depends on the processor. A miss is only reported. */
+        AIM;
+
+        String word() {
+            return name().toLowerCase(Locale.ROOT);
+        }
+    }
+
+    private enum Side {
         AT_MOST,
         AT_LEAST
     }
 
+    private final Kind kind;
     private final String figure;
-    private final Bound bound;
+    private final Side side;
     private final double limit;
     private final String unit;
 
-    Target(String figure, Bound bound, double limit, String unit) {
+    Target(Kind kind, String figure, Side side, double limit, String unit) {
+        this.kind = kind;
         this.figure = figure;
-        this.bound = bound;
+        this.side = side;
         this.limit = limit;
         this.unit = unit;
     }
@@ -49,10 +86,11 @@ enum Target {
     /** Compares a figure in the unit of this target with it. */
     Verdict judge(double measured) {
         return new Verdict(
+                kind,
                 figure,
-                (bound == Bound.AT_MOST ? "≤ " : "≥ ")
+                (side == Side.AT_MOST ? "≤ " : "≥ ")
                         + BigDecimal.valueOf(limit).stripTrailingZeros().toPlainString() + " " + unit,
                 String.format(Locale.ROOT, "%.2f %s", measured, unit),
-                bound == Bound.AT_MOST ? measured <= limit : measured >= limit);
+                side == Side.AT_MOST ? measured <= limit : measured >= limit);
     }
 }

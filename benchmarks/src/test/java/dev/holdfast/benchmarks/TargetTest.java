@@ -21,21 +21,33 @@ class TargetTest {
     }
 
     @Test
+    void onlyAMissedBoundFailsARow() {
+        var missedAim = Target.MANY_CALLERS.judge(0.99);
+        var missedBound = Target.AHEAD_OF_NODE_REDLOCK.judge(0.99);
+        var keptBound = Target.AHEAD_OF_REDSYNC.judge(1);
+
+        var section = new Row.Section("", "", List.of(), List.of(), List.of(missedAim, missedBound, keptBound));
+
+        assertThat(section.missedBounds()).containsExactly(missedBound);
+    }
+
+    @Test
     void reportsEndWithTheTargetsOfTheProgram() throws IOException {
         Set<String> reported = new HashSet<>();
-        for (String report : List.of("peers.md", "clients.md", "busy.md", "overload.md")) {
+        for (String report : List.of("peers.md", "clients.md", "busy.md", "overload.md", "releases.md")) {
             Files.readAllLines(Path.of("reports", report)).stream()
-                    .dropWhile(line -> !line.startsWith("| figure | target |"))
+                    .dropWhile(line -> !line.startsWith("| figure | kind |"))
                     .skip(2)
                     .map(row -> row.split(" ?\\| ", -1))
-                    .forEach(cells -> reported.add(cells[1] + ": " + cells[2]));
+                    .forEach(cells -> reported.add(String.join(": ", cells[1], cells[2], cells[3])));
         }
 
         assertThat(reported)
                 .as("write them again with benchmarks/run --report; see README.md")
                 .containsExactlyInAnyOrderElementsOf(Stream.of(Target.values())
                         .map(target -> target.judge(0))
-                        .map(verdict -> verdict.figure() + ": " + verdict.target())
+                        .map(verdict -> String.join(
+                                ": ", verdict.figure(), verdict.kind().word(), verdict.target()))
                         .toList());
     }
 }
