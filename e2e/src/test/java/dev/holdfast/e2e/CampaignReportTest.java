@@ -14,7 +14,9 @@ import org.junit.jupiter.api.io.TempDir;
 class CampaignReportTest {
 
     private static Outcome outcome(String event, Competitor competitor, int seconds) {
-        Incident incident = Incident.of(event, "words", _ -> {}).within(Figure.GAP.atMost(2));
+        Incident incident = Incident.of(event, "words", _ -> {})
+                .within(Figure.GAP.atMost(2))
+                .aiming(Figure.GAP.atMost(0.5));
         return new Outcome(incident, competitor, Map.of(Figure.GAP, Duration.ofSeconds(seconds)), List.of());
     }
 
@@ -37,8 +39,8 @@ class CampaignReportTest {
 
         assertThat(Files.readString(file).replace('\t', ';').lines().skip(1))
                 .containsExactly(
-                        "crash;words;Holdfast;gap ≤ 2 s;no;3000;-;-;-;-;Friday",
-                        "crash;words;client-go, its defaults;;yes;3000;-;-;-;-;Friday",
-                        "drain;words;Holdfast;gap ≤ 2 s;yes;1000;-;-;-;-;Monday");
+                        "crash;words;Holdfast;gap ≤ 2 s;no;gap ≤ 0.5 s;no;3000;-;-;-;-;Friday",
+                        "crash;words;client-go, its defaults;;;;;3000;-;-;-;-;Friday",
+                        "drain;words;Holdfast;gap ≤ 2 s;yes;gap ≤ 0.5 s;no;1000;-;-;-;-;Monday");
     }
 }

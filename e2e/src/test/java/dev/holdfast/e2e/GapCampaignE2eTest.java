@@ -3,6 +3,7 @@ package dev.holdfast.e2e;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
+import dev.holdfast.e2e.TrialApp.Trait;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -36,6 +37,7 @@ class GapCampaignE2eTest {
             .distinct()
             .toList();
     private final List<String> chosen = choose(System.getProperty("campaign.events", ""));
+    private final boolean plantsDelay = Boolean.getBoolean("campaign.plantDelay");
     private final CampaignReport report = new CampaignReport();
     private final Installation installation;
     private @Nullable Site site;
@@ -70,6 +72,7 @@ class GapCampaignE2eTest {
         List<List<Incident>> lists = all.stream()
                 .map(together -> together.stream()
                         .filter(incident -> chosen.contains(incident.id()))
+                        .map(incident -> plantsDelay ? incident.with(Trait.PLANTED_DELAY) : incident)
                         .toList())
                 .filter(together -> !together.isEmpty())
                 .toList();
@@ -92,7 +95,7 @@ class GapCampaignE2eTest {
         report.write(
                 Project.ROOT
                         .resolve(System.getProperty("campaign.reports", "e2e/target"))
-                        .resolve("gaps.tsv"),
+                        .resolve(plantsDelay ? "planted.tsv" : "gaps.tsv"),
                 events);
         List<String> complaints = outcomes.stream()
                 .flatMap(outcome -> outcome.complaints().stream())

@@ -1,7 +1,9 @@
 package dev.holdfast.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.InstanceOfAssertFactories.STRING;
 
+import dev.holdfast.e2e.TrialApp.Trait;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -11,13 +13,18 @@ import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
 import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 
-/** Five events of the campaign, once each. Slow cores keep these bounds, and a lease that runs out does not. */
+/**
+ * Five events of the campaign, once each. CI has no quiet computer, so these bounds only tell a release of the lock from
+ * the end of a validity, which takes over half a lease.
+ */
 @OnCluster
 @TestInstance(Lifecycle.PER_CLASS)
 @Tag("slice-failovers")
 class GapsE2eTest {
 
     private static final double HALF_A_LEASE = Workers.LEASE.toSeconds() / 2.0;
+
+    private static final Incident MISSING_IMAGE = Incidents.MISSING_IMAGE.within(Figure.GAP.atMost(HALF_A_LEASE));
 
     private final Site site;
 
@@ -36,7 +43,7 @@ class GapsE2eTest {
         Campaign campaign = new Campaign(site);
         // One at a time, because these gaps wait for the kubelet. The pods of three events starve it on two cores.
         List<Outcome> outcomes = Stream.of(
-                        Incidents.MISSING_IMAGE.within(Figure.GAP.atMost(HALF_A_LEASE)),
+                        MISSING_IMAGE,
                         Incidents.DEAF.within(Figure.BEYOND.atMost(HALF_A_LEASE)),
                         Incidents.deafWithGrace(2).within(Figure.BEYOND.atMost(HALF_A_LEASE)),
                         Incidents.SIDECAR_KILLED.within(Figure.GAP.atMost(HALF_A_LEASE)))
@@ -44,6 +51,15 @@ class GapsE2eTest {
                 .toList();
 
         assertBoundsAreKept(outcomes);
+    }
+
+    @Test
+    void plantedDelayMissesTheBound() {
+        List<Outcome> outcomes = new Campaign(site).run(List.of(MISSING_IMAGE.with(Trait.PLANTED_DELAY)));
+
+        assertThat(outcomes.getFirst().complaints())
+                .singleElement(STRING)
+                .matches("missing-image, Holdfast: \\d+ ms instead of gap ≤ 5 s");
     }
 
     @Test

@@ -2,6 +2,7 @@ package dev.holdfast.e2e;
 
 import static java.util.stream.Collectors.joining;
 
+import dev.holdfast.e2e.Figure.Limit;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -16,8 +17,17 @@ import java.util.stream.Stream;
 /** The outcomes of a campaign as tab-separated values, a line for each. The benchmarks make the manual's table from them. */
 final class CampaignReport {
 
-    private static final String HEADER =
-            String.join("\t", "event", "description", "contestant", "bound", "kept", each(Figure::column), "setting");
+    private static final String HEADER = String.join(
+            "\t",
+            "event",
+            "description",
+            "contestant",
+            "bound",
+            "kept",
+            "aim",
+            "reached",
+            each(Figure::column),
+            "setting");
 
     private final List<String> lines = new ArrayList<>();
 
@@ -28,13 +38,26 @@ final class CampaignReport {
                 outcome.incident().id(),
                 outcome.incident().description(),
                 outcome.competitor().words(),
-                outcome.bounds().stream().map(Object::toString).collect(joining(", ")),
-                outcome.complaints().isEmpty() ? "yes" : "no",
+                words(outcome.bounds()),
+                outcome.failures().isEmpty() ? verdict(outcome, outcome.bounds()) : "failed",
+                words(outcome.aims()),
+                verdict(outcome, outcome.aims()),
                 each(figure -> Optional.ofNullable(outcome.figures().get(figure))
                         .map(Duration::toMillis)
                         .map(String::valueOf)
                         .orElse("-")),
                 setting)));
+    }
+
+    private static String words(List<Limit> limits) {
+        return limits.stream().map(Limit::toString).collect(joining(", "));
+    }
+
+    private static String verdict(Outcome outcome, List<Limit> limits) {
+        if (limits.isEmpty()) {
+            return "";
+        }
+        return limits.stream().allMatch(outcome::keeps) ? "yes" : "no";
     }
 
     /**

@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 
-/** The events of the campaign that hit Holdfast and client-go at the same time. The bounds are for Holdfast. */
+/** The events of the campaign that hit Holdfast and client-go at the same time. */
 final class ComparedIncidents {
 
     private static final Duration OUTAGE = Duration.ofMinutes(1);
@@ -30,8 +30,9 @@ final class ComparedIncidents {
     /** In the first minute of its term, an unready holder may be warming up, and keeps the lock. */
     private static final Duration AFTER_WARM_UP = Duration.ofSeconds(65);
 
-    static final Incident ROLLOUT =
-            of("rollout", "a rollout", Incidents::rollOut).within(GAP.atMost(0.5));
+    static final Incident ROLLOUT = of("rollout", "a rollout", Incidents::rollOut)
+            .within(GapBounds.RESIGNED)
+            .aiming(GAP.atMost(0.5));
 
     private ComparedIncidents() {}
 
@@ -45,14 +46,15 @@ final class ComparedIncidents {
     private static Stream<Incident> ofOneFailure() {
         return Stream.of(
                 ROLLOUT,
-                of("crash", "the application crashes", ComparedIncidents::crash),
+                of("crash", "the application crashes", ComparedIncidents::crash).within(GapBounds.WORKER_FAILED),
                 of("second-crash", "the application crashes again", ComparedIncidents::crash)
                         .after(trial -> {
                             trial.begin();
                             crash(trial);
                             trial.findHolder();
-                        }),
-                of("freeze", "the application freezes", Incidents::freeze).within(Incidents.LEASE),
+                        })
+                        .within(GapBounds.WORKER_FAILED),
+                of("freeze", "the application freezes", Incidents::freeze).within(GapBounds.WORKER_FAILED),
                 of(
                                 "hanging",
                                 "a release hangs before it campaigns, then the holder's pod is deleted",
@@ -62,7 +64,8 @@ final class ComparedIncidents {
                             trial.watch(AFTER_START);
                         })
                         // As in a rollout, which deletes the holder without such a pod.
-                        .within(GAP.atMost(0.5))
+                        .within(GapBounds.RESIGNED)
+                        .aiming(GAP.atMost(0.5))
                         .checking(ComparedIncidents::workMovesOnce),
                 of(
                                 "unready",
@@ -71,34 +74,38 @@ final class ComparedIncidents {
                         .among(List.of(HOLDFAST))
                         .with(Trait.SERVES)
                         .after(trial -> trial.watch(AFTER_WARM_UP))
-                        .within(GAP.atMost(20))
+                        .within(GapBounds.UNREADY)
+                        .aiming(GAP.atMost(20))
                         .checking(ComparedIncidents::workMovesOnce),
                 of("drain", "the holder's Kubernetes node is drained", trial -> {
                             trial.site().once(site -> site.drain(trial.victim()));
                             trial.awaitNextHolder();
                         })
                         .on(Site::anyBreakable)
-                        .within(GAP.atMost(1)),
+                        .within(GapBounds.RESIGNED),
                 of("machine-lost", "the holder's Kubernetes node is lost", Incidents::loseMachine)
                         .on(Site::anyBreakable)
-                        .within(Incidents.LEASE),
+                        .within(GapBounds.EXPIRED),
                 ofSite(
                                 "no-api-server",
                                 "a minute without the API server",
                                 OUTAGE,
                                 site -> site.shell().freezeApiServer(OUTAGE))
-                        .within(GAP.atMost(0.5)),
+                        .within(GapBounds.UNDISTURBED)
+                        .aiming(GAP.atMost(0.5)),
                 ofSite("silent", "the pods' connections to the API server go silent", APART, Site::forgetConnections)
-                        .within(GAP.atMost(0.5)),
+                        .within(GapBounds.UNDISTURBED)
+                        .aiming(GAP.atMost(0.5)),
                 of("silent-service", "the same, and the holder is deleted (the gap of its Service)", trial -> {
                             trial.site().once(Site::forgetConnections);
                             Incidents.deleteHolder(trial);
                         })
                         .among(List.of(HOLDFAST))
                         .with(Trait.SERVES)
-                        .within(GAP.atMost(20)));
+                        .within(GapBounds.SILENT_SERVICE));
     }
 
+    /** These and the following events have no bound, because their gaps depend on how soon machines and pods start. */
     private static Stream<List<Incident>> ofRestarts() {
         Incident rebootAndLoss = of(
                         "reboot-and-loss",
@@ -144,6 +151,7 @@ final class ComparedIncidents {
                         afterRedisPods(ComparedIncidents::rebootAll)));
     }
 
+    /** These events have no bound, because the manual promises nothing to a sidecar that lacks CPU. */
     private static Stream<List<Incident>> ofBusyCores() {
         Incident busy = ofSite("busy", "the application uses all CPU", BusyLoops.LONGEST, BusyLoops::start);
         Incident busyDeleted = of(
@@ -167,7 +175,7 @@ final class ComparedIncidents {
     private static Stream<List<Incident>> inPairs(Incident incident) {
         Incident busy = incident.with(Trait.BUSY);
         Incident small = busy.named(incident.id() + "-10m", "the same, with a CPU request of 10m for the sidecar")
-                .with(Trait.BUSY, Trait.SMALL_REQUEST);
+                .with(Trait.SMALL_REQUEST);
         return Stream.of(
                 List.of(busy.among(List.of(HOLDFAST, CLIENT_GO))),
                 List.of(busy.among(List.of(CLIENT_GO_EQUAL)), small.among(List.of(HOLDFAST))));

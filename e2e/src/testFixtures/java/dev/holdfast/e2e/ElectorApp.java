@@ -46,7 +46,7 @@ record ElectorApp(String name, Set<Trait> traits, Competitor competitor) impleme
                 apiVersion: holdfast.dev/v1alpha1
                 kind: DistributedLock
                 metadata: {name: %1$s, labels: {trial: %1$s}}
-                spec: {%3$s}
+                spec: {lockDelay: %4$s, %3$s}
                 ---
                 apiVersion: holdfast.dev/v1alpha1
                 kind: DistributedLock
@@ -55,7 +55,8 @@ record ElectorApp(String name, Set<Trait> traits, Competitor competitor) impleme
                 """.formatted(
                 name,
                 traits.contains(Trait.WHOLE_QUARANTINE) ? "" : ", maxLeaseDuration: 10s",
-                traits.contains(Trait.SERVES) ? "exposure: {service: {ports: [{port: 80, targetPort: 8080}]}}" : "");
+                traits.contains(Trait.SERVES) ? "exposure: {service: {ports: [{port: 80, targetPort: 8080}]}}" : "",
+                lockDelay());
         return competitor.hasSidecar() ? locks : """
                 apiVersion: rbac.authorization.k8s.io/v1
                 kind: Role

@@ -27,18 +27,19 @@ enum Figure {
         return name().toLowerCase(Locale.ROOT) + "_ms";
     }
 
-    Bound atMost(double seconds) {
-        return new Bound(this, Duration.ofMillis(Math.round(seconds * 1000)));
+    Limit atMost(double seconds) {
+        return new Limit(this, Duration.ofMillis(Math.round(seconds * 1000)));
     }
 
-    record Bound(Figure figure, Duration limit) {
+    /** A bound or an aim. */
+    record Limit(Figure figure, Duration most) {
 
         @Override
         public String toString() {
             return "%s ≤ %s s"
                     .formatted(
                             figure.words,
-                            BigDecimal.valueOf(limit.toMillis(), 3)
+                            BigDecimal.valueOf(most.toMillis(), 3)
                                     .stripTrailingZeros()
                                     .toPlainString());
         }

@@ -1,6 +1,8 @@
 package dev.holdfast.e2e;
 
-import dev.holdfast.e2e.Figure.Bound;
+import static java.util.stream.Collectors.toUnmodifiableSet;
+
+import dev.holdfast.e2e.Figure.Limit;
 import dev.holdfast.e2e.TrialApp.Trait;
 import java.util.List;
 import java.util.Optional;
@@ -8,13 +10,15 @@ import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.stream.Stream;
 
 /**
  * A kind of event, and what must hold after it.
  *
  * @param id names it in properties and results
  * @param competitors each has a trial of its own, and the event hits them at the same time
- * @param bounds apply only to Holdfast
+ * @param bounds come from {@link GapBounds}, and a run of Holdfast fails if it misses one
+ * @param aims are what Holdfast reaches on a fast and quiet computer, and are only reported
  * @param victim chooses the machine of the first holder, if that matters
  * @param prepare is not measured
  * @param inflict returns when the event is over
@@ -24,7 +28,8 @@ record Incident(
         String id,
         String description,
         List<Competitor> competitors,
-        List<Bound> bounds,
+        List<Limit> bounds,
+        List<Limit> aims,
         Set<Trait> traits,
         Function<Site, Optional<String>> victim,
         Consumer<Trial> prepare,
@@ -37,6 +42,7 @@ record Incident(
                 description,
                 List.of(Competitor.SCRIPT),
                 List.of(),
+                List.of(),
                 Set.of(),
                 _ -> Optional.empty(),
                 _ -> {},
@@ -45,33 +51,49 @@ record Incident(
     }
 
     Incident named(String otherId, String words) {
-        return new Incident(otherId, words, competitors, bounds, traits, victim, prepare, inflict, check);
+        return new Incident(otherId, words, competitors, bounds, aims, traits, victim, prepare, inflict, check);
     }
 
     Incident among(List<Competitor> others) {
-        return new Incident(id, description, others, bounds, traits, victim, prepare, inflict, check);
+        return new Incident(id, description, others, bounds, aims, traits, victim, prepare, inflict, check);
     }
 
-    Incident within(Bound... limits) {
-        return new Incident(id, description, competitors, List.of(limits), traits, victim, prepare, inflict, check);
+    Incident within(Limit... limits) {
+        return new Incident(
+                id, description, competitors, List.of(limits), aims, traits, victim, prepare, inflict, check);
     }
 
-    Incident with(Trait... ofApp) {
-        return new Incident(id, description, competitors, bounds, Set.of(ofApp), victim, prepare, inflict, check);
+    Incident aiming(Limit... limits) {
+        return new Incident(
+                id, description, competitors, bounds, List.of(limits), traits, victim, prepare, inflict, check);
+    }
+
+    Incident with(Trait... more) {
+        Set<Trait> all = Stream.concat(traits.stream(), Stream.of(more)).collect(toUnmodifiableSet());
+        return new Incident(id, description, competitors, bounds, aims, all, victim, prepare, inflict, check);
     }
 
     Incident on(Function<Site, String> machine) {
         return new Incident(
-                id, description, competitors, bounds, traits, machine.andThen(Optional::of), prepare, inflict, check);
+                id,
+                description,
+                competitors,
+                bounds,
+                aims,
+                traits,
+                machine.andThen(Optional::of),
+                prepare,
+                inflict,
+                check);
     }
 
     Incident after(Consumer<Trial> preparation) {
-        return new Incident(id, description, competitors, bounds, traits, victim, preparation, inflict, check);
+        return new Incident(id, description, competitors, bounds, aims, traits, victim, preparation, inflict, check);
     }
 
     Incident checking(BiConsumer<Trial, Timeline> more) {
         return new Incident(
-                id, description, competitors, bounds, traits, victim, prepare, inflict, check.andThen(more));
+                id, description, competitors, bounds, aims, traits, victim, prepare, inflict, check.andThen(more));
     }
 
     @Override

@@ -6,7 +6,6 @@ import static dev.holdfast.e2e.Figure.SERVICE;
 import static dev.holdfast.e2e.Figure.UNANSWERED;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.e2e.Figure.Bound;
 import dev.holdfast.e2e.Timeline.Answer;
 import dev.holdfast.e2e.Timeline.Sign;
 import dev.holdfast.e2e.TrialApp.Revision;
@@ -20,46 +19,41 @@ import java.time.Instant;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** The events of the campaign that only Holdfast goes through, with their bounds on a quiet machine. */
+/** The events of the campaign that only Holdfast goes through. */
 final class Incidents {
-
-    /** A holder may end just after a renewal. Then the acquisition and a step of each application add to the lease. */
-    static final Bound LEASE = GAP.atMost(Workers.LEASE.toSeconds() + 1.0);
-
-    /** The kubelet kills a sidecar up to two seconds after its application, and the sidecar renews until then. */
-    private static final Bound LEASE_OF_KILLED_POD = GAP.atMost(Workers.LEASE.toSeconds() + 2.5);
 
     static final Incident MISSING_IMAGE = Incident.of(
                     "missing-image",
                     "a release has no image, then the holder's pod is deleted",
                     Incidents::deleteHolder)
             .after(trial -> trial.releaseBadly(Revision.WITHOUT_IMAGE))
-            .within(GAP.atMost(1));
+            .within(GapBounds.EXITED)
+            .aiming(GAP.atMost(1));
 
     static final Incident DEAF = Incident.of(
                     "deaf", "the holder's pod is deleted, and its application ignores SIGTERM", Incidents::deleteHolder)
             .with(Trait.DEAF)
-            .within(BEYOND.atMost(1))
+            .within(GapBounds.KILLED)
             .checking(Incidents::nextBeginsAfterTheKill);
 
     static final Incident SIDECAR_KILLED = Incident.of("sidecar-killed", "the holder's sidecar is killed", trial -> {
                 killSidecar(trial);
                 trial.watch(Workers.LEASE); // Only renewals of the next process keep the lock for so long.
             })
-            // The kubelet looks for ended containers once a second, and then starts a container and a JVM.
-            .within(GAP.atMost(1), UNANSWERED.atMost(2.5))
+            // The promise is that the holder stays. How soon a container and a JVM start depends on the processor.
+            .aiming(GAP.atMost(1), UNANSWERED.atMost(2.5))
             .checking(Incidents::holderStays);
 
     private Incidents() {}
 
-    /** With less than 10 s, a promise from before the deletion outlasts the application. */
     static Incident deafWithGrace(int seconds) {
         return Incident.of(
                         "grace-" + seconds,
                         "the holder ignores SIGTERM, and has a grace period of " + seconds + " s",
                         Incidents::deleteHolder)
                 .with(Trait.DEAF, Trait.valueOf("GRACE_" + seconds))
-                .within(BEYOND.atMost(1))
+                .within(GapBounds.killedAfter(seconds))
+                .aiming(BEYOND.atMost(1))
                 .checking(Incidents::nextBeginsAfterTheKill);
     }
 
@@ -89,29 +83,35 @@ final class Incidents {
                                     trial.awaitNextHolder();
                                 })
                         .with(Trait.DEAF, Trait.GRACE_2)
-                        .within(BEYOND.atMost(1)),
+                        .within(GapBounds.killedAfter(2))
+                        .aiming(BEYOND.atMost(1)),
                 MISSING_IMAGE,
                 Incident.of("crashing", "a release crashes, then the holder's pod is deleted", Incidents::deleteHolder)
                         .after(trial -> trial.releaseBadly(Revision.CRASHING))
-                        .within(GAP.atMost(1)),
+                        .within(GapBounds.EXITED)
+                        .aiming(GAP.atMost(1)),
                 DEAF,
                 Incident.of(
                                 "slow-prestop",
                                 "the same, with a preStop hook that outlasts the grace period",
                                 Incidents::deleteHolder)
                         .with(Trait.DEAF, Trait.SLOW_PRE_STOP)
-                        .within(BEYOND.atMost(1)),
+                        .within(GapBounds.KILLED),
                 Incident.of("all-deleted", "the application's pods are deleted", Incidents::deleteAll)
-                        .within(GAP.atMost(5)),
+                        .within(GapBounds.EXITED_AND_REPLACED)
+                        .aiming(GAP.atMost(5)),
                 Incident.of("exit", "the application's process exits", trial -> endApplication(trial, "TERM"))
-                        .within(BEYOND.atMost(0.5)),
+                        .within(GapBounds.RESTARTED)
+                        .aiming(BEYOND.atMost(0.5)),
                 Incident.of("memory", "the application is OOM-killed", Incidents::useUpMemory)
                         .with(Trait.LIMITS)
-                        .within(BEYOND.atMost(0.5)),
+                        .within(GapBounds.RESTARTED)
+                        .aiming(BEYOND.atMost(0.5)),
                 SIDECAR_KILLED,
                 Incident.of("stranger", "another pod calls the holder's `/ending`", Incidents::callEnding)
                         .with(Trait.SHORT_GRACE)
-                        .within(GAP.atMost(0.5))
+                        .within(GapBounds.UNDISTURBED)
+                        .aiming(GAP.atMost(0.5))
                         .checking(Incidents::holderStays));
     }
 
@@ -123,23 +123,23 @@ final class Incidents {
                             trial.awaitNextHolder();
                         })
                         .with(Trait.DEAF)
-                        .within(LEASE_OF_KILLED_POD),
+                        .within(GapBounds.EXPIRED_AFTER_KILL),
                 Incident.of("hang", "the application hangs; `appHealth` checks once a second", Incidents::freeze)
                         .with(Trait.HEALTH_CHECK)
-                        // A period and three timeouts, then the last promise.
-                        .within(GAP.atMost(4.0 + Workers.LEASE.toSeconds())),
+                        .within(GapBounds.UNHEALTHY),
                 Incident.of("disk", "the holder's pod fills its share of the disk, and is evicted", Incidents::fillDisk)
                         .with(Trait.LIMITS)
-                        .within(LEASE_OF_KILLED_POD),
+                        .within(GapBounds.EXPIRED_AFTER_KILL),
                 Incident.of("sidecar-killed-twice", "the holder's sidecar is killed twice", Incidents::killSidecarTwice)
-                        .within(LEASE),
+                        .within(GapBounds.EXPIRED),
                 Incident.of(
                                 "when-held",
                                 "with `WhenHeld`, a release has no image, and its pod gets the lock",
                                 Incidents::releaseWithoutImageAndProvideIt)
                         .with(Trait.WHEN_HELD)
-                        // Ten seconds for the image, a minute of failed liveness probes, a restart, and a promise.
-                        .within(GAP.atMost(100))
+                        // The manual promises no time. A minute of failed probes and two starts of a JVM are part of
+                        // it.
+                        .aiming(GAP.atMost(100))
                         .checking(Incidents::badPodNeverStarts));
     }
 
@@ -149,13 +149,15 @@ final class Incidents {
                                 "operator",
                                 "the operator is rolled out",
                                 trial -> trial.site().restartOperator())
-                        .within(GAP.atMost(0.5))
+                        .within(GapBounds.UNDISTURBED)
+                        .aiming(GAP.atMost(0.5))
                         .checking(Incidents::holderStays),
                 Incident.of("redis-node", "one Redis node is deleted", trial -> {
                             trial.site().deleteRedisNode();
                             trial.watch(Workers.LEASE);
                         })
-                        .within(GAP.atMost(0.5))
+                        .within(GapBounds.UNDISTURBED)
+                        .aiming(GAP.atMost(0.5))
                         .checking(Incidents::holderStays));
     }
 
@@ -176,7 +178,7 @@ final class Incidents {
                         .on(Site::machineWithOperatorLeader),
                 Incident.of("paused", "the holder's Kubernetes node is paused, and goes on", Incidents::pause)
                         .on(Site::machineWithoutOperatorLeader)
-                        .within(LEASE),
+                        .within(GapBounds.EXPIRED),
                 Incident.of(
                                 "deaf-drain",
                                 "the holder's Kubernetes node is drained, and its application ignores SIGTERM",
@@ -186,19 +188,18 @@ final class Incidents {
                                 })
                         .with(Trait.DEAF)
                         .on(Site::machineWithoutOperatorLeader)
-                        .within(BEYOND.atMost(1))
+                        .within(GapBounds.KILLED)
                         .checking(Incidents::nextBeginsAfterTheKill),
                 Incident.of("pool", "two Kubernetes nodes are drained and replaced, one by one", Incidents::replacePool)
                         .on(site -> site.breakable().getFirst())
-                        // A kubelet that ends several pods at once signals the sidecar over a second after the
-                        // application's end.
-                        .within(BEYOND.atMost(3)));
+                        .within(GapBounds.EXITED_AND_REPLACED));
     }
 
     private static Incident lostMachine(String id, String description) {
         return Incident.of(id, description, Incidents::loseMachine)
                 .on(Site::machineWithoutOperatorLeader)
-                .within(LEASE, SERVICE.atMost(1));
+                .within(GapBounds.EXPIRED, GapBounds.SERVICE_FOLLOWS)
+                .aiming(SERVICE.atMost(1));
     }
 
     static void loseMachine(Trial trial) {

@@ -1,5 +1,6 @@
 package dev.holdfast.e2e;
 
+import dev.holdfast.e2e.Figure.Limit;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -13,18 +14,30 @@ import java.util.stream.Stream;
  */
 record Outcome(Incident incident, Competitor competitor, Map<Figure, Duration> figures, List<Throwable> failures) {
 
-    List<Figure.Bound> bounds() {
+    List<Limit> bounds() {
         return competitor.hasSidecar() ? incident.bounds() : List.of();
     }
 
-    /** The failures and the missed bounds, in words. */
+    List<Limit> aims() {
+        return competitor.hasSidecar() ? incident.aims() : List.of();
+    }
+
+    /** A figure that was not measured keeps no limit, so that a bound on the wrong figure cannot pass. */
+    boolean keeps(Limit limit) {
+        Duration measured = figures.get(limit.figure());
+        return measured != null && measured.toMillis() <= limit.most().toMillis();
+    }
+
+    /** The failures and the missed bounds, in words. The run has passed if there are none. */
     List<String> complaints() {
-        Stream<String> missed = bounds().stream()
-                .flatMap(bound -> Stream.ofNullable(figures.get(bound.figure()))
-                        .filter(measured -> measured.compareTo(bound.limit()) > 0)
-                        .map(measured -> measured.toMillis() + " ms instead of " + bound));
+        Stream<String> missed = bounds().stream().filter(bound -> !keeps(bound)).map(this::miss);
         return Stream.concat(failures.stream().map(Throwable::toString), missed)
                 .map(complaint -> incident + ", " + competitor.words() + ": " + complaint)
                 .toList();
+    }
+
+    private String miss(Limit bound) {
+        Duration measured = figures.get(bound.figure());
+        return (measured == null ? "no figure" : measured.toMillis() + " ms") + " instead of " + bound;
     }
 }

@@ -31,9 +31,12 @@ record ScriptApp(String name, Set<Trait> traits) implements TrialApp {
                 metadata: {name: %1$s, labels: {trial: %1$s}}
                 spec:
                   exposure: {service: {ports: [{port: 80}]}}
+                  lockDelay: %3$s
                   %2$s
                 """.formatted(
-                name, with(Trait.HEALTH_CHECK, "appHealth: {httpGet: {path: /, port: 8080}, periodSeconds: 1}"));
+                        name,
+                        with(Trait.HEALTH_CHECK, "appHealth: {httpGet: {path: /, port: 8080}, periodSeconds: 1}"),
+                        lockDelay());
     }
 
     @Override

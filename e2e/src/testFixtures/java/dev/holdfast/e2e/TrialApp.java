@@ -34,7 +34,9 @@ sealed interface TrialApp permits ScriptApp, ElectorApp {
         /** Its sidecar requests 10m, as in an installation that began with an early version. */
         SMALL_REQUEST,
         /** Its Mutex lock has no {@code maxLeaseDuration}, so its namespace keeps the whole quarantine. */
-        WHOLE_QUARANTINE
+        WHOLE_QUARANTINE,
+        /** Its lock has a {@code lockDelay} that the bounds do not allow for, so they must catch its slow failover. */
+        PLANTED_DELAY
     }
 
     enum Revision {
@@ -55,6 +57,10 @@ sealed interface TrialApp permits ScriptApp, ElectorApp {
     Set<Trait> traits();
 
     int replicas();
+
+    default String lockDelay() {
+        return (traits().contains(Trait.PLANTED_DELAY) ? Workers.LEASE.toSeconds() : 0) + "s";
+    }
 
     /** The manifests of its locks, or of its rights for a Lease. */
     String prerequisites();
