@@ -1,5 +1,6 @@
 package dev.holdfast.benchmarks;
 
+import dev.holdfast.kit.TemporaryFolders;
 import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -55,7 +56,7 @@ final class BenchmarksMain {
             System.out.print(main.report.markdown());
             return hasPassed;
         } finally {
-            Testbed.delete(folder);
+            TemporaryFolders.delete(folder);
         }
     }
 

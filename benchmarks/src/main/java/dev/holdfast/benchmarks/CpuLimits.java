@@ -1,6 +1,7 @@
 package dev.holdfast.benchmarks;
 
 import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.TemporaryFolders;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -92,7 +93,7 @@ record CpuLimits(Contestants all, Path home) implements Row {
             for (var each : opened) {
                 each.close();
             }
-            Testbed.delete(folder);
+            TemporaryFolders.delete(folder);
         }
     }
 

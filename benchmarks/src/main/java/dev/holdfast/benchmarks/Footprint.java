@@ -2,6 +2,7 @@ package dev.holdfast.benchmarks;
 
 import static dev.holdfast.benchmarks.Statistics.median;
 
+import dev.holdfast.kit.TemporaryFolders;
 import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
@@ -58,7 +59,7 @@ record Footprint(Contestants all, SidecarImage image) implements Row {
         try (var apiServer = FakeApiServer.start(folder)) {
             return new SidecarInPod(image, folder, set, apiServer).sample(testbed);
         } finally {
-            Testbed.delete(folder);
+            TemporaryFolders.delete(folder);
         }
     }
 

@@ -3,6 +3,7 @@ package dev.holdfast.benchmarks;
 import dev.holdfast.kit.CommandLine;
 import dev.holdfast.kit.FreePorts;
 import dev.holdfast.kit.Jdk;
+import dev.holdfast.kit.TemporaryFolders;
 import dev.holdfast.sidecar.SidecarMain;
 import java.io.IOException;
 import java.net.URI;
@@ -90,6 +91,6 @@ record MeasuredSidecar(Process process, int port, Path directory) implements Aut
     @Override
     public void close() throws IOException {
         process.destroyForcibly();
-        Testbed.delete(directory);
+        TemporaryFolders.delete(directory);
     }
 }

@@ -1,10 +1,6 @@
 package dev.holdfast.benchmarks;
 
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.Arrays;
-import java.util.Comparator;
 import java.util.List;
 
 /**
@@ -38,14 +34,5 @@ record Testbed(
         var ports =
                 words.subList(2, words.size()).stream().map(Integer::valueOf).toList();
         return new Testbed(ports, List.of(), Integer.parseInt(words.get(1)), words.getFirst(), new StartedProcesses());
-    }
-
-    /** Deletes a folder with all its files. */
-    static void delete(Path folder) throws IOException {
-        try (var files = Files.walk(folder)) {
-            for (var file : files.sorted(Comparator.reverseOrder()).toList()) {
-                Files.delete(file);
-            }
-        }
     }
 }

@@ -2,6 +2,7 @@ package dev.holdfast.benchmarks;
 
 import static dev.holdfast.benchmarks.Statistics.median;
 
+import dev.holdfast.kit.TemporaryFolders;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -77,7 +78,7 @@ record Tuning(Contestants all, SidecarImage image) implements Row {
                 }
             }
         } finally {
-            Testbed.delete(folder);
+            TemporaryFolders.delete(folder);
         }
         return section(
                 "Each sidecar runs as in the row `footprint`, with the same archive, and also has a Mutex lock. It is idle for "

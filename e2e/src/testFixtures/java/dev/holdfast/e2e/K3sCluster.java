@@ -29,6 +29,7 @@ final class K3sCluster implements Cluster {
         container.start();
         try {
             Path kubeconfig = Files.createTempFile("holdfast-e2e", ".kubeconfig");
+            kubeconfig.toFile().deleteOnExit();
             Files.writeString(kubeconfig, container.getKubeConfigYaml());
             return new K3sCluster(container, kubeconfig);
         } catch (IOException e) {

@@ -86,6 +86,7 @@ class TutorialTest {
                         "bash",
                         Files.writeString(directory.resolve("steps.sh"), here).toString())
                 .in(ROOT)
+                .env("TMPDIR", directory.toString()) // The page calls mktemp.
                 .timeout(CommandLine.NO_TIMEOUT)
                 .output();
         var parts = printed.split(Pattern.quote(end), -1);

@@ -2,6 +2,7 @@ package dev.holdfast.redlock.redis;
 
 import dev.holdfast.kit.CommandLine;
 import dev.holdfast.kit.Jdk;
+import dev.holdfast.kit.TemporaryFolders;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -15,7 +16,7 @@ import java.util.Base64;
 public record TestCertificates(Path certificate, Path key) {
 
     public static TestCertificates make() throws IOException, InterruptedException, GeneralSecurityException {
-        Path folder = Files.createTempDirectory("holdfast-tls");
+        Path folder = TemporaryFolders.untilExit("holdfast-tls");
         Path store = folder.resolve("store.p12");
         CommandLine.of(Jdk.program("keytool"), "-genkeypair", "-alias", "node", "-keyalg", "EC")
                 .with("-dname", "CN=holdfast test", "-ext", "SAN=ip:127.0.0.1,ip:::1")

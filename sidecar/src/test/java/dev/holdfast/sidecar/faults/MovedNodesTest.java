@@ -10,6 +10,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Nodes whose names get new addresses, as after a replacement of their pods. */
 @Timeout(60)
@@ -22,8 +23,8 @@ class MovedNodesTest {
     private static final Duration PATIENCE = Duration.ofSeconds(10);
 
     @Test
-    void sidecarFindsANewAddressWithinSeconds() throws Exception {
-        Path hosts = Files.createTempFile("holdfast", ".hosts");
+    void sidecarFindsANewAddressWithinSeconds(@TempDir Path folder) throws Exception {
+        Path hosts = folder.resolve("hosts");
         // No server listens at this address.
         Files.writeString(hosts, "127.0.0.9 node.test\n");
         try (RedisCluster cluster = new RedisCluster(3, LEASE)) {

@@ -4,6 +4,7 @@ import dev.holdfast.kit.CommandLine;
 import dev.holdfast.kit.FreePorts;
 import dev.holdfast.kit.Jdk;
 import dev.holdfast.kit.Signals;
+import dev.holdfast.kit.TemporaryFolders;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.sidecar.SidecarMain;
@@ -25,7 +26,6 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -374,22 +374,12 @@ public final class SidecarProcess implements AutoCloseable {
             process.waitFor();
             Files.deleteIfExists(log);
             if (ownDirectory) {
-                delete(directory);
+                TemporaryFolders.delete(directory);
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
-        }
-    }
-
-    private static void delete(Path folder) throws IOException {
-        List<Path> deepestFirst;
-        try (Stream<Path> found = Files.walk(folder)) {
-            deepestFirst = found.sorted(Comparator.reverseOrder()).toList();
-        }
-        for (Path each : deepestFirst) {
-            Files.delete(each);
         }
     }
 }

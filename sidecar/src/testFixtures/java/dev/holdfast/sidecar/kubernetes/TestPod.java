@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.kubernetes;
 
+import dev.holdfast.kit.TemporaryFolders;
 import dev.holdfast.sidecar.config.SidecarConfig.Cluster;
 import io.fabric8.kubernetes.api.model.BindingBuilder;
 import io.fabric8.kubernetes.api.model.ListOptions;
@@ -43,7 +44,7 @@ public final class TestPod {
 
     public TestPod(TestApiServer server) throws IOException {
         this.server = server;
-        this.directory = Files.createTempDirectory("holdfast-pod");
+        this.directory = TemporaryFolders.untilExit("holdfast-pod");
         KubernetesClient client = server.client();
         client.resource(new NamespaceBuilder()
                         .withNewMetadata()
