@@ -101,7 +101,7 @@ record Gaps(Map<String, List<Run>> events) {
 
     /** Markdown for the manual, with a line for each event. */
     String table() {
-        return "| event | runs | %s |\n|---|---|%s\n%s\nMeasured on %s.\n"
+        return "| event | runs | %s | Holdfast's bound |\n|---|---|---|%s\n%s\nMeasured on %s.\n"
                 .formatted(
                         String.join(" | ", CONTESTANTS),
                         "---|".repeat(CONTESTANTS.size()),
@@ -114,11 +114,19 @@ record Gaps(Map<String, List<Run>> events) {
     }
 
     private String line(String event) {
-        return "| %s | %d | %s |\n"
+        return "| %s | %d | %s | %s |\n"
                 .formatted(
                         description(event),
                         runs(event, HOLDFAST).size(),
-                        CONTESTANTS.stream().map(each -> cell(event, each)).collect(joining(" | ")));
+                        CONTESTANTS.stream().map(each -> cell(event, each)).collect(joining(" | ")),
+                        bound(event));
+    }
+
+    private String bound(String event) {
+        List<Run> runs = runs(event, HOLDFAST);
+        long missed = runs.stream().filter(run -> run.cell("kept").equals("no")).count();
+        return runs.getFirst().cell("bound")
+                + (missed == 0 ? "" : ", **missed in %d of %d**".formatted(missed, runs.size()));
     }
 
     private String cell(String event, String contestant) {

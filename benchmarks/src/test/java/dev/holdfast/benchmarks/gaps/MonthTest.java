@@ -15,15 +15,15 @@ import org.junit.jupiter.params.provider.ValueSource;
 class MonthTest {
 
     private static final String RESULT = """
-            event;description;contestant;gap_ms;total_ms;setting
-            rollout;a rollout;Holdfast;200;200;Monday
-            rollout;a rollout;Holdfast;600;1000;Monday
-            rollout;a rollout;Holdfast;400;400;Monday
-            rollout;a rollout;client-go, its defaults;5000;5000;Monday
-            drain;a drain;Holdfast;700;700;Monday
-            missing-image;no image;Holdfast;1000;1000;Friday
-            crashing;a crash;Holdfast;3000;3000;Friday
-            machine-lost;a loss;Holdfast;9000;9000;Monday
+            event;description;contestant;gap_ms;total_ms;setting;bound;kept
+            rollout;a rollout;Holdfast;200;200;Monday;gap ≤ 0.5 s;yes
+            rollout;a rollout;Holdfast;600;1000;Monday;gap ≤ 0.5 s;no
+            rollout;a rollout;Holdfast;400;400;Monday;gap ≤ 0.5 s;yes
+            rollout;a rollout;client-go, its defaults;5000;5000;Monday;;
+            drain;a drain;Holdfast;700;700;Monday;;
+            missing-image;no image;Holdfast;1000;1000;Friday;;
+            crashing;a crash;Holdfast;3000;3000;Friday;;
+            machine-lost;a loss;Holdfast;9000;9000;Monday;;
             """.replace(';', '\t');
 
     @TempDir
@@ -52,7 +52,7 @@ class MonthTest {
 
     @Test
     void runThatFailedIsNotLeftOut() throws IOException {
-        String result = RESULT + "drain;a drain;Holdfast;-;-;Monday\n".replace(';', '\t');
+        String result = RESULT + "drain;a drain;Holdfast;-;-;Monday;;failed\n".replace(';', '\t');
 
         assertThatIllegalArgumentException().isThrownBy(month(result)::table).withMessageContaining("--drains 0");
         assertThat(month(result, "--drains", "0").table()).contains("| all | | 17.0 s | 36.0 s |");
@@ -60,9 +60,11 @@ class MonthTest {
     }
 
     @Test
-    void tableOfGapsHasTheMedianAndTheWorstRun() {
+    void tableOfGapsHasTheMedianTheWorstRunAndTheBound() {
         assertThat(Gaps.parse(RESULT).table())
-                .contains("| a rollout | 3 | 5.0 (5.0) |  | 0.4 (0.6) |", "on Monday, and on Friday.");
+                .contains(
+                        "| a rollout | 3 | 5.0 (5.0) |  | 0.4 (0.6) | gap ≤ 0.5 s, **missed in 1 of 3** |",
+                        "on Monday, and on Friday.");
     }
 
     @ParameterizedTest
