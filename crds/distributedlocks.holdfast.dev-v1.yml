@@ -457,6 +457,16 @@ spec:
                 x-kubernetes-list-map-keys:
                 - "type"
                 x-kubernetes-list-type: "map"
+              degradedPods:
+                description: "The pods that the condition Degraded is about, sorted\
+                  \ by name. Its reason says what is wrong with them. Absent with\
+                  \ the reason NoHealthyPod. After an upgrade from 0.0.6 or earlier,\
+                  \ it is absent until the status next changes."
+                items:
+                  maxLength: 317
+                  type: "string"
+                maxItems: 32
+                type: "array"
               handOver:
                 description: "How far the request in the annotation holdfast.dev/hand-over\
                   \ has come."

@@ -40,6 +40,8 @@ type Lock struct {
 		Cluster  string
 		Clusters []Share
 		HandOver struct{ Request string }
+		// DegradedPods are those that the condition Degraded is about.
+		DegradedPods []string
 	}
 }
 
@@ -119,22 +121,40 @@ func (l Lock) IsPaused() bool {
 // PodNotReporting is the reason of the condition Degraded while Redis contradicts what pods report.
 const PodNotReporting = "PodNotReporting"
 
-// Contradicts reports whether the operator has found that Redis contradicts this pod's last report. Its message names
-// only the first few pods, as in "...: a, b and 3 more; ...".
+// holderFaults are the reasons of the condition Degraded that are about one holder.
+var holderFaults = []string{"HolderNotRunning", "HolderWithoutWorker", "HolderNotReady", "HolderIdle", "TargetPortMissing"}
+
+// Contradicts reports whether the operator has found that Redis contradicts this pod's last report.
 func (l Lock) Contradicts(pod string) bool {
-	degraded := l.Condition("Degraded")
-	_, names, _ := strings.Cut(degraded.Message, ": ")
-	names, _, _ = strings.Cut(names, ";")
-	names, _, _ = strings.Cut(names, " and ")
-	return degraded.Reason == PodNotReporting && slices.Contains(strings.Split(names, ", "), pod)
+	return l.Condition("Degraded").Reason == PodNotReporting && slices.Contains(l.degradedPods(), pod)
 }
 
 // FaultOfHolder returns what the condition Degraded says about this holder, or "".
 func (l Lock) FaultOfHolder(pod string) string {
-	if fault, isNamed := strings.CutPrefix(l.Condition("Degraded").Message, "pod "+pod+" holds the lock, but "); isNamed {
-		return fault
+	degraded := l.Condition("Degraded")
+	if !slices.Contains(holderFaults, degraded.Reason) || !slices.Contains(l.degradedPods(), pod) {
+		return ""
 	}
-	return ""
+	// The caller's own sentence already says that the pod holds the lock.
+	return strings.TrimPrefix(degraded.Message, "pod "+pod+holdsBut)
+}
+
+const holdsBut = " holds the lock, but "
+
+// degradedPods falls back on the message, because operators up to 0.0.6 do not write the field, and their definition of
+// the resource prunes it. A message names one holder, or the first few pods, as in "...: a, b and 3 more; ...".
+func (l Lock) degradedPods() []string {
+	if len(l.Status.DegradedPods) > 0 {
+		return l.Status.DegradedPods
+	}
+	message := l.Condition("Degraded").Message
+	if subject, _, isAboutHolder := strings.Cut(message, holdsBut); isAboutHolder {
+		return []string{strings.TrimPrefix(subject, "pod ")}
+	}
+	_, names, _ := strings.Cut(message, ": ")
+	names, _, _ = strings.Cut(names, ";")
+	names, _, _ = strings.Cut(names, " and ")
+	return strings.Split(names, ", ")
 }
 
 // ExpectsRequests reports whether a pod counts as idle until its application asks for the lock.

@@ -1,5 +1,7 @@
 package dev.holdfast.crds;
 
+import static dev.holdfast.crds.DistributedLockStatus.MOST_DEGRADED_PODS;
+
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonPropertyDescription;
 import dev.holdfast.contract.LockFile;
@@ -80,7 +82,18 @@ public record DistributedLockStatus(
                 "The number of shards that the pods divide. It differs from spec.shards while pods that use an"
                         + " earlier number still run. Only in mode Shards.")
         @Nullable
-        Integer shards) {
+        Integer shards,
+
+        @JsonPropertyDescription(
+                "The pods that the condition Degraded is about, sorted by name. Its reason says what is wrong"
+                        + " with them. Absent with the reason NoHealthyPod. After an upgrade from 0.0.6 or earlier, it is"
+                        + " absent until the status next changes.")
+        @Size(max = MOST_DEGRADED_PODS)
+        @Nullable
+        List<String> degradedPods) {
+
+    /** The longest {@code degradedPods}. */
+    public static final int MOST_DEGRADED_PODS = 32;
 
     /** How many turns the history has. */
     public static final int TURNS = 20;
@@ -99,6 +112,39 @@ public record DistributedLockStatus(
         holders = holders == null ? null : List.copyOf(holders);
         history = history == null || history.isEmpty() ? null : List.copyOf(history);
         clusters = clusters == null || clusters.isEmpty() ? null : List.copyOf(clusters);
+        degradedPods = degradedPods == null || degradedPods.isEmpty() ? null : List.copyOf(degradedPods);
+    }
+
+    /** A status without {@code degradedPods}. */
+    public DistributedLockStatus(
+            List<Condition> conditions,
+            @Nullable Holder holder,
+            @Nullable List<Holder> holders,
+            @Nullable String heldBy,
+            int candidates,
+            long transitions,
+            long observedGeneration,
+            @Nullable List<Turn> history,
+            @Nullable Boolean barred,
+            @Nullable String cluster,
+            @Nullable List<ClusterShare> clusters,
+            @Nullable HandOverRequest handOver,
+            @Nullable Integer shards) {
+        this(
+                conditions,
+                holder,
+                holders,
+                heldBy,
+                candidates,
+                transitions,
+                observedGeneration,
+                history,
+                barred,
+                cluster,
+                clusters,
+                handOver,
+                shards,
+                null);
     }
 
     /** A status without {@code shards}. */

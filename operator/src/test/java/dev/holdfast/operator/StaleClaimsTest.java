@@ -101,6 +101,8 @@ class StaleClaimsTest {
         awaitNamed("jobs", "jobs-1");
         awaitNamed("web", "web-1, web-2");
         await().atMost(SOON).until(() -> unreachableFor(silent), Set.of("web")::equals);
+        assertThat(shop.status("jobs").orElseThrow().degradedPods()).containsExactly("jobs-1");
+        assertThat(shop.status("web").orElseThrow().degradedPods()).containsExactly("web-1", "web-2");
         Runnable areWithdrawn = () -> {
             assertThat(shop.holderOf("web")).isEmpty();
             assertThat(shop.endpoints("web")).isEmpty();
@@ -133,6 +135,7 @@ class StaleClaimsTest {
         await().atMost(SOON)
                 .until(() -> degraded("web").isEmpty() && degraded("jobs").isEmpty());
         await().atMost(SOON).until(() -> unreachableFor(silent), Set.of()::equals);
+        assertThat(shop.status("web").orElseThrow().degradedPods()).isNull();
     }
 
     @Test

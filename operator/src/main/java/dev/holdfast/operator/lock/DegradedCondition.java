@@ -5,6 +5,7 @@ import dev.holdfast.contract.Start;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockSpec.ReadinessGate;
+import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.lock.pods.LockHolders;
@@ -25,15 +26,26 @@ import java.util.stream.Stream;
  * pod nor keep them from restarting, so it reports when they do not run exactly while the pod holds the lock. It also
  * reports a holder of any kind that keeps the lock without a worker, pods whose reports Redis contradicts, an
  * {@link Outage}, and pods that lack the readiness gate.
+ *
+ * @param pods the value of {@code status.degradedPods}
  */
-record DegradedCondition(String reason, String message) {
+record DegradedCondition(String reason, String message, List<String> pods) {
     private static final String RUNS_WITHOUT_LOCK = "RunsWithoutLock";
     private static final String NOT_REPORTING = "PodNotReporting";
 
-    /** The names follow up to the next semicolon. A later leader of the operator and the plugin read them. */
+    /** The names follow up to the next semicolon. Version 0.0.6 of the operator and the plugin parses them, so the words stay. */
     private static final String RESTART = "Redis contradicts what these pods report: ";
 
     private static final Set<String> STARTING = Set.of("ContainerCreating", "PodInitializing");
+
+    DegradedCondition {
+        pods = pods.stream().limit(DistributedLockStatus.MOST_DEGRADED_PODS).toList();
+    }
+
+    /** For a fault that is not one of particular pods. */
+    DegradedCondition(String reason, String message) {
+        this(reason, message, List.of());
+    }
 
     /** @param outage one that has outlasted its grace period */
     static Optional<DegradedCondition> of(DistributedLockSpec spec, LockHolders pods, Optional<Outage> outage) {
@@ -51,7 +63,8 @@ record DegradedCondition(String reason, String message) {
                     RUNS_WITHOUT_LOCK,
                     "these pods have holdfast.dev/start: WhenHeld, and run without the lock: "
                             + ShardStatus.some(withoutLock)
-                            + "; delete them, unless their application asks its sidecar before it works"));
+                            + "; delete them, unless their application asks its sidecar before it works",
+                    withoutLock));
         }
         return notReporting(pods)
                 .or(() -> holderNotRunning(pods))
@@ -60,9 +73,10 @@ record DegradedCondition(String reason, String message) {
                 .or(() -> withoutGate(spec, pods));
     }
 
-    /** The plugin reads the pod and the fault from this form of message. */
+    /** Released plugins parse the pod and the fault from the message, so its form stays. */
     static DegradedCondition ofHolder(String reason, Pod holder, String fault) {
-        return new DegradedCondition(reason, "pod " + holder.getMetadata().getName() + " holds the lock, but " + fault);
+        String name = holder.getMetadata().getName();
+        return new DegradedCondition(reason, "pod " + name + " holds the lock, but " + fault, List.of(name));
     }
 
     /** The gates of a pod are immutable, so only a new pod gets one. */
@@ -82,7 +96,8 @@ record DegradedCondition(String reason, String message) {
                         "ReadinessGateMissing",
                         "these pods lack the readiness gate, so they get traffic even without the lock: "
                                 + ShardStatus.some(names)
-                                + "; restart their workload, because only new pods get the gate"));
+                                + "; restart their workload, because only new pods get the gate",
+                        names));
     }
 
     /** The only reason that a lock with shards has. */
@@ -93,20 +108,25 @@ record DegradedCondition(String reason, String message) {
                         NOT_REPORTING,
                         RESTART + ShardStatus.some(names)
                                 + "; their sidecars cannot update them, for example because their ServiceAccount was"
-                                + " created again; restart these pods"));
+                                + " created again; restart these pods",
+                        names));
     }
 
     /** The pods that the lock's status names with the reason {@code PodNotReporting}. */
     static Set<String> namedAsNotReporting(DistributedLock lock) {
-        return Stream.ofNullable(lock.getStatus())
-                .flatMap(status -> status.conditions().stream())
+        DistributedLockStatus status = lock.getStatus();
+        if (status == null) {
+            return Set.of();
+        }
+        List<String> listed = status.degradedPods();
+        return status.conditions().stream()
                 .filter(condition -> NOT_REPORTING.equals(condition.getReason()))
-                .map(Condition::getMessage)
-                .flatMap(DegradedCondition::names)
+                .flatMap(condition -> listed == null ? namesInMessage(condition.getMessage()) : listed.stream())
                 .collect(Collectors.toSet());
     }
 
-    private static Stream<String> names(String message) {
+    /** Version 0.0.6 writes no {@code degradedPods}, and its definition of the resource prunes the field. */
+    private static Stream<String> namesInMessage(String message) {
         return message.startsWith(RESTART)
                 ? Stream.of(message.substring(RESTART.length())
                         .split(";| and ", 2)[0]
@@ -120,7 +140,9 @@ record DegradedCondition(String reason, String message) {
      * @param lock with the status from before the change
      */
     void announce(EventRecorder events, DistributedLock lock) {
-        if (!names(message).allMatch(namedAsNotReporting(lock)::contains)) {
+        // Only the pods in the message count, because the others would always seem new if the field is pruned.
+        if (reason.equals(NOT_REPORTING)
+                && !pods.stream().limit(ShardStatus.NAMED).allMatch(namedAsNotReporting(lock)::contains)) {
             events.warning(lock, reason, lock.getMetadata().getResourceVersion(), message);
         }
     }

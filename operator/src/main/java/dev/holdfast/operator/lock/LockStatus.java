@@ -105,8 +105,9 @@ final class LockStatus {
                 across.cluster().orElse(null),
                 across.standby().map(Standby::clusters).orElse(null),
                 across.handover().map(ClusterHandover::request).orElse(null),
-                mode.shards() == 0 ? null : mode.shards());
-        if (status.equals(before)) {
+                mode.shards() == 0 ? null : mode.shards(),
+                mode.degraded().map(DegradedCondition::pods).orElse(null));
+        if (isStored(status, before)) {
             return true;
         }
         mode.beforeWrite(events, moved);
@@ -121,6 +122,31 @@ final class LockStatus {
         mode.afterWrite(events, moved);
         announce(lock, suspended);
         return true;
+    }
+
+    /**
+     * An older definition of the resource prunes {@code degradedPods}. So its absence alone is no reason to write, or each
+     * reconciliation would write again. Readers then fall back on the message.
+     */
+    static boolean isStored(DistributedLockStatus status, DistributedLockStatus stored) {
+        return status.equals(stored) || withoutDegradedPods(status).equals(stored);
+    }
+
+    private static DistributedLockStatus withoutDegradedPods(DistributedLockStatus status) {
+        return new DistributedLockStatus(
+                status.conditions(),
+                status.holder(),
+                status.holders(),
+                status.heldBy(),
+                status.candidates(),
+                status.transitions(),
+                status.observedGeneration(),
+                status.history(),
+                status.barred(),
+                status.cluster(),
+                status.clusters(),
+                status.handOver(),
+                status.shards());
     }
 
     private static List<Holder> withOtherCluster(List<Holder> here, Optional<Holder> holder) {

@@ -22,6 +22,9 @@ sealed interface ModeStatus permits HolderStatus, ShardStatus {
     /** Sets the condition Held, and those that explain it. */
     void describeHolders(Conditions conditions);
 
+    /** Empty unless the lock has the condition Degraded. */
+    Optional<DegradedCondition> degraded();
+
     /** The number of shards in force; 0 if there is none. */
     default int shards() {
         return 0;

@@ -25,7 +25,7 @@ record ShardStatus(DistributedLock lock, LockHolders pods, Division division, Su
         implements ModeStatus {
 
     /** So many of the longest names fit into {@code heldBy}. */
-    private static final int NAMED = 7;
+    static final int NAMED = 7;
 
     @Override
     public List<Holder> holders() {
@@ -49,12 +49,17 @@ record ShardStatus(DistributedLock lock, LockHolders pods, Division division, Su
         return division.change();
     }
 
+    @Override
+    public Optional<DegradedCondition> degraded() {
+        return DegradedCondition.notReporting(pods);
+    }
+
     /** An outdated status would put other shards into the same Event. */
     @Override
     public void afterWrite(EventRecorder events, Moved moved) {
         announce(events, "Acquired", " acquired ", moved.acquired());
         announce(events, "Released", " no longer holds ", moved.released());
-        DegradedCondition.notReporting(pods).ifPresent(it -> it.announce(events, lock));
+        degraded().ifPresent(it -> it.announce(events, lock));
     }
 
     private void announce(EventRecorder events, String reason, String verb, List<Holder> changed) {
@@ -69,7 +74,7 @@ record ShardStatus(DistributedLock lock, LockHolders pods, Division division, Su
     @Override
     public void describeHolders(Conditions conditions) {
         describeOwners(conditions);
-        DegradedCondition.notReporting(pods).ifPresent(it -> it.addTo(conditions));
+        degraded().ifPresent(it -> it.addTo(conditions));
     }
 
     private void describeOwners(Conditions conditions) {

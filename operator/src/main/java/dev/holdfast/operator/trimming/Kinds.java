@@ -212,6 +212,7 @@ final class Kinds {
                 .with(holder, "holder")
                 .with(fields().with(text(2 * KIB), "request").with(WORD, "fencingToken"), "handOver")
                 .with(items(1000, holder), "holders")
+                .with(items(DistributedLockStatus.MOST_DEGRADED_PODS, NAME), "degradedPods")
                 .andRest();
         // Any annotation of Holdfast makes the operator look at a node set again.
         Shape annotations = OWN_KEYS.with(text(16 * KIB), "holdfast.dev/rotate-credentials")

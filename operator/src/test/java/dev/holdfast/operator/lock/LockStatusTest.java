@@ -12,15 +12,19 @@ import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.lock.clusters.AcrossClusters;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.nodeset.LockNodes;
+import io.fabric8.kubernetes.api.model.Event;
 import io.fabric8.kubernetes.api.model.ObjectMetaBuilder;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.KubernetesClientException;
+import io.fabric8.kubernetes.client.dsl.base.PatchContext;
+import io.fabric8.kubernetes.client.dsl.base.PatchType;
 import io.fabric8.kubernetes.client.utils.Serialization;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
@@ -166,6 +170,39 @@ class LockStatusTest {
         pod.getMetadata().getAnnotations().put("fencing-token.holdfast.dev/late", "1798237223000001");
         show(lock.get(), nodes, LockHolders.of("late", List.of(pod)));
         assertThat(lock.get().getStatus().transitions()).isEqualTo(2);
+    }
+
+    /** The message names seven pods, so the field has more. */
+    @Test
+    void aPrunedFieldCausesNeitherAWriteNorAnEvent(KubernetesClient client) {
+        var lock = client.resource(create(client));
+        List<Pod> pods = IntStream.range(0, 40).mapToObj(i -> pod(i, true)).toList();
+        LockHolders contradicted = LockHolders.of("late", pods).contradictedBy(_ -> true, Set.of());
+        showDegraded(lock.get(), "starting", contradicted);
+        assertThat(lock.get().getStatus().degradedPods()).hasSize(DistributedLockStatus.MOST_DEGRADED_PODS);
+
+        lock.subresource("status").patch(PatchContext.of(PatchType.JSON_MERGE), "{\"status\":{\"degradedPods\":null}}");
+        showDegraded(lock.get(), "starting", contradicted);
+        assertThat(lock.get().getStatus().degradedPods()).isNull();
+
+        showDegraded(lock.get(), "still starting", contradicted);
+        assertThat(lock.get().getStatus().degradedPods()).isNotNull();
+        assertThat(client.v1()
+                        .events()
+                        .inNamespace("default")
+                        .withField(
+                                "involvedObject.uid", lock.get().getMetadata().getUid())
+                        .list()
+                        .getItems())
+                .extracting(Event::getReason)
+                .containsExactly("PodNotReporting");
+    }
+
+    private void showDegraded(DistributedLock lock, String aboutNodes, LockHolders pods) {
+        AcrossClusters across = oneCluster(lock, pods);
+        var mode = new HolderStatus(
+                lock, pods, across, Suspension.Shown.NOTHING, Optional.empty(), DegradedCondition.notReporting(pods));
+        status().write(lock, new LockNodes.Waiting("NodeSetStarting", aboutNodes), pods, across, mode);
     }
 
     @AfterEach

@@ -41,7 +41,7 @@ class TrimmerTest {
                      "spec":{"mode":"Leader","nodeSet":"s","holders":2,
                       "exposure":{"service":{"ports":[{"port":80,"targetPort":"web"}]}}},
                      "status":{"conditions":[{"type":"Ready","reason":"NodeSetReplaced","message":"m"}],
-                      "holders":[{"pod":"p","fencingToken":9007199254740993}],"candidates":1}}"""),
+                      "holders":[{"pod":"p","fencingToken":9007199254740993}],"candidates":1,"degradedPods":["p"]}}"""),
             Map.entry("redisnodesets", """
                     {"metadata":{"name":"s","annotations":{"holdfast.dev/rotate-credentials":"1"}},
                      "spec":{"scheduling":{"nodeSelector":{"a":"b"},"tolerations":[{"key":"k"}]}},
