@@ -1,12 +1,26 @@
 package cluster
 
-import "time"
+import (
+	"strings"
+	"time"
+)
 
 // ObjectEvent is an Event of a lock or a workload.
 type ObjectEvent struct {
 	InvolvedObject  struct{ APIVersion, Kind, Namespace, Name, UID string }
+	Related         struct{ Name string }
 	Reason, Message string
 	LastTimestamp   time.Time
+}
+
+// BlockingPod returns the holder that an Event with the reason RolloutBlocked is about. Operators up to 0.0.6 name it
+// only at the start of the message.
+func (e ObjectEvent) BlockingPod() string {
+	if e.Related.Name != "" {
+		return e.Related.Name
+	}
+	pod, _, _ := strings.Cut(e.Message, " ")
+	return pod
 }
 
 // IsAbout is false for the Events of a deleted lock that had the same name.

@@ -48,7 +48,7 @@ func (r *Report) checkWarnings(warnings []warning, err error) {
 	for _, w := range warnings {
 		about, dated := w.InvolvedObject, rules.Ago(w.LastTimestamp, r.Now)+" ago: "+w.Message
 		lock := r.locks[about.Namespace+"/"+about.Name]
-		pod, _, _ := strings.Cut(w.Message, " ")
+		pod := w.BlockingPod()
 		_, holds := lock.TurnOf(pod)
 		set := slices.IndexFunc(r.NodeSets, func(set cluster.NodeSet) bool { return set.Metadata.UID == about.UID })
 		switch {

@@ -2,12 +2,14 @@ package dev.holdfast.operator.api;
 
 import io.fabric8.kubernetes.api.model.EventBuilder;
 import io.fabric8.kubernetes.api.model.HasMetadata;
+import io.fabric8.kubernetes.api.model.ObjectReference;
 import io.fabric8.kubernetes.api.model.ObjectReferenceBuilder;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.KubernetesClientException;
 import java.time.Clock;
 import java.time.temporal.ChronoUnit;
 import java.util.Locale;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -35,7 +37,7 @@ public final class EventRecorder {
      * @param occasion distinguishes this transition from others with the same reason; letters, digits and '-'
      */
     public void normal(HasMetadata about, String reason, String occasion, String message) {
-        announce(about, "Normal", reason, occasion, message);
+        announce(about, null, "Normal", reason, occasion, message);
     }
 
     /**
@@ -44,10 +46,31 @@ public final class EventRecorder {
      * @param occasion distinguishes this transition from others with the same reason; letters, digits and '-'
      */
     public void warning(HasMetadata about, String reason, String occasion, String message) {
-        announce(about, "Warning", reason, occasion, message);
+        announce(about, null, "Warning", reason, occasion, message);
     }
 
-    private void announce(HasMetadata about, String type, String reason, String occasion, String message) {
+    /** Like the other warning, but with a second object in the field {@code related}, so that no program has to parse the message. */
+    public void warning(HasMetadata about, HasMetadata related, String reason, String occasion, String message) {
+        announce(about, reference(related), "Warning", reason, occasion, message);
+    }
+
+    private static ObjectReference reference(HasMetadata object) {
+        return new ObjectReferenceBuilder()
+                .withApiVersion(object.getApiVersion())
+                .withKind(object.getKind())
+                .withName(object.getMetadata().getName())
+                .withNamespace(object.getMetadata().getNamespace())
+                .withUid(object.getMetadata().getUid())
+                .build();
+    }
+
+    private void announce(
+            HasMetadata about,
+            @Nullable ObjectReference related,
+            String type,
+            String reason,
+            String occasion,
+            String message) {
         String name = about.getMetadata().getName()
                 + '.'
                 + about.getMetadata().getUid().substring(0, UID_DIGITS)
@@ -61,13 +84,8 @@ public final class EventRecorder {
                             .withName(name)
                             .withNamespace(about.getMetadata().getNamespace())
                             .endMetadata()
-                            .withInvolvedObject(new ObjectReferenceBuilder()
-                                    .withApiVersion(about.getApiVersion())
-                                    .withKind(about.getKind())
-                                    .withName(about.getMetadata().getName())
-                                    .withNamespace(about.getMetadata().getNamespace())
-                                    .withUid(about.getMetadata().getUid())
-                                    .build())
+                            .withInvolvedObject(reference(about))
+                            .withRelated(related)
                             .withType(type)
                             .withReason(reason)
                             .withMessage(message)

@@ -45,7 +45,11 @@ record IgnoredHandovers(KubernetesClient client, EventRecorder events, LeaseExpi
             events.normal(lock, "HolderEvicted", term, why + "the operator evicts it for the rollout");
         } else {
             events.warning(
-                    lock, "RolloutBlocked", term, why + "a disruption budget forbids its eviction, so delete it");
+                    lock,
+                    hold.pod(),
+                    "RolloutBlocked",
+                    term,
+                    why + "a disruption budget forbids its eviction, so delete it");
         }
     }
 }
