@@ -98,6 +98,10 @@ final class Engine {
         return nodes.get(node).address();
     }
 
+    Optional<FailureCause> failureCause(int node) {
+        return nodes.get(node).failureCause();
+    }
+
     /** See {@link LockNode#hasSentSince}. */
     boolean hasSentSince(int node, Tick time) {
         return nodes.get(node).hasSentSince(time);

@@ -1,5 +1,6 @@
 package dev.holdfast.redlock;
 
+import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
@@ -28,6 +29,14 @@ public interface LockNode extends AutoCloseable {
     /** False if no request has left for the node since that time. Then none that has failed since can still arrive. */
     default boolean hasSentSince(Tick time) {
         return true;
+    }
+
+    /**
+     * The cause of the last {@link Reply.Unreachable}; empty if it has none, or if the node has responded since. The reply
+     * cannot carry it, because a new component of a released record would break record patterns.
+     */
+    default Optional<FailureCause> failureCause() {
+        return Optional.empty();
     }
 
     /**

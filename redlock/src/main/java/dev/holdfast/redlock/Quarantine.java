@@ -62,6 +62,8 @@ final class Quarantine {
     /** Replaced with each change, for readers outside of tasks. */
     private volatile List<NodeStatus> status;
 
+    private volatile List<FailureCause> failureCauses = List.of();
+
     /**
      * @param clusters those that share external nodes, beginning with that of this process
      * @param onVoting runs when a node begins to vote
@@ -82,6 +84,11 @@ final class Quarantine {
 
     List<NodeStatus> status() {
         return status;
+    }
+
+    /** See {@link Redlock#failureCauses}. */
+    List<FailureCause> failureCauses() {
+        return failureCauses;
     }
 
     /** See {@link Redlock#quorumExpectedAt}. */
@@ -182,6 +189,8 @@ final class Quarantine {
             case Reply.Unreachable(var reason) -> node.state(State.UNREACHABLE, reason);
             default -> throw new IllegalStateException("not an answer to a status request: " + reply);
         }
+        node.cause = node.state == State.UNREACHABLE ? engine.failureCause(node.index) : Optional.empty();
+        failureCauses = nodes.stream().flatMap(each -> each.cause.stream()).toList();
         status = nodes.stream().map(this::status).toList();
         quorumAt = expectQuorum();
         if (node.state != before) {
@@ -315,6 +324,7 @@ final class Quarantine {
         private final int index;
         private State state = State.UNREACHABLE;
         private String reason = "status not known yet";
+        private Optional<FailureCause> cause = Optional.empty();
         private @Nullable RememberedGeneration remembered;
         private @Nullable Watch watch;
         private int recoveredByClock;

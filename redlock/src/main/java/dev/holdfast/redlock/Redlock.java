@@ -381,6 +381,15 @@ public final class Redlock implements AutoCloseable {
         return quarantine.status();
     }
 
+    /**
+     * One entry for each unreachable node whose failure has a known cause.
+     *
+     * @hidden
+     */
+    public List<FailureCause> failureCauses() {
+        return quarantine.failureCauses();
+    }
+
     /** When the quarantines will probably leave a quorum, for people. Empty while one votes, if too few nodes respond, and on external nodes. */
     public Optional<Instant> quorumExpectedAt() {
         return quarantine.quorumExpectedAt();

@@ -1,6 +1,7 @@
 package dev.holdfast.redlock.election;
 
 import dev.holdfast.redlock.Contender;
+import dev.holdfast.redlock.FailureCause;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.NodeStatus;
@@ -128,6 +129,15 @@ public final class Election implements AutoCloseable {
     /** The status of each node, in order. */
     public List<NodeStatus> nodes() {
         return redlock.nodeStatus();
+    }
+
+    /**
+     * See {@link Redlock#failureCauses}.
+     *
+     * @hidden
+     */
+    public List<FailureCause> failureCauses() {
+        return redlock.failureCauses();
     }
 
     /** How many nodes must vote. */

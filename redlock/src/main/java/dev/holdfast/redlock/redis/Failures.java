@@ -1,22 +1,32 @@
 package dev.holdfast.redlock.redis;
 
+import dev.holdfast.redlock.FailureCause;
+import java.io.IOException;
+import java.net.SocketTimeoutException;
 import java.net.UnknownHostException;
 import java.security.cert.CertificateException;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
 import javax.net.ssl.SSLException;
 import redis.clients.jedis.exceptions.JedisAccessControlException;
 import redis.clients.jedis.exceptions.JedisDataException;
 import redis.clients.jedis.exceptions.JedisException;
 
-/** Describes failures of a connection for people. */
+/** Describes failures of a connection for people, and finds their causes for programs. */
 final class Failures {
 
     static final String NOT_REDIS = "its answer is not from Redis; check the address and the TLS setting";
 
     static final String UNREQUESTED = "it sent a reply without a request";
 
-    static final String NO_DNS_RESPONSE = "DNS gives no response for its name";
+    static final Failure NO_DNS_RESPONSE =
+            new Failure("DNS gives no response for its name", FailureCause.NO_DNS_RESPONSE);
+
+    static final Failure NO_CONNECTION = new Failure("no connection in time", FailureCause.TIMEOUT);
+
+    static final Failure NO_ANSWER = new Failure("no answer in time", FailureCause.TIMEOUT);
 
     static final String FULL = "it is out of memory; it renews and releases leases, but grants no locks";
 
@@ -47,7 +57,20 @@ final class Failures {
             Map.entry("ERR the texts are too long", "the functions refuse the call"),
             Map.entry("ERR", "it refused a command; see INFO errorstats on the Redis node"));
 
+    private static final Set<String> PASSWORD_ERRORS = Set.of("NOAUTH", "WRONGPASS");
+
     private static final int LONGEST = 200;
+
+    /** @param reason for people */
+    record Failure(String reason, Optional<FailureCause> cause) {
+        Failure(String reason) {
+            this(reason, Optional.empty());
+        }
+
+        Failure(String reason, FailureCause cause) {
+            this(reason, Optional.of(cause));
+        }
+    }
 
     private Failures() {}
 
@@ -67,13 +90,19 @@ final class Failures {
     }
 
     static String describe(Throwable e) {
-        String text = reason(e).replaceAll("\\p{Cntrl}", " ");
-        return text.length() > LONGEST ? text.substring(0, LONGEST) + "…" : text;
+        return of(e).reason();
     }
 
-    private static String reason(Throwable e) {
+    static Failure of(Throwable e) {
+        Failure failure = classify(e);
+        String text = failure.reason().replaceAll("\\p{Cntrl}", " ");
+        return new Failure(text.length() > LONGEST ? text.substring(0, LONGEST) + "…" : text, failure.cause());
+    }
+
+    private static Failure classify(Throwable e) {
         if (e instanceof JedisAccessControlException) {
-            return "it refused the user or a command: " + error(message(e));
+            Failure refusal = error(message(e));
+            return new Failure("it refused the user or a command: " + refusal.reason(), refusal.cause());
         }
         if (e instanceof JedisDataException) {
             return error(message(e));
@@ -84,33 +113,35 @@ final class Failures {
             root = root.getCause() == null ? root.getSuppressed()[0] : root.getCause();
             tls |= root instanceof SSLException;
         }
+        String text = message(root);
         if (tls) {
-            return "no TLS with it, or its certificate is not trusted: " + message(root);
-        }
-        if (root instanceof NodeResolver.NoResponseException) {
-            return NO_DNS_RESPONSE;
-        }
-        if (root instanceof UnknownHostException) {
-            // The resolver's message varies from call to call, but a node's reason must only change when its status
-            // does.
-            return "DNS has no address for its name";
+            return new Failure("no TLS with it, or its certificate is not trusted: " + text, FailureCause.TLS_FAILED);
         }
         if (root instanceof RuntimeException
                 && !(root instanceof JedisException)
                 && !(root instanceof IllegalStateException)) {
             // A failed cast, or a wrong index or number. Such a message does not help people.
-            return NOT_REDIS;
+            return new Failure(NOT_REDIS);
         }
-        String text = message(root);
-        if (root instanceof JedisDataException) {
-            return error(text);
-        }
-        return switch (text) {
-            // This process closed it, because no answer came.
-            case "Socket closed", "Socket is closed", "Attempting to read from a broken connection." ->
-                "no answer in time";
-            case "Unexpected end of stream." -> "it closed the connection";
-            default -> text;
+        return switch (root) {
+            case NodeResolver.NoResponseException _ -> NO_DNS_RESPONSE;
+            // The resolver's message varies from call to call, but a node's reason must only change when its status
+            // does.
+            case UnknownHostException _ -> new Failure("DNS has no address for its name", FailureCause.NO_SUCH_NAME);
+            case JedisDataException _ -> error(text);
+            case SocketTimeoutException _ -> new Failure(text, FailureCause.TIMEOUT);
+            // Java gives the kernel's error only as the text of the C library.
+            case IOException _
+            when text.startsWith("Connection refused") -> new Failure(text, FailureCause.CONNECTION_REFUSED);
+            case IOException _ when text.endsWith(" timed out") -> new Failure(text, FailureCause.TIMEOUT);
+            default ->
+                switch (text) {
+                    // This process closed it, because no answer came.
+                    case "Socket closed", "Socket is closed", "Attempting to read from a broken connection." ->
+                        NO_ANSWER;
+                    case "Unexpected end of stream." -> new Failure("it closed the connection");
+                    default -> new Failure(text);
+                };
         };
     }
 
@@ -118,12 +149,15 @@ final class Failures {
      * Repeats only words that are known here. Users choose the addresses of external nodes and read the result in a
      * status, so they must not learn what another service in the network answers.
      */
-    private static String error(String line) {
+    private static Failure error(String line) {
         return ERRORS.stream()
                 .filter(known -> line.equals(known.getKey()) || line.startsWith(known.getKey() + ' '))
                 .findFirst()
-                .map(known -> known.getKey() + ": " + known.getValue())
-                .orElse(NOT_REDIS);
+                .map(known -> new Failure(
+                        known.getKey() + ": " + known.getValue(),
+                        Optional.of(FailureCause.PASSWORD_REFUSED)
+                                .filter(_ -> PASSWORD_ERRORS.contains(known.getKey()))))
+                .orElseGet(() -> new Failure(NOT_REDIS));
     }
 
     private static String message(Throwable e) {

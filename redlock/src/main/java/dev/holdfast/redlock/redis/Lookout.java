@@ -4,6 +4,7 @@ import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.ExternalNode.Change;
 import dev.holdfast.redlock.ExternalNode.Look;
 import dev.holdfast.redlock.ExternalNode.Sight;
+import dev.holdfast.redlock.FailureCause;
 import dev.holdfast.redlock.Reply;
 import dev.holdfast.redlock.Sights;
 import dev.holdfast.redlock.redis.Handshake.Marker;
@@ -34,6 +35,7 @@ final class Lookout implements AutoCloseable {
     private final Scripts scripts;
     private volatile @Nullable NodeConnection connection;
     private volatile boolean closed;
+    private volatile Optional<FailureCause> failureCause = Optional.empty();
 
     /** The generation that voted at the last look. */
     private Optional<String> voting = Optional.empty();
@@ -50,7 +52,13 @@ final class Lookout implements AutoCloseable {
         this.scripts = new Scripts(set, node);
     }
 
+    /** Why the last look has failed. Does not block. */
+    Optional<FailureCause> failureCause() {
+        return failureCause;
+    }
+
     synchronized Sight look(Look look) {
+        failureCause = Optional.empty();
         try {
             if (look.afresh()) {
                 connect();
@@ -71,7 +79,9 @@ final class Lookout implements AutoCloseable {
             return isRefused ? Sight.refused(sight.run(), new Reply.NoVote(handshake.objection())) : sight;
         } catch (RuntimeException e) {
             disconnect();
-            return Sight.without(new Reply.Unreachable(Failures.describe(e)));
+            Failures.Failure failure = Failures.of(e);
+            failureCause = failure.cause();
+            return Sight.without(new Reply.Unreachable(failure.reason()));
         }
     }
 

@@ -68,7 +68,7 @@ final class NodeCalls {
                         case SUCCESS -> done.get(node).resultNow();
                         case FAILED ->
                             failed.on(node, Failures.describe(done.get(node).exceptionNow()));
-                        case CANCELLED, RUNNING -> failed.on(node, "no answer in time");
+                        case CANCELLED, RUNNING -> failed.on(node, Failures.NO_ANSWER.reason());
                     })
                     .toList();
         } catch (InterruptedException e) {

@@ -2,6 +2,7 @@ package dev.holdfast.redlock.redis;
 
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.ExternalNode;
+import dev.holdfast.redlock.FailureCause;
 import dev.holdfast.redlock.Reply;
 import dev.holdfast.redlock.Request;
 import dev.holdfast.redlock.Tick;
@@ -60,6 +61,12 @@ final class RedisExternalNode implements ExternalNode {
     @Override
     public boolean hasSentSince(Tick time) {
         return locks.hasSentSince(time);
+    }
+
+    /** The status of an external node comes from looks. */
+    @Override
+    public Optional<FailureCause> failureCause() {
+        return lookout.failureCause();
     }
 
     @Override

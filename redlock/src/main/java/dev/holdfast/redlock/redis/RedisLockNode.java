@@ -2,12 +2,14 @@ package dev.holdfast.redlock.redis;
 
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.ExternalNode.Voter;
+import dev.holdfast.redlock.FailureCause;
 import dev.holdfast.redlock.LockNode;
 import dev.holdfast.redlock.Members;
 import dev.holdfast.redlock.Reply;
 import dev.holdfast.redlock.Request;
 import dev.holdfast.redlock.Serial;
 import dev.holdfast.redlock.Tick;
+import dev.holdfast.redlock.redis.Failures.Failure;
 import dev.holdfast.redlock.redis.Handshake.Marker;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -45,8 +47,6 @@ final class RedisLockNode implements LockNode {
 
     private static final long LONGEST_PAUSE = 1_000_000_000;
 
-    private static final String NO_ANSWER = "no answer in time";
-
     private final NodeSet set;
     private final int node;
     private final Environment environment;
@@ -62,6 +62,7 @@ final class RedisLockNode implements LockNode {
     private volatile @Nullable PolledConnection opened;
     private volatile boolean closed;
     private volatile @Nullable Tick sentAt;
+    private volatile Optional<FailureCause> failureCause = Optional.empty();
     private volatile Runnable changed = () -> {};
 
     // Only tasks use these fields.
@@ -79,7 +80,7 @@ final class RedisLockNode implements LockNode {
 
     private @Nullable Marker marker;
     /** Why requests fail at once. Null while there is a connection or one is being made. */
-    private @Nullable String downReason;
+    private @Nullable Failure downReason;
 
     /** In nanoseconds. The pause before the next attempt to connect. */
     private long pause = FIRST_PAUSE;
@@ -123,7 +124,7 @@ final class RedisLockNode implements LockNode {
     void follow(String run) {
         tasks.run(() -> {
             if (connection != null && !handshake.runId().equals(run)) {
-                disconnect("its address leads to another server now");
+                disconnect(new Failure("its address leads to another server now"));
             }
         });
     }
@@ -137,6 +138,11 @@ final class RedisLockNode implements LockNode {
     public boolean hasSentSince(Tick time) {
         Tick last = sentAt;
         return last != null && last.mostSince(time) >= 0;
+    }
+
+    @Override
+    public Optional<FailureCause> failureCause() {
+        return failureCause;
     }
 
     @Override
@@ -159,7 +165,7 @@ final class RedisLockNode implements LockNode {
     public void close() {
         closed = true;
         abortOpened();
-        tasks.run(() -> disconnect("closed"));
+        tasks.run(() -> disconnect(new Failure("closed")));
     }
 
     private void abortOpened() {
@@ -206,7 +212,7 @@ final class RedisLockNode implements LockNode {
             fresh.abort();
             return;
         }
-        endConnection(NO_ANSWER);
+        endConnection(Failures.NO_ANSWER);
         downReason = null;
         handshake = checked;
         connection = fresh;
@@ -232,13 +238,13 @@ final class RedisLockNode implements LockNode {
     }
 
     /** Fails all requests that wait for this node. Observers poll the node when it is back. */
-    private void disconnect(String reason) {
+    private void disconnect(Failure failure) {
         if (connection == null && downReason != null) {
             return; // It has ended already, with a better reason.
         }
-        downReason = reason;
-        endConnection(reason);
-        forEachPending(pending -> answer(pending, new Reply.Unreachable(reason)));
+        downReason = failure;
+        endConnection(failure);
+        forEachPending(pending -> answer(pending, failure));
         renewals.clear();
         queued.clear();
         deliver(changed);
@@ -248,12 +254,12 @@ final class RedisLockNode implements LockNode {
     }
 
     /** Fails the requests that have been sent. */
-    private void endConnection(String reason) {
+    private void endConnection(Failure failure) {
         PolledConnection ended = connection;
         connection = null;
         marker = null;
         for (ArrayDeque<NodeCall> calls : List.of(urgent, inFlight)) {
-            calls.forEach(call -> call.requests.forEach(pending -> answer(pending, new Reply.Unreachable(reason))));
+            calls.forEach(call -> call.requests.forEach(pending -> answer(pending, failure)));
             calls.clear();
         }
         subscriptions.onDisconnected();
@@ -277,7 +283,7 @@ final class RedisLockNode implements LockNode {
     }
 
     private void fail(Throwable e) {
-        disconnect(Failures.describe(e));
+        disconnect(Failures.of(e));
         if (e instanceof Error) {
             environment.report(e);
         }
@@ -286,6 +292,11 @@ final class RedisLockNode implements LockNode {
     private void deliver(Runnable next) {
         deliveries.add(next);
         tasks.afterwards(deliveries::drain);
+    }
+
+    private void answer(Pending pending, Failure failure) {
+        failureCause = failure.cause();
+        answer(pending, new Reply.Unreachable(failure.reason()));
     }
 
     private void answer(Pending pending, Reply reply) {
@@ -301,7 +312,7 @@ final class RedisLockNode implements LockNode {
 
     private void queue(Pending pending) {
         if (closed || downReason != null) {
-            answer(pending, new Reply.Unreachable(downReason == null ? "closed" : downReason));
+            answer(pending, downReason == null ? new Failure("closed") : downReason);
             return;
         }
         (pending.request instanceof Request.Renew ? renewals : queued).add(pending);
@@ -413,6 +424,7 @@ final class RedisLockNode implements LockNode {
 
     private void onAnswer(Object answer) {
         pause = FIRST_PAUSE; // Not earlier, because a node may accept connections and answer nothing.
+        failureCause = Optional.empty();
         NodeCall call = inFlight.peek();
         if (call == null) {
             throw new IllegalStateException(Failures.UNREQUESTED);
@@ -532,16 +544,16 @@ final class RedisLockNode implements LockNode {
 
     private void failOverdue(Tick now) {
         boolean isConnected = connection != null;
-        String reason = isConnected ? NO_ANSWER : whyNotConnected();
+        Failure failure = isConnected ? Failures.NO_ANSWER : whyNotConnected();
         forEachPending(pending -> {
             if (pending.age.elapsed(now) >= timeouts.of(pending.request, isConnected)) {
-                answer(pending, new Reply.Unreachable(reason));
+                answer(pending, failure);
             }
         });
         renewals.removeIf(pending -> pending.answered);
         queued.removeIf(pending -> pending.answered);
         if (isSilent(now) && timeouts.isGone(now)) {
-            disconnect(reason);
+            disconnect(failure);
         } else if (isSilent(now)) {
             connect();
         }
@@ -551,12 +563,12 @@ final class RedisLockNode implements LockNode {
         return !inFlight.isEmpty() && timeouts.isSilent(now);
     }
 
-    private String whyNotConnected() {
+    private Failure whyNotConnected() {
         NodeSet.Endpoint endpoint = set.nodes().get(node);
         boolean waitsForDns = NodeResolver.of(set.security())
                 .filter(it -> it.isWaiting(endpoint))
                 .isPresent();
-        return waitsForDns ? Failures.NO_DNS_RESPONSE : "no connection in time";
+        return waitsForDns ? Failures.NO_DNS_RESPONSE : Failures.NO_CONNECTION;
     }
 
     // Notifications.

@@ -2,7 +2,13 @@ package dev.holdfast.redlock.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.redlock.FailureCause;
+import java.net.ConnectException;
+import java.net.SocketException;
+import java.net.SocketTimeoutException;
 import java.net.UnknownHostException;
+import java.util.Optional;
+import javax.net.ssl.SSLException;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -54,5 +60,25 @@ class FailuresTest {
         String text = Failures.describe(new IllegalStateException("first\nsecond" + "x".repeat(10_000)));
 
         assertThat(text).startsWith("first secondxxx").hasSizeLessThan(300);
+    }
+
+    @Test
+    void causeComesFromTheExceptionAndNotFromTheReason() {
+        assertThat(cause(new NodeResolver.NoResponseException("a"))).contains(FailureCause.NO_DNS_RESPONSE);
+        assertThat(cause(new UnknownHostException("a"))).contains(FailureCause.NO_SUCH_NAME);
+        assertThat(cause(new JedisAccessControlException("WRONGPASS no"))).contains(FailureCause.PASSWORD_REFUSED);
+        assertThat(cause(new JedisDataException("NOAUTH no"))).contains(FailureCause.PASSWORD_REFUSED);
+        assertThat(cause(new SSLException("Read timed out"))).contains(FailureCause.TLS_FAILED);
+        assertThat(cause(new ConnectException("Connection refused"))).contains(FailureCause.CONNECTION_REFUSED);
+        assertThat(cause(new ConnectException("Connection timed out"))).contains(FailureCause.TIMEOUT);
+        assertThat(cause(new SocketTimeoutException())).contains(FailureCause.TIMEOUT);
+        assertThat(cause(new SocketException("Socket closed"))).contains(FailureCause.TIMEOUT);
+        assertThat(cause(new JedisAccessControlException("NOPERM no"))).isEmpty();
+        assertThat(cause(new IllegalStateException("it runs in WRONGPASS mode")))
+                .isEmpty();
+    }
+
+    private static Optional<FailureCause> cause(Exception root) {
+        return Failures.of(new JedisConnectionException(root)).cause();
     }
 }

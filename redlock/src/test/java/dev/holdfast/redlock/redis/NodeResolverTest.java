@@ -3,6 +3,7 @@ package dev.holdfast.redlock.redis;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.holdfast.redlock.FailureCause;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.redis.NodeResolver.NoResponseException;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
@@ -125,6 +126,7 @@ class NodeResolverTest {
                     .untilAsserted(
                             () -> assertThat(redlock.nodeStatus().getFirst().reason())
                                     .isEqualTo("DNS gives no response for its name"));
+            assertThat(redlock.failureCauses()).containsExactly(FailureCause.NO_DNS_RESPONSE);
         }
         failure = Optional.of(NO_RESPONSE);
         thaw.complete(null);

@@ -146,7 +146,7 @@ record PodCondition(
                 .count();
         CandidateReport report =
                 CandidateReport.noQuorum(voting, election.nodes().size(), election.quorum());
-        return ConnectionFailures.of(election.nodes())
+        return ConnectionFailures.of(election.failureCauses())
                 .map(seen -> seen.addTo(report))
                 .orElse(report);
     }

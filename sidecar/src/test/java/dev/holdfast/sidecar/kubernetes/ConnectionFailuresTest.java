@@ -6,8 +6,8 @@ import dev.holdfast.contract.CandidateReport;
 import dev.holdfast.contract.CandidateReport.Cause;
 import dev.holdfast.contract.ConditionMessage;
 import dev.holdfast.contract.ConnectionFailure;
+import dev.holdfast.redlock.FailureCause;
 import dev.holdfast.redlock.Lock;
-import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.redis.NodeSet;
@@ -22,7 +22,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -71,8 +70,14 @@ class ConnectionFailuresTest {
 
     private static void awaitFailure(Endpoint node, Security login, String failure) {
         Duration lease = Duration.ofSeconds(1);
-        try (Redlock redlock = NodeSet.managed("set", "uid", List.of(node), lease, false, login)
-                        .open("pod");
+        awaitFailure(NodeSet.managed("set", "uid", List.of(node), lease, false, login), failure);
+        // The status of an external node comes over another connection.
+        awaitFailure(new NodeSet("set", "uid", List.of(node), lease, false, login), failure);
+    }
+
+    private static void awaitFailure(NodeSet set, String failure) {
+        Duration lease = set.maxLease();
+        try (Redlock redlock = set.open("pod");
                 Election election =
                         new Election(redlock, new Lock("payments", lease, Duration.ZERO, Optional.empty(), 1, true))) {
             election.start();
@@ -85,17 +90,14 @@ class ConnectionFailuresTest {
 
     @Test
     void mostCommonFailureCounts() {
-        String dns = "DNS gives no response for its name";
-
-        assertThat(of("Connect timed out", "no answer in time", dns)).contains(ConnectionFailure.TIMEOUT);
-        assertThat(of("Connect timed out", dns, "status not known yet")).contains(ConnectionFailure.NO_DNS_RESPONSE);
-        assertThat(of("status not known yet")).isEmpty();
+        assertThat(of(FailureCause.TIMEOUT, FailureCause.TIMEOUT, FailureCause.NO_DNS_RESPONSE))
+                .contains(ConnectionFailure.TIMEOUT);
+        assertThat(of(FailureCause.TIMEOUT, FailureCause.NO_DNS_RESPONSE)).contains(ConnectionFailure.NO_DNS_RESPONSE);
+        assertThat(of()).isEmpty();
     }
 
-    private static Optional<ConnectionFailure> of(String... reasons) {
-        return ConnectionFailures.of(Stream.of(reasons)
-                .map(reason -> new NodeStatus("a:6379", NodeStatus.State.UNREACHABLE, reason, 0))
-                .toList());
+    private static Optional<ConnectionFailure> of(FailureCause... causes) {
+        return ConnectionFailures.of(List.of(causes));
     }
 
     @ParameterizedTest
