@@ -123,7 +123,10 @@ public record RedisNodeSetSpec(
     /** The name of the default image on Docker Hub, without the registry. */
     public static final String DEFAULT_IMAGE = "valkey/valkey:8.1-alpine";
 
-    /** CRI-O refuses a name without a registry if a machine searches several. */
+    /**
+     * The default image. To raise it, write the new name here, because the released constant above keeps its value. CRI-O refuses a name
+     * without a registry if a Kubernetes node searches several.
+     */
     private static final String QUALIFIED_IMAGE = "docker.io/" + DEFAULT_IMAGE;
 
     public static final Duration DEFAULT_MAX_LEASE = Duration.ofSeconds(60);

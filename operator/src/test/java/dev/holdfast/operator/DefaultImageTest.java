@@ -4,6 +4,7 @@ import static dev.holdfast.operator.TestNamespace.SOON;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.crds.RedisNodeSetSpec;
 import io.fabric8.kubernetes.api.model.GenericKubernetesResource;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import java.io.IOException;
@@ -18,6 +19,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 @Tag("slice-redis-nodes")
 class DefaultImageTest {
 
+    /** The default of the released chart, which stays when the default is raised. */
     private static final String RELEASED = "valkey/valkey:8.1-alpine";
 
     @Test
@@ -29,7 +31,10 @@ class DefaultImageTest {
             apply(client, "old", "{nodes: 3}");
 
             install(client, Files.readString(Path.of("../crds/redisnodesets.holdfast.dev-v1.yml")));
-            awaitDefault(client, "docker.io/" + RELEASED);
+            awaitDefault(
+                    client,
+                    RedisNodeSetSpec.ofNodes(3, RedisNodeSetSpec.DEFAULT_MAX_LEASE)
+                            .image());
 
             assertThat(apply(client, "old", "{nodes: 3}")).isEqualTo(RELEASED);
             assertThat(apply(client, "old", "{nodes: 3, pods: 2000}")).isEqualTo(RELEASED);

@@ -34,7 +34,6 @@ metadata:
   name: outside
 spec:
   nodes: 3
-  image: valkey/valkey:8.1-alpine
   maxLeaseDuration: 60s
   tls: "Off"
   external:
@@ -47,7 +46,6 @@ metadata:
   name: open
 spec:
   nodes: 3
-  image: valkey/valkey:8.1-alpine
   maxLeaseDuration: 60s
   tls: "Off"
   external:
@@ -59,7 +57,6 @@ metadata:
   name: sealed
 spec:
   nodes: 3
-  image: valkey/valkey:8.1-alpine
   maxLeaseDuration: 60s
   tls: "Off"
   external:

@@ -32,6 +32,5 @@ metadata:
   name: archive
 spec:
   nodes: 3
-  image: valkey/valkey:8.1-alpine
   maxLeaseDuration: 60s
   tls: "Off"

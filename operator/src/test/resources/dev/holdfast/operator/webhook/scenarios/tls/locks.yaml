@@ -14,6 +14,5 @@ metadata:
   name: secure
 spec:
   nodes: 3
-  image: valkey/valkey:8.1-alpine
   maxLeaseDuration: 60s
   tls: "On"
