@@ -1,5 +1,6 @@
 package dev.holdfast.operator;
 
+import static com.tngtech.archunit.base.DescribedPredicate.describe;
 import static com.tngtech.archunit.core.domain.JavaCall.Predicates.target;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.simpleName;
 import static com.tngtech.archunit.core.domain.properties.HasOwner.Predicates.With.owner;
@@ -8,10 +9,14 @@ import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.Architectures.layeredArchitecture;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 
+import com.tngtech.archunit.core.domain.JavaCall;
+import com.tngtech.archunit.core.domain.JavaCodeUnit;
 import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.junit.AnalyzeClasses;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
+import dev.holdfast.redlock.redis.NodeResolver;
+import dev.holdfast.redlock.redis.NodeSet;
 
 /** Which classes may depend on which. */
 @AnalyzeClasses(
@@ -78,6 +83,30 @@ class ArchitectureTest {
             .should()
             .dependOnClassesThat()
             .resideInAPackage("dev.holdfast.redlock..");
+
+    /** The overloads without a resolver stay for released programs. They would not reach a Redis node while DNS is down. */
+    @ArchTest
+    static final ArchRule CALLS_TO_REDIS_PASS_THE_RESOLVER = noClasses()
+            .that()
+            .doNotHaveSimpleName("FakeNodes")
+            .should()
+            .callCodeUnitWhere(describe("an overload takes a NodeResolver", ArchitectureTest::omitsResolver));
+
+    private static boolean omitsResolver(JavaCall<?> call) {
+        return call.getTargetOwner().getPackageName().equals(NodeResolver.class.getPackageName())
+                && call.getTarget().getRawParameterTypes().stream().anyMatch(type -> type.isEquivalentTo(NodeSet.class))
+                && call.getTarget()
+                        .resolveMember()
+                        .filter(ArchitectureTest::takesResolver)
+                        .isEmpty()
+                && call.getTargetOwner().getCodeUnits().stream()
+                        .anyMatch(other -> other.getName().equals(call.getName()) && takesResolver(other));
+    }
+
+    private static boolean takesResolver(JavaCodeUnit unit) {
+        return unit.getParameterTypes().stream()
+                .anyMatch(type -> type.getName().contains(NodeResolver.class.getName()));
+    }
 
     @ArchTest
     static final ArchRule ONLY_RECONCILERS_USE_THE_OPERATOR_SDK = noClasses()

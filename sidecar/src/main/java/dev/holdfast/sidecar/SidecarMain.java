@@ -266,7 +266,7 @@ public final class SidecarMain {
     private Redlock nodes(NodeSet set) {
         return nodeSets.computeIfAbsent(set.uid(), _ -> {
             RedlockObserver observer = metrics.observer(set.name(), set.nodes().size());
-            Redlock opened = ClusterIps.addTo(set, config.lockFolder()).open(config.pod(), environment, observer);
+            Redlock opened = ClusterIps.open(set, config.lockFolder(), config.pod(), environment, observer);
             state.keep(opened, set.uid());
             serving.thenRun(opened::start);
             metrics.add(set.name(), opened);

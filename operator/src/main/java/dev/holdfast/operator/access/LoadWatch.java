@@ -3,6 +3,7 @@ package dev.holdfast.operator.access;
 import dev.holdfast.operator.api.Poller;
 import dev.holdfast.operator.nodeset.Capacity;
 import dev.holdfast.redlock.redis.NodeLoad;
+import dev.holdfast.redlock.redis.NodeResolver;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeUser;
 import java.time.Duration;
@@ -24,10 +25,10 @@ final class LoadWatch implements AutoCloseable {
     private volatile Optional<Shortage> shortage = Optional.empty();
     private int calmPolls;
 
-    private record Watched(NodeSet nodes, List<NodeUser> users, Runnable onChange) {}
+    private record Watched(NodeSet nodes, Optional<NodeResolver> resolver, List<NodeUser> users, Runnable onChange) {}
 
-    void watch(NodeSet nodes, List<NodeUser> users, Runnable onChange) {
-        watched = new Watched(nodes, users, onChange);
+    void watch(NodeSet nodes, Optional<NodeResolver> resolver, List<NodeUser> users, Runnable onChange) {
+        watched = new Watched(nodes, resolver, users, onChange);
         poller.start();
     }
 
@@ -37,7 +38,7 @@ final class LoadWatch implements AutoCloseable {
 
     private void poll() {
         Watched now = Objects.requireNonNull(watched);
-        Optional<Shortage> found = Shortage.of(load.check(now.nodes), now.users);
+        Optional<Shortage> found = Shortage.of(load.check(now.nodes, now.resolver), now.users);
         calmPolls = found.isPresent() ? 0 : calmPolls + 1;
         Optional<Shortage> shown = found.or(() -> shortage.filter(
                 last -> last.condition().reason().equals(Capacity.NO_CONNECTIONS) && calmPolls < POLLS_TO_REMEMBER));

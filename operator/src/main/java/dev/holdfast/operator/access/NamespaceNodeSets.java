@@ -427,13 +427,8 @@ public final class NamespaceNodeSets {
     /** Returns what the nodes lack, and calls back whenever that changes. */
     Optional<Capacity> watchLoad(Runnable onChange) {
         Cluster cluster = Objects.requireNonNull(latest);
-        load.watch(
-                nodes.shared(
-                        cluster.set,
-                        cluster.files.credentials(),
-                        it -> it.set(cluster.set.getMetadata().getUid())),
-                cluster.files.users(),
-                onChange);
+        SharedNodes shared = nodes.shared(cluster.set, cluster.files.credentials(), Function.identity());
+        load.watch(shared.set(cluster.set.getMetadata().getUid()), shared.resolver(), cluster.files.users(), onChange);
         return load.shortage().map(Shortage::condition);
     }
 

@@ -223,7 +223,10 @@ final class NodeSetReconciliation {
         List<NodeStatus.State> states = nodes.stream()
                 .map(node -> NodeStatus.State.valueOf(node.state().name().toUpperCase(Locale.ROOT)))
                 .toList();
-        return tools.nodes.shared(set, credentials, it -> KeptKeys.copy(it.set(NodeSetNames.uid(set)), states)).stream()
+        return tools
+                .nodes
+                .shared(set, credentials, it -> KeptKeys.copy(it.set(NodeSetNames.uid(set)), it.resolver(), states))
+                .stream()
                 .allMatch(new Outcome.Done<>(true)::equals);
     }
 

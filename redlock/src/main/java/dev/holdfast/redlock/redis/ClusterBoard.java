@@ -132,6 +132,7 @@ public final class ClusterBoard {
         NameClaim before = claim;
         List<Optional<Answer>> outcomes = NodeCalls.onEach(
                 set,
+                Optional.empty(), // Only external nodes are shared, and they have no known addresses.
                 (_, connection) -> Optional.of(exchange(set, connection, report, before, locks)),
                 (_, _) -> Optional.empty());
         List<Answer> answers = outcomes.stream().flatMap(Optional::stream).toList();

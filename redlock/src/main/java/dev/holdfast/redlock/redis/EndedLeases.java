@@ -3,6 +3,7 @@ package dev.holdfast.redlock.redis;
 import static dev.holdfast.redlock.redis.NodeCalls.command;
 
 import java.util.Map;
+import java.util.Optional;
 import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Protocol.Command;
 
@@ -25,8 +26,24 @@ public final class EndedLeases {
      */
     public static void release(
             NodeSet set, String lock, String holder, Map<Integer, Long> tokens, boolean hasVanished) {
+        release(set, Optional.empty(), lock, holder, tokens, hasVanished);
+    }
+
+    /**
+     * Like {@link #release(NodeSet, String, String, Map, boolean)}, with a resolver for the names of the nodes.
+     *
+     * @hidden
+     */
+    public static void release(
+            NodeSet set,
+            Optional<NodeResolver> resolver,
+            String lock,
+            String holder,
+            Map<Integer, Long> tokens,
+            boolean hasVanished) {
         NodeCalls.onEach(
                 set,
+                resolver,
                 (_, connection) -> {
                     CommandArguments command =
                             new CommandArguments(Command.EVAL).add(SCRIPT).add(tokens.size());

@@ -26,8 +26,8 @@ final class Handshake {
         this.scripts = new Scripts(set, node);
     }
 
-    NodeConnection open() {
-        return NodeConnection.open(set.nodes().get(node), set.security());
+    NodeConnection open(Optional<NodeResolver> resolver) {
+        return NodeConnection.open(set.nodes().get(node), set.security(), resolver);
     }
 
     /** Why the node has no vote, if it has none. */

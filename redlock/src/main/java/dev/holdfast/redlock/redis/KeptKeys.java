@@ -6,6 +6,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.redis.SharedNodes.Outcome;
 import java.util.List;
+import java.util.Optional;
 import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Protocol.Command;
 import redis.clients.jedis.exceptions.JedisAccessControlException;
@@ -29,17 +30,36 @@ public final class KeptKeys {
      * @return for each node, whether it has the keys of all others that answer
      */
     public static List<Outcome<Boolean>> copy(NodeSet set, List<NodeStatus.State> states) {
+        return copy(set, Optional.empty(), states);
+    }
+
+    /**
+     * Like {@link #copy(NodeSet, List)}, with a resolver for the names of the nodes.
+     *
+     * @hidden
+     */
+    public static List<Outcome<Boolean>> copy(
+            NodeSet set, Optional<NodeResolver> resolver, List<NodeStatus.State> states) {
         String pattern = (set.external() ? set.keys() : new NodeKeys("*")).entry("*");
         return NodeCalls.fanOut(
                 set,
                 NodeCalls.TIMEOUT,
                 node -> new Outcome.Done<>(states.get(node) != NodeStatus.State.UNREACHABLE
-                        && NodeCalls.on(set, node, (_, target) -> copyTo(set, states, pattern, node, target))),
+                        && NodeCalls.on(
+                                set,
+                                resolver,
+                                node,
+                                (_, target) -> copyTo(set, resolver, states, pattern, node, target))),
                 (_, reason) -> new Outcome.Failed<>(reason));
     }
 
     private static boolean copyTo(
-            NodeSet set, List<NodeStatus.State> states, String pattern, int node, NodeConnection target) {
+            NodeSet set,
+            Optional<NodeResolver> resolver,
+            List<NodeStatus.State> states,
+            String pattern,
+            int node,
+            NodeConnection target) {
         String state = Handshake.parse(target.info()).getOrDefault("run_id", "") + ' ' + states;
         if (target.call(command(Command.GET, set.keys().copied())) instanceof byte[] known
                 && new String(known, UTF_8).equals(state)) {
@@ -49,7 +69,7 @@ public final class KeptKeys {
         for (int other = 0; other < set.nodes().size(); other++) {
             if (other != node && states.get(other) != NodeStatus.State.UNREACHABLE) {
                 try {
-                    NodeCalls.on(set, other, (_, source) -> copy(pattern, source, target));
+                    NodeCalls.on(set, resolver, other, (_, source) -> copy(pattern, source, target));
                 } catch (RuntimeException _) {
                     isComplete = false;
                 }

@@ -106,10 +106,20 @@ public final class LockBar {
      * @param watchFor how long to wait for releases, if slots are held
      */
     public Survey advance(NodeSet set, Predicate<String> mayDisplace, Duration watchFor) {
+        return advance(set, Optional.empty(), mayDisplace, watchFor);
+    }
+
+    /**
+     * Like {@link #advance(NodeSet, Predicate, Duration)}, with a resolver for the names of the nodes.
+     *
+     * @hidden
+     */
+    public Survey advance(
+            NodeSet set, Optional<NodeResolver> resolver, Predicate<String> mayDisplace, Duration watchFor) {
         List<Map<Integer, Watched>> before = watched;
         Set<Integer> spared = heldSlots;
         Tick began = environment.now();
-        List<Outcome<Seen>> outcomes = SharedNodes.outcomes(set, (node, connection) -> {
+        List<Outcome<Seen>> outcomes = SharedNodes.outcomes(set, resolver, (node, connection) -> {
             BarScript script = new BarScript(set, node, connection, lock);
             Map<Integer, Watched> known = node < before.size() ? before.get(node) : Map.of();
             Seen seen = step(script, successor, known, spared, mayDisplace);
@@ -227,8 +237,18 @@ public final class LockBar {
      * @return whether all nodes have confirmed it
      */
     public static boolean lift(NodeSet set, String lock) {
+        return lift(set, Optional.empty(), lock);
+    }
+
+    /**
+     * Like {@link #lift(NodeSet, String)}, with a resolver for the names of the nodes.
+     *
+     * @hidden
+     */
+    public static boolean lift(NodeSet set, Optional<NodeResolver> resolver, String lock) {
         return SharedNodes.outcomes(
                         set,
+                        resolver,
                         (node, connection) ->
                                 new BarScript(set, node, connection, lock).call(MOST_SHARDS, "", _ -> BarScript.LIFT))
                 .stream()

@@ -57,17 +57,35 @@ public final class LockEntries {
      * @param slots how many slots or shards to read, by the uid of a set on these nodes and by the name of a lock
      */
     public static LockEntries read(NodeSet set, Map<String, Map<String, Integer>> slots) {
+        return read(set, Optional.empty(), slots);
+    }
+
+    /**
+     * Like {@link #read(NodeSet, Map)}, with a resolver for the names of the nodes.
+     *
+     * @hidden
+     */
+    public static LockEntries read(
+            NodeSet set, Optional<NodeResolver> resolver, Map<String, Map<String, Integer>> slots) {
         return new LockEntries(
                 NodeCalls.quorum(set),
                 NodeCalls.fanOut(
                         set,
                         TIMEOUT,
-                        place -> NodeCalls.on(set, place, (node, connection) -> read(set, node, connection, slots)),
+                        place -> NodeCalls.on(
+                                set,
+                                resolver,
+                                place,
+                                (node, connection) -> read(set, resolver, node, connection, slots)),
                         (_, _) -> Map.of()));
     }
 
     private static Map<String, Map<String, String>> read(
-            NodeSet set, int node, NodeConnection connection, Map<String, Map<String, Integer>> slots) {
+            NodeSet set,
+            Optional<NodeResolver> resolver,
+            int node,
+            NodeConnection connection,
+            Map<String, Map<String, Integer>> slots) {
         try {
             return read(set, node, connection, slots, false);
         } catch (JedisConnectionException e) {
@@ -76,7 +94,7 @@ public final class LockEntries {
             }
             // A tenant can write values that are too large for a reply, and that must not hide the locks of the others.
             connection.abort();
-            return NodeCalls.on(set, node, (_, another) -> read(set, node, another, slots, true));
+            return NodeCalls.on(set, resolver, node, (_, another) -> read(set, node, another, slots, true));
         }
     }
 

@@ -30,6 +30,7 @@ final class Lookout implements AutoCloseable {
     private static final Long IN_USE = 2L;
 
     private final int nodes;
+    private final Optional<NodeResolver> resolver;
     private final Environment environment;
     private final Handshake handshake;
     private final Scripts scripts;
@@ -46,6 +47,11 @@ final class Lookout implements AutoCloseable {
     private record Former(NodeConnection connection, String run, String generation) {}
 
     Lookout(NodeSet set, int node, Environment environment) {
+        this(set, Optional.empty(), node, environment);
+    }
+
+    Lookout(NodeSet set, Optional<NodeResolver> resolver, int node, Environment environment) {
+        this.resolver = resolver;
         this.nodes = set.nodes().size();
         this.environment = environment;
         this.handshake = new Handshake(set, node);
@@ -110,7 +116,7 @@ final class Lookout implements AutoCloseable {
             connection = null;
         }
         disconnect();
-        connection = handshake.open();
+        connection = handshake.open(resolver);
         within(connection, open -> {
             handshake.check(open);
             return open;

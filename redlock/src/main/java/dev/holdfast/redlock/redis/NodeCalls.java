@@ -2,6 +2,7 @@ package dev.holdfast.redlock.redis;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -41,13 +42,13 @@ final class NodeCalls {
     }
 
     /** Does the work on a new connection to each node, for {@link #TIMEOUT} at most. */
-    static <T> List<T> onEach(NodeSet set, OnNode<T> work, OnFailure<T> failed) {
-        return fanOut(set, TIMEOUT, node -> on(set, node, work), failed);
+    static <T> List<T> onEach(NodeSet set, Optional<NodeResolver> resolver, OnNode<T> work, OnFailure<T> failed) {
+        return fanOut(set, TIMEOUT, node -> on(set, resolver, node, work), failed);
     }
 
     /** Does the work on a new connection to one node. Throws what the connection or the work throws. */
-    static <T> T on(NodeSet set, int node, OnNode<T> work) {
-        NodeConnection connection = NodeConnection.open(set.nodes().get(node), set.security());
+    static <T> T on(NodeSet set, Optional<NodeResolver> resolver, int node, OnNode<T> work) {
+        NodeConnection connection = NodeConnection.open(set.nodes().get(node), set.security(), resolver);
         try {
             return work.on(node, connection);
         } finally {

@@ -48,9 +48,13 @@ final class NodeConnection extends Connection {
         this.replies = new RedisInputStream(new BoundedReplies(socket.getInputStream()));
     }
 
-    /** Connects and logs in. */
+    /** Connects with the system's resolver, and logs in. */
     static NodeConnection open(NodeSet.Endpoint endpoint, NodeSet.Security security) {
-        return open(endpoint, security, (_, _, connection) -> connection);
+        return open(endpoint, security, Optional.empty());
+    }
+
+    static NodeConnection open(NodeSet.Endpoint endpoint, NodeSet.Security security, Optional<NodeResolver> resolver) {
+        return open(endpoint, security, resolver, (_, _, connection) -> connection);
     }
 
     /** Takes a new connection with its sockets. */
@@ -63,18 +67,19 @@ final class NodeConnection extends Connection {
      * Tries the fallback host after any failure but a refusal, because the proxy of a mesh accepts a connection even to a stale
      * address. Both hosts share the time to connect, so that a node that is down costs no more.
      */
-    static <T> T open(NodeSet.Endpoint node, NodeSet.Security security, Opened<T> opened) {
+    static <T> T open(
+            NodeSet.Endpoint node, NodeSet.Security security, Optional<NodeResolver> resolver, Opened<T> opened) {
         if (node.fallbackHost().isEmpty()) {
-            return open(node, node.host(), CONNECT_MILLIS, security, opened);
+            return open(node, node.host(), CONNECT_MILLIS, security, resolver, opened);
         }
         try {
-            return open(node, node.host(), CONNECT_MILLIS / 2, security, opened);
+            return open(node, node.host(), CONNECT_MILLIS / 2, security, resolver, opened);
         } catch (JedisException first) {
             if (Failures.isRefusal(first)) {
                 throw first;
             }
             try {
-                return open(node, node.fallbackHost().get(), CONNECT_MILLIS / 2, security, opened);
+                return open(node, node.fallbackHost().get(), CONNECT_MILLIS / 2, security, resolver, opened);
             } catch (JedisException second) {
                 // The fallback need not exist, so the failure of a connection says more than that of a lookup.
                 throw second.getCause() instanceof UnknownHostException ? first : second;
@@ -83,11 +88,16 @@ final class NodeConnection extends Connection {
     }
 
     private static <T> T open(
-            NodeSet.Endpoint node, String host, int connectMillis, NodeSet.Security security, Opened<T> opened) {
+            NodeSet.Endpoint node,
+            String host,
+            int connectMillis,
+            NodeSet.Security security,
+            Optional<NodeResolver> resolver,
+            Opened<T> opened) {
         JedisClientConfig config = config(security);
         try {
-            PolledSocket socket = PolledSocket.open(
-                    node, NodeResolver.of(security), host, connectMillis, config.getSocketTimeoutMillis());
+            PolledSocket socket =
+                    PolledSocket.open(node, resolver, host, connectMillis, config.getSocketTimeoutMillis());
             try {
                 Socket plain = config.getSslOptions() == null ? socket : secure(socket, node, config.getSslOptions());
                 return opened.take(socket, plain, logIn(plain, config));

@@ -59,17 +59,29 @@ public final class NodeLoad implements AutoCloseable {
 
     /** Returns the load of each node that answers. Blocks for a round trip, and for 20 seconds at most. */
     public List<Load> check(NodeSet nodes) {
+        return check(nodes, Optional.empty());
+    }
+
+    /**
+     * Like {@link #check(NodeSet)}, with a resolver for the names of the nodes.
+     *
+     * @hidden
+     */
+    public List<Load> check(NodeSet nodes, Optional<NodeResolver> resolver) {
         return NodeCalls.<Optional<Load>>fanOut(
-                        nodes, NodeCalls.TIMEOUT, node -> Optional.of(check(nodes, node)), (_, _) -> Optional.empty())
+                        nodes,
+                        NodeCalls.TIMEOUT,
+                        node -> Optional.of(check(nodes, resolver, node)),
+                        (_, _) -> Optional.empty())
                 .stream()
                 .flatMap(Optional::stream)
                 .toList();
     }
 
-    private Load check(NodeSet nodes, int node) {
+    private Load check(NodeSet nodes, Optional<NodeResolver> resolver, int node) {
         NodeConnection connection = Objects.requireNonNullElseGet(
                 connections.remove(node),
-                () -> NodeConnection.open(nodes.nodes().get(node), nodes.security()));
+                () -> NodeConnection.open(nodes.nodes().get(node), nodes.security(), resolver));
         try {
             Load load = check(connection);
             connections.put(node, connection);

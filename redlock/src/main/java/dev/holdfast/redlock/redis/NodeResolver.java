@@ -11,7 +11,6 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,7 +18,9 @@ import org.jspecify.annotations.Nullable;
  * before it knows its peer, and a freed address can go to anybody. So after "no such name", that address is not used
  * until the name exists again.
  *
- * <p>Thread-safe. Use one for all connections of a process, because it remembers what DNS has said.
+ * <p>Thread-safe. Use one for all connections of a process, because it remembers what DNS has said. It is passed beside a
+ * {@link NodeSet}, because a new component of a released record would break the record patterns of applications. Without one, only
+ * the system's resolver looks up names.
  *
  * @hidden
  */
@@ -81,27 +82,6 @@ public final class NodeResolver {
         this.knownAddress = knownAddress;
         this.dns = dns;
         this.timeout = timeout;
-    }
-
-    /**
-     * Returns the same security, whose connections use this resolver. The resolver travels with the credentials, because
-     * a new component of a released record would break the record patterns of applications.
-     */
-    public NodeSet.Security addTo(NodeSet.Security security) {
-        return new NodeSet.Security(new WithResolver(security.credentials(), this), security.certificateAuthority());
-    }
-
-    /** Empty if only the system's resolver looks up names. */
-    static Optional<NodeResolver> of(NodeSet.Security security) {
-        return security.credentials() instanceof WithResolver it ? Optional.of(it.resolver) : Optional.empty();
-    }
-
-    private record WithResolver(Supplier<Optional<NodeSet.Credentials>> credentials, NodeResolver resolver)
-            implements Supplier<Optional<NodeSet.Credentials>> {
-        @Override
-        public Optional<NodeSet.Credentials> get() {
-            return credentials.get();
-        }
     }
 
     /** Resolves the node's host or its fallback host. Without a usable address, it blocks for as long as the system's resolver does. */

@@ -159,17 +159,32 @@ public record NodeSet(
 
     /** Opens the set with another environment and an observer. Call {@link Redlock#start} on the result. */
     public Redlock open(String holder, Environment environment, RedlockObserver observer) {
+        return open(Optional.empty(), holder, environment, observer);
+    }
+
+    /**
+     * Like {@link #open(String, Environment, RedlockObserver)}, with a resolver for the names of the nodes.
+     *
+     * @hidden
+     */
+    public Redlock open(
+            Optional<NodeResolver> resolver, String holder, Environment environment, RedlockObserver observer) {
+        List<LockNode> connected = connect(resolver, environment);
         return clusters.isEmpty()
-                ? new Redlock(connect(environment), holder, maxLease, environment, observer)
-                : Redlock.across(clusters, connect(environment), holder, maxLease, environment, observer);
+                ? new Redlock(connected, holder, maxLease, environment, observer)
+                : Redlock.across(clusters, connected, holder, maxLease, environment, observer);
     }
 
     List<LockNode> connect(Environment environment) {
+        return connect(Optional.empty(), environment);
+    }
+
+    private List<LockNode> connect(Optional<NodeResolver> resolver, Environment environment) {
         ReplyReader reader = new ReplyReader();
         return IntStream.range(0, nodes.size())
                 .<LockNode>mapToObj(node -> external
-                        ? new RedisExternalNode(this, node, environment, reader)
-                        : new RedisLockNode(this, node, environment, reader))
+                        ? new RedisExternalNode(this, resolver, node, environment, reader)
+                        : new RedisLockNode(this, resolver, node, environment, reader))
                 .toList();
     }
 

@@ -13,6 +13,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 import java.util.UUID;
 import java.util.stream.IntStream;
 
@@ -37,6 +38,15 @@ public final class NodeSetAdmin {
      *     discard the uid, or wait until the processes that use the set have admitted each node after its quarantine
      */
     public static void create(NodeSet set) throws UnusableNodeException {
+        create(set, Optional.empty());
+    }
+
+    /**
+     * Like {@link #create(NodeSet)}, with a resolver for the names of the nodes.
+     *
+     * @hidden
+     */
+    public static void create(NodeSet set, Optional<NodeResolver> resolver) throws UnusableNodeException {
         int nodes = set.nodes().size();
         long floor = new SystemEnvironment().wallMicros();
         List<NodeConnection> connections = new ArrayList<>();
@@ -45,7 +55,7 @@ public final class NodeSetAdmin {
             List<Request.Admit> requests = new ArrayList<>();
             for (; node < nodes; node++) {
                 Handshake handshake = new Handshake(set, node);
-                NodeConnection connection = handshake.open();
+                NodeConnection connection = handshake.open(resolver);
                 connections.add(connection);
                 requests.add(admitRequest(set, handshake.status(connection), floor));
             }
@@ -83,6 +93,7 @@ public final class NodeSetAdmin {
     public static void loadFunctions(NodeSet set) throws UnusableNodeException {
         List<String> faults = NodeCalls.onEach(
                 set,
+                Optional.empty(),
                 (_, connection) -> {
                     Functions.load(connection, List.of(Functions.CURRENT));
                     return "";
@@ -97,21 +108,30 @@ public final class NodeSetAdmin {
 
     /** Reads the status of all nodes without taking part in the set. Takes up to five seconds if one is silent. */
     public static List<NodeStatus> inspect(NodeSet set) {
+        return inspect(set, Optional.empty());
+    }
+
+    /**
+     * Like {@link #inspect(NodeSet)}, with a resolver for the names of the nodes.
+     *
+     * @hidden
+     */
+    public static List<NodeStatus> inspect(NodeSet set, Optional<NodeResolver> resolver) {
         if (set.external()) {
-            return inspectExternal(set);
+            return inspectExternal(set, resolver);
         }
         return NodeCalls.fanOut(
                 set,
                 INSPECTION_TIMEOUT,
-                node -> inspect(set, node),
+                node -> inspect(set, resolver, node),
                 (node, reason) -> status(set, node, State.UNREACHABLE, reason));
     }
 
-    private static List<NodeStatus> inspectExternal(NodeSet set) {
+    private static List<NodeStatus> inspectExternal(NodeSet set, Optional<NodeResolver> resolver) {
         List<Sight> seen = NodeCalls.fanOut(
                 set,
                 INSPECTION_TIMEOUT,
-                node -> probe(set, node),
+                node -> probe(set, resolver, node),
                 (_, reason) -> Sight.without(new Reply.Unreachable(reason)));
         Sights sights = new Sights(seen);
         return IntStream.range(0, seen.size())
@@ -126,12 +146,12 @@ public final class NodeSetAdmin {
     }
 
     /** Looks at an external node over several connections, because each may reach another server. */
-    private static Sight probe(NodeSet set, int node) {
+    private static Sight probe(NodeSet set, Optional<NodeResolver> resolver, int node) {
         List<String> nobody = Collections.nCopies(set.nodes().size(), Look.NOBODY);
         Look look = new Look(UUID.randomUUID().toString(), true, nobody, 0, "", List.of());
         SystemEnvironment environment = new SystemEnvironment();
         Tick began = environment.now();
-        try (Lookout lookout = new Lookout(set, node, environment)) {
+        try (Lookout lookout = new Lookout(set, resolver, node, environment)) {
             Sight first = lookout.look(look);
             for (int i = 1; i < PROBES && !first.run().isEmpty(); i++) {
                 if (environment.now().mostSince(began) > PROBING.toNanos()) {
@@ -146,10 +166,11 @@ public final class NodeSetAdmin {
         }
     }
 
-    private static NodeStatus inspect(NodeSet set, int node) {
+    private static NodeStatus inspect(NodeSet set, Optional<NodeResolver> resolver, int node) {
         Handshake handshake = new Handshake(set, node);
         return NodeCalls.on(
                 set,
+                resolver,
                 node,
                 (_, connection) -> handshake.perform(connection).isPresent()
                         ? status(set, node, State.VOTING, handshake.isFull() ? Failures.FULL : "")

@@ -3,6 +3,7 @@ package dev.holdfast.redlock.redis;
 import java.io.IOException;
 import java.net.Socket;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Consumer;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 
@@ -26,9 +27,13 @@ final class PolledConnection {
     }
 
     /** Connects and logs in. */
-    static PolledConnection open(NodeSet.Endpoint node, NodeSet.Security security, ReplyReader reader) {
+    static PolledConnection open(
+            NodeSet.Endpoint node, NodeSet.Security security, Optional<NodeResolver> resolver, ReplyReader reader) {
         return NodeConnection.open(
-                node, security, (socket, plain, commands) -> new PolledConnection(socket, plain, commands, reader));
+                node,
+                security,
+                resolver,
+                (socket, plain, commands) -> new PolledConnection(socket, plain, commands, reader));
     }
 
     /** For the handshake, and afterwards only for writes. */

@@ -16,9 +16,10 @@ final class RedisExternalNode implements ExternalNode {
     private final RedisLockNode locks;
     private final Lookout lookout;
 
-    RedisExternalNode(NodeSet set, int node, Environment environment, ReplyReader reader) {
-        this.locks = new RedisLockNode(set, node, environment, reader);
-        this.lookout = new Lookout(set, node, environment);
+    RedisExternalNode(
+            NodeSet set, Optional<NodeResolver> resolver, int node, Environment environment, ReplyReader reader) {
+        this.locks = new RedisLockNode(set, resolver, node, environment, reader);
+        this.lookout = new Lookout(set, resolver, node, environment);
     }
 
     @Override

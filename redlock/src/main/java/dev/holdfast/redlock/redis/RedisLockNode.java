@@ -48,6 +48,7 @@ final class RedisLockNode implements LockNode {
     private static final long LONGEST_PAUSE = 1_000_000_000;
 
     private final NodeSet set;
+    private final Optional<NodeResolver> resolver;
     private final int node;
     private final Environment environment;
     private final Scripts scripts;
@@ -93,7 +94,12 @@ final class RedisLockNode implements LockNode {
     private boolean checkIsDue;
 
     RedisLockNode(NodeSet set, int node, Environment environment, ReplyReader reader) {
+        this(set, Optional.empty(), node, environment, reader);
+    }
+
+    RedisLockNode(NodeSet set, Optional<NodeResolver> resolver, int node, Environment environment, ReplyReader reader) {
         this.set = set;
+        this.resolver = resolver;
         this.node = node;
         this.environment = environment;
         this.handshake = new Handshake(set, node);
@@ -182,7 +188,7 @@ final class RedisLockNode implements LockNode {
     private void open() {
         PolledConnection fresh = null;
         try {
-            PolledConnection connected = PolledConnection.open(set.nodes().get(node), set.security(), reader);
+            PolledConnection connected = PolledConnection.open(set.nodes().get(node), set.security(), resolver, reader);
             opened = connected;
             fresh = connected;
             Handshake checked = new Handshake(set, node);
@@ -565,9 +571,7 @@ final class RedisLockNode implements LockNode {
 
     private Failure whyNotConnected() {
         NodeSet.Endpoint endpoint = set.nodes().get(node);
-        boolean waitsForDns = NodeResolver.of(set.security())
-                .filter(it -> it.isWaiting(endpoint))
-                .isPresent();
+        boolean waitsForDns = resolver.filter(it -> it.isWaiting(endpoint)).isPresent();
         return waitsForDns ? Failures.NO_DNS_RESPONSE : Failures.NO_CONNECTION;
     }
 

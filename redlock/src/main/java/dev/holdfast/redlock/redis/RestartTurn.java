@@ -3,6 +3,7 @@ package dev.holdfast.redlock.redis;
 import static dev.holdfast.redlock.redis.NodeCalls.command;
 
 import java.time.Duration;
+import java.util.Optional;
 import redis.clients.jedis.Protocol.Command;
 
 /**
@@ -52,6 +53,7 @@ public final class RestartTurn {
     private long run(String script) {
         return NodeCalls.onEach(
                         set,
+                        Optional.empty(), // Only external nodes are shared, and they have no known addresses.
                         (_, connection) -> connection.call(command(
                                 Command.EVAL,
                                 script,

@@ -12,6 +12,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -45,10 +46,30 @@ public final class SharedNodes {
     private static final Duration RECONNECT = Duration.ofMillis(1500);
 
     private final NodeSet nodes;
+    private final Optional<NodeResolver> resolver;
 
     /** @param nodes with the operator's credentials. All sets on them use their {@code maxLease} and {@code durable} */
     public SharedNodes(NodeSet nodes) {
+        this(nodes, Optional.empty());
+    }
+
+    /**
+     * Like {@link #SharedNodes(NodeSet)}, with a resolver for the names of the nodes.
+     *
+     * @hidden
+     */
+    public SharedNodes(NodeSet nodes, Optional<NodeResolver> resolver) {
         this.nodes = nodes;
+        this.resolver = resolver;
+    }
+
+    /**
+     * Pass it on together with each {@link #set}.
+     *
+     * @hidden
+     */
+    public Optional<NodeResolver> resolver() {
+        return resolver;
     }
 
     /** The set with this uid on these nodes, with the operator's credentials. */
@@ -86,9 +107,10 @@ public final class SharedNodes {
         record Failed<T>(String reason) implements Outcome<T> {}
     }
 
-    static <T> List<Outcome<T>> outcomes(NodeSet set, NodeCalls.OnNode<T> work) {
+    static <T> List<Outcome<T>> outcomes(NodeSet set, Optional<NodeResolver> resolver, NodeCalls.OnNode<T> work) {
         return NodeCalls.onEach(
                 set,
+                resolver,
                 (node, connection) -> new Outcome.Done<>(work.on(node, connection)),
                 (_, reason) -> new Outcome.Failed<>(reason));
     }
@@ -104,7 +126,7 @@ public final class SharedNodes {
         long floor = new SystemEnvironment().wallMicros();
         Map<String, Integer> votes = new HashMap<>();
         for (Outcome<Set<String>> outcome :
-                outcomes(nodes, (node, connection) -> admit(uids, node, connection, floor))) {
+                outcomes(nodes, resolver, (node, connection) -> admit(uids, node, connection, floor))) {
             if (outcome instanceof Outcome.Done(var admitted)) {
                 admitted.forEach(uid -> votes.merge(uid, 1, Integer::sum));
             }
@@ -145,7 +167,7 @@ public final class SharedNodes {
                 throw new IllegalArgumentException("the users lack " + own.user() + ", which configures the nodes");
             }
         });
-        return outcomes(nodes, (node, connection) -> {
+        return outcomes(nodes, resolver, (node, connection) -> {
             connection.call(command(Command.CONFIG, "SET", "maxclients", Integer.toString(maxClients)));
             int removed = configure(users, node, connection);
             Functions.load(connection, libraries); // Last, because a full node loads no new ones.
@@ -208,7 +230,7 @@ public final class SharedNodes {
     /** On which of these node sets each node votes now. It may have forgotten the others, or never voted on them. */
     public List<Outcome<Set<String>>> voting(Collection<String> uids) {
         List<String> all = List.copyOf(uids);
-        return outcomes(nodes, (node, connection) -> {
+        return outcomes(nodes, resolver, (node, connection) -> {
             String runId = Handshake.parse(connection.info()).getOrDefault("run_id", "");
             Set<String> voting = new HashSet<>();
             for (int from = 0; from < all.size(); from += BATCH) {
@@ -239,7 +261,7 @@ public final class SharedNodes {
 
     /** Each node's wall clock minus the given one. It is off by half a round trip at most. */
     public List<Outcome<Duration>> clockOffsets(Supplier<Instant> wallClock) {
-        return outcomes(nodes, (_, connection) -> {
+        return outcomes(nodes, resolver, (_, connection) -> {
             Instant sent = wallClock.get();
             List<?> time = (List<?>) connection.call(new CommandArguments(Command.TIME));
             Instant own = sent.plus(Duration.between(sent, wallClock.get()).dividedBy(2));
@@ -251,7 +273,7 @@ public final class SharedNodes {
     /** Stores a version number, which never falls, and returns the stored one. The operator notices a restored API server by it. */
     public List<Outcome<Long>> raiseVersion(long version) {
         String key = nodes.keys().version();
-        return outcomes(nodes, (_, connection) -> {
+        return outcomes(nodes, resolver, (_, connection) -> {
             connection.call(NodeCalls.command(Command.ZADD, key, "GT", Long.toString(version), "greatest"));
             return ((Double) connection.call(NodeCalls.command(Command.ZSCORE, key, "greatest"))).longValue();
         });
@@ -261,6 +283,7 @@ public final class SharedNodes {
     public List<Outcome<Integer>> connections() {
         return outcomes(
                 nodes,
+                resolver,
                 (_, connection) ->
                         Integer.parseInt(Handshake.parse(connection.info()).getOrDefault("connected_clients", "0")));
     }
@@ -271,7 +294,7 @@ public final class SharedNodes {
      * @return how many keys there were
      */
     public List<Outcome<Long>> delete(String uid) {
-        return outcomes(nodes, (_, connection) -> {
+        return outcomes(nodes, resolver, (_, connection) -> {
             long deleted = 0;
             String cursor = "0";
             do {

@@ -48,8 +48,17 @@ public final class SharedQuarantine implements AutoCloseable {
 
     /** @param nodes with the operator's credentials. All sets on them use their {@code maxLease} and {@code durable} */
     public SharedQuarantine(NodeSet nodes) {
+        this(nodes, Optional.empty());
+    }
+
+    /**
+     * Like {@link #SharedQuarantine(NodeSet)}, with a resolver for the names of the nodes.
+     *
+     * @hidden
+     */
+    public SharedQuarantine(NodeSet nodes, Optional<NodeResolver> resolver) {
         this.nodes = nodes;
-        this.shared = new SharedNodes(nodes);
+        this.shared = new SharedNodes(nodes, resolver);
         this.servers =
                 IntStream.range(0, nodes.nodes().size()).mapToObj(Server::new).toList();
     }
@@ -92,7 +101,8 @@ public final class SharedQuarantine implements AutoCloseable {
     private Redlock open(String uid, Optional<EarlyAdmission> early) {
         NodeSet set = shared.set(uid);
         if (set.external()) { // Looks at external nodes need connections of their own.
-            return set.open("operator", environment, RedlockObserver.NONE).start();
+            return set.open(shared.resolver(), "operator", environment, RedlockObserver.NONE)
+                    .start();
         }
         List<LockNode> members = servers.stream()
                 .<LockNode>map(server -> new Member(server, new Scripts(set, server.node)))
@@ -192,7 +202,7 @@ public final class SharedQuarantine implements AutoCloseable {
             NodeConnection open = connection;
             if (open == null) {
                 Handshake handshake = new Handshake(shared.set(nodes.uid()), node);
-                open = handshake.open();
+                open = handshake.open(shared.resolver());
                 connection = open;
                 handshake.status(open);
                 failure = "";

@@ -3,6 +3,7 @@ package dev.holdfast.redlock.redis;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.Roster;
 import java.time.Duration;
+import java.util.Optional;
 import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Protocol.Command;
 
@@ -21,10 +22,11 @@ public final class UnreachableHolder {
      *
      * @param stays how long the nodes keep the entry; zero removes it
      */
-    public static void mark(NodeSet set, String lock, String holder, Duration stays) {
+    public static void mark(NodeSet set, Optional<NodeResolver> resolver, String lock, String holder, Duration stays) {
         String roster = Roster.nameOfUnreachable(holder);
         NodeCalls.onEach(
                 set,
+                resolver,
                 (_, connection) -> {
                     connection.call(new CommandArguments(Command.EVAL)
                             .add(SCRIPT)

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.redlock.FailureCause;
 import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.RedlockObserver;
+import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.redis.NodeResolver.NoResponseException;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import java.net.InetAddress;
@@ -118,10 +120,11 @@ class NodeResolverTest {
     @Test
     void statusOfANodeBlamesAFrozenDns() {
         known = Optional.empty();
-        NodeSet set = NodeSet.managed(
-                "set", "uid", List.of(NODE), Duration.ofSeconds(1), false, frozen.addTo(NodeSet.Security.none()));
+        NodeSet set =
+                NodeSet.managed("set", "uid", List.of(NODE), Duration.ofSeconds(1), false, NodeSet.Security.none());
 
-        try (Redlock redlock = set.open("pod")) {
+        try (Redlock redlock = set.open(Optional.of(frozen), "pod", new SystemEnvironment(), RedlockObserver.NONE)
+                .start()) {
             Awaitility.await()
                     .untilAsserted(
                             () -> assertThat(redlock.nodeStatus().getFirst().reason())

@@ -91,7 +91,7 @@ class StaleAddressTest {
         };
         Endpoint node = mesh.endpoint().withFallback(_ -> Optional.of("fallback"));
         NodeResolver resolver = new NodeResolver(_ -> Optional.empty(), dns, Duration.ofMinutes(1));
-        try (NodeConnection connection = NodeConnection.open(node, resolver.addTo(security))) {
+        try (NodeConnection connection = NodeConnection.open(node, security, Optional.of(resolver))) {
             return connection.info();
         }
     }

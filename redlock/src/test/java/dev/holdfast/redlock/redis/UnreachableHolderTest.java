@@ -24,16 +24,16 @@ class UnreachableHolderTest {
             marked.unreachable().watch(calls::incrementAndGet);
             await("each node has confirmed the subscription").until(() -> calls.get() == 3);
 
-            UnreachableHolder.mark(cluster.set(), "web", "pod-0", MINUTE);
-            UnreachableHolder.mark(cluster.set(), "mail", "pod-0", MINUTE);
+            UnreachableHolder.mark(cluster.set(), Optional.empty(), "web", "pod-0", MINUTE);
+            UnreachableHolder.mark(cluster.set(), Optional.empty(), "mail", "pod-0", MINUTE);
             await().until(() -> calls.get() == 9);
             assertThat(marks(marked)).containsExactlyInAnyOrder("web", "mail");
             assertThat(marks(other)).isEmpty();
 
-            UnreachableHolder.mark(cluster.set(), "web", "pod-0", Duration.ZERO);
+            UnreachableHolder.mark(cluster.set(), Optional.empty(), "web", "pod-0", Duration.ZERO);
             assertThat(marks(marked)).containsExactly("mail");
 
-            UnreachableHolder.mark(cluster.set(), "mail", "pod-0", Duration.ofMillis(1));
+            UnreachableHolder.mark(cluster.set(), Optional.empty(), "mail", "pod-0", Duration.ofMillis(1));
             await().until(() -> marks(marked).isEmpty());
         }
     }

@@ -2,6 +2,9 @@ package dev.holdfast.sidecar.config;
 
 import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.PodContract;
+import dev.holdfast.redlock.Environment;
+import dev.holdfast.redlock.Redlock;
+import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.redis.NodeResolver;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
@@ -20,10 +23,15 @@ public final class ClusterIps {
 
     private ClusterIps() {}
 
-    /** The same set, whose connections use the addresses that the files of its locks have at the time. */
-    public static NodeSet addTo(NodeSet set, Path lockFolder) {
+    /** Opens the set without starting it. Its connections use the addresses that the files of its locks have at the time. */
+    public static Redlock open(
+            NodeSet set, Path lockFolder, String pod, Environment environment, RedlockObserver observer) {
         Function<String, Optional<InetAddress>> known =
                 set.external() ? _ -> Optional.empty() : host -> read(lockFolder, set.uid(), host);
+        return withFallbacks(set).open(Optional.of(new NodeResolver(known)), pod, environment, observer);
+    }
+
+    private static NodeSet withFallbacks(NodeSet set) {
         List<Endpoint> nodes = set.nodes().stream()
                 .map(node -> set.external() ? node : node.withFallback(PodContract::clusterIpHost))
                 .toList();
@@ -34,7 +42,7 @@ public final class ClusterIps {
                 set.maxLease(),
                 set.durable(),
                 set.functions(),
-                new NodeResolver(known).addTo(set.security()),
+                set.security(),
                 set.external(),
                 set.clusters());
     }

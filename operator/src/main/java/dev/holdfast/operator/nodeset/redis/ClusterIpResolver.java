@@ -5,7 +5,6 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.redlock.redis.NodeResolver;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
-import dev.holdfast.redlock.redis.NodeSet.Security;
 import java.net.InetAddress;
 import java.util.LinkedHashMap;
 import java.util.Optional;
@@ -39,8 +38,9 @@ final class ClusterIpResolver {
         return node.withFallback(PodContract::fallbackHost);
     }
 
-    Security addTo(Security security, RedisNodeSet set) {
-        return set.getSpec().external() != null ? security : resolver.addTo(security);
+    /** Empty for external nodes, which have no known addresses. */
+    Optional<NodeResolver> of(RedisNodeSet set) {
+        return set.getSpec().external() != null ? Optional.empty() : Optional.of(resolver);
     }
 
     private synchronized Optional<InetAddress> clusterIp(String host) {

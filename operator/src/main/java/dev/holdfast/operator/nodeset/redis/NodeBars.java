@@ -71,7 +71,9 @@ public final class NodeBars {
             LockBar.Survey survey;
             try {
                 survey = nodes.shared(
-                        set, credentials.apply(set), it -> bar.advance(nodesOf(it, told), holders::contains, watchFor));
+                        set,
+                        credentials.apply(set),
+                        it -> bar.advance(nodesOf(it, told), it.resolver(), holders::contains, watchFor));
             } catch (IllegalArgumentException e) {
                 // A stored set may have an address that newer definitions refuse.
                 return new Finding(false, false, 0, List.of(), List.of(String.valueOf(e.getMessage())));
@@ -110,16 +112,20 @@ public final class NodeBars {
      */
     public void release(RedisNodeSet set, LockFile.Nodes told, String lock, String pod, Map<Integer, Long> tokens) {
         String holder = holder(told, pod);
-        NodeSet on = nodes.shared(set, credentials.apply(set), it -> nodesOf(it, told));
-        Thread.ofVirtual().name("release-ended").start(() -> EndedLeases.release(on, lock, holder, tokens, true));
+        SharedNodes shared = nodes.shared(set, credentials.apply(set), Function.identity());
+        NodeSet on = nodesOf(shared, told);
+        Thread.ofVirtual()
+                .name("release-ended")
+                .start(() -> EndedLeases.release(on, shared.resolver(), lock, holder, tokens, true));
     }
 
     /** See {@link UnreachableHolder#mark}. Returns at once, because one Redis node is often as unreachable as the pod. */
     public void markUnreachable(RedisNodeSet set, LockFile.Nodes told, String lock, String pod, Duration stays) {
-        NodeSet on = nodes.shared(set, credentials.apply(set), it -> nodesOf(it, told));
+        SharedNodes shared = nodes.shared(set, credentials.apply(set), Function.identity());
+        NodeSet on = nodesOf(shared, told);
         Thread.ofVirtual()
                 .name("mark-unreachable")
-                .start(() -> UnreachableHolder.mark(on, lock, holder(told, pod), stays));
+                .start(() -> UnreachableHolder.mark(on, shared.resolver(), lock, holder(told, pod), stays));
     }
 
     private static String holder(LockFile.Nodes told, String pod) {
@@ -136,7 +142,8 @@ public final class NodeBars {
     /** Lets pods acquire a lock again. Returns whether all nodes have confirmed that. */
     public boolean lift(RedisNodeSet set, LockFile.Nodes told, String lock) {
         try {
-            return nodes.shared(set, credentials.apply(set), it -> LockBar.lift(nodesOf(it, told), lock));
+            return nodes.shared(
+                    set, credentials.apply(set), it -> LockBar.lift(nodesOf(it, told), it.resolver(), lock));
         } catch (IllegalArgumentException _) {
             return false; // The set's status says what is wrong with it.
         }

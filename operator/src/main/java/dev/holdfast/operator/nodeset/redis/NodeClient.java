@@ -40,7 +40,8 @@ public interface NodeClient {
      * @param slots see {@link LockEntries#read}
      */
     default NodeEntries entries(RedisNodeSet set, Credentials operator, Map<String, Map<String, Integer>> slots) {
-        return new NodeEntries(shared(set, operator, it -> LockEntries.read(it.set(NodeSetNames.uid(set)), slots)));
+        return new NodeEntries(
+                shared(set, operator, it -> LockEntries.read(it.set(NodeSetNames.uid(set)), it.resolver(), slots)));
     }
 
     /**

@@ -56,7 +56,7 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
     @Override
     public Optional<String> admitFresh(RedisNodeSet set, Credentials credentials) {
         try {
-            NodeSetAdmin.create(nodeSet(set, credentials));
+            NodeSetAdmin.create(nodeSet(set, credentials), resolver.of(set));
             return Optional.empty();
         } catch (UnusableNodeException e) {
             return Optional.of(String.valueOf(e.getMessage()));
@@ -70,7 +70,7 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
                 .map(reason -> addresses.stream()
                         .map(address -> new NodeStatus(address, NodeStatus.State.UNREACHABLE, reason, 0))
                         .toList())
-                .orElseGet(() -> NodeSetAdmin.inspect(nodeSet(set, credentials)));
+                .orElseGet(() -> NodeSetAdmin.inspect(nodeSet(set, credentials), resolver.of(set)));
         return IntStream.range(0, seen.size())
                 .mapToObj(slot -> node(NodeSetNames.title(set, slot), addresses.get(slot), seen.get(slot)))
                 .toList();
@@ -114,7 +114,7 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
 
     @Override
     public <T> T shared(RedisNodeSet set, Credentials operator, Function<SharedNodes, T> work) {
-        return work.apply(new SharedNodes(nodeSet(set, operator)));
+        return work.apply(new SharedNodes(nodeSet(set, operator), resolver.of(set)));
     }
 
     @Override
@@ -136,7 +136,8 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
             });
             return uids.isEmpty() && !watched.containsKey(nodes)
                     ? Map.of()
-                    : watched.computeIfAbsent(nodes, _ -> new SharedQuarantine(nodeSet(set, credentials)))
+                    : watched.computeIfAbsent(
+                                    nodes, _ -> new SharedQuarantine(nodeSet(set, credentials), resolver.of(set)))
                             .watch(uids, early);
         }
     }
@@ -168,7 +169,7 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
                 set.getSpec().maxLeaseDuration(),
                 NodeSetNames.isDurable(set),
                 false,
-                resolver.addTo(new Security(() -> login, authority), set),
+                new Security(() -> login, authority),
                 set.getSpec().external() != null);
     }
 }
