@@ -8,6 +8,7 @@ import dev.holdfast.contract.CandidateReport;
 import dev.holdfast.contract.ConnectionFailure;
 import dev.holdfast.crds.RedisNodeSet;
 import io.fabric8.kubernetes.api.model.Condition;
+import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.ServiceBuilder;
 import java.util.List;
 import java.util.Map;
@@ -52,6 +53,47 @@ class ExplanationsTest {
                 .isEqualTo("Pod refused: failed quota: cpu: must specify limits.cpu");
         namespace.bringUpNodes();
         namespace.awaitNodeSet("default", "UpToDate", "AllReplaced");
+    }
+
+    @Test
+    void aPendingRedisPodIsNamedBeforeAndAfterTheBootstrap() {
+        namespace.createNodeSet("default", "{}");
+        Pod wanted = namespace.outdatedPodOf("holdfast-default-0");
+        wanted.getMetadata().getLabels().put("app.kubernetes.io/managed-by", "holdfast");
+        var pod = server.client().resource(wanted);
+        pod.create();
+        String pending = "its pod holdfast-default-0-0 is Pending";
+        await().atMost(SOON)
+                .untilAsserted(() -> assertThat(
+                                namespace.nodeSetCondition("default", "Ready").getMessage())
+                        .isEqualTo("Redis node holdfast-default-0 cannot be reached yet: " + pending
+                                + "; see the pod's Events"));
+
+        String unbound = "0/3 nodes are available: pod has unbound immediate PersistentVolumeClaims.";
+        pod.editStatus(it -> it.edit()
+                .editOrNewStatus()
+                .withPhase("Pending")
+                .addNewCondition()
+                .withType("PodScheduled")
+                .withStatus("False")
+                .withMessage(unbound)
+                .endCondition()
+                .endStatus()
+                .build());
+        await().atMost(SOON)
+                .untilAsserted(() -> assertThat(
+                                namespace.nodeSetCondition("default", "Ready").getMessage())
+                        .endsWith(pending + ": " + unbound));
+
+        loops.nodes.runs = _ -> true;
+        namespace.awaitNodeSet("default", "AllNodesVoting", "AllVote");
+        loops.nodes.runs = node -> !node.equals("holdfast-default-0");
+        namespace.makeReady("holdfast-default-1"); // This starts a reconciliation.
+        await().atMost(SOON)
+                .untilAsserted(() -> assertThat(namespace
+                                .nodeSetCondition("default", "AllNodesVoting")
+                                .getMessage())
+                        .endsWith("does not vote: " + pending + ": " + unbound));
     }
 
     @Test

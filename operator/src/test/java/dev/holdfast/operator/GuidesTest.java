@@ -63,6 +63,7 @@ class GuidesTest {
             "Parallel",
             "OnDelete",
             "ContainersReady",
+            "PodScheduled",
             "ReadinessGatesNotReady",
             "FailedCreate",
             // reasons of containers

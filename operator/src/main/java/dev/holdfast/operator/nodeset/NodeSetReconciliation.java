@@ -22,6 +22,7 @@ import dev.holdfast.operator.nodeset.managed.NodeReplacement;
 import dev.holdfast.operator.nodeset.managed.NodeReplacement.ReplacementPlan;
 import dev.holdfast.operator.nodeset.managed.NodeSetResources;
 import dev.holdfast.operator.nodeset.managed.NodeVolumes;
+import dev.holdfast.operator.nodeset.managed.PendingPods;
 import dev.holdfast.operator.nodeset.managed.RefusedPods;
 import dev.holdfast.operator.nodeset.placement.NodeSpread;
 import dev.holdfast.operator.nodeset.placement.NodeSpread.Survey;
@@ -121,10 +122,11 @@ final class NodeSetReconciliation {
         applyObjects(files, placement);
         List<StatefulSet> statefulSets = NodeObjects.statefulSetsOf(set, context);
         new RefusedPods(tools.client).addTo(errors, statefulSets);
-        Progress bootstrap = tools.bootstrap.admit(set, files.credentials(), errors);
+        PendingPods pending = new PendingPods(context.getSecondaryResources(Pod.class));
+        Progress bootstrap = tools.bootstrap.admit(set, files.credentials(), pending, errors);
         // Before the bootstrap, no node votes. So the operator can replace a node that does not start.
         Supplier<List<Node>> inspection = () -> bootstrap.isOver() ? inspectNodes(files, statefulSets) : List.of();
-        List<Node> nodes = inspection.get();
+        List<Node> nodes = inspection.get().stream().map(pending::explain).toList();
         NodeSetStatus status = new NodeSetStatus(set, bootstrap, withClusterIps(nodes));
         boolean haveKeptKeys = copyKeptKeys(nodes, files.credentials());
         if (tenants.areInAllNamespaces()) {

@@ -277,7 +277,8 @@ final class Kinds {
                 // A CandidateReport may be longer, but has its code at its start.
                 .with(start(ConditionMessage.LONGEST), "message");
         Shape conditions = items(PodContract.MOST_LOCKS + 4, condition)
-                .where((it, _) -> isOwn(it.path("type"))
+                .where((it, pod) -> isOwn(it.path("type"))
+                        || isUnscheduledRedisNode(it, pod)
                         || Set.of("Ready", "ContainersReady")
                                 .contains(it.path("type").asText()));
         Fields state =
@@ -302,6 +303,13 @@ final class Kinds {
                 .with(application, "containerStatuses")
                 .with(conditions, "conditions")
                 .with(sidecar, "initContainerStatuses");
+    }
+
+    /** The status of the node set repeats the scheduler's message. */
+    private static boolean isUnscheduledRedisNode(JsonNode condition, JsonNode pod) {
+        return condition.path("type").asText().equals("PodScheduled")
+                && condition.path("status").asText().equals("False")
+                && pod.at("/metadata/labels").has(Labels.NODE_SET);
     }
 
     /** Whether it runs in a pod that has failed, or is down in one that runs. */

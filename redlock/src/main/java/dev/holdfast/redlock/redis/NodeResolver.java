@@ -32,7 +32,8 @@ public final class NodeResolver {
     private static final int MOST_FAILURES = 4096;
 
     private final Function<String, Optional<InetAddress>> knownAddress;
-    private final ClusterDomain domain = ClusterDomain.ofThisPod();
+    private final boolean areAllServices;
+    private final ClusterDomain domain;
     private final Dns dns;
     private final Duration timeout;
 
@@ -79,7 +80,28 @@ public final class NodeResolver {
     }
 
     NodeResolver(Function<String, Optional<InetAddress>> knownAddress, Dns dns, Duration timeout) {
+        this(knownAddress, false, ClusterDomain.ofThisPod(), dns, timeout);
+    }
+
+    /**
+     * Like the constructor, for nodes that all have Services of this cluster. Otherwise a node without a known address and without a
+     * fallback host counts as external, and its name is also looked up outside the cluster's zone.
+     *
+     * @hidden
+     */
+    public static NodeResolver ofServices(Function<String, Optional<InetAddress>> knownAddress) {
+        return new NodeResolver(knownAddress, true, ClusterDomain.ofThisPod(), InetAddress::getAllByName, TIMEOUT);
+    }
+
+    NodeResolver(
+            Function<String, Optional<InetAddress>> knownAddress,
+            boolean areAllServices,
+            ClusterDomain domain,
+            Dns dns,
+            Duration timeout) {
         this.knownAddress = knownAddress;
+        this.areAllServices = areAllServices;
+        this.domain = domain;
         this.dns = dns;
         this.timeout = timeout;
     }
@@ -130,7 +152,8 @@ public final class NodeResolver {
         List<InetAddress> response = null;
         try {
             // The name of an external node stays as its user wrote it.
-            boolean isService = node.fallbackHost().isPresent()
+            boolean isService = areAllServices
+                    || node.fallbackHost().isPresent()
                     || knownAddress.apply(node.host()).isPresent();
             response = ask(name, isService ? domain.qualify(name) : name);
             boolean isDenied = response != null

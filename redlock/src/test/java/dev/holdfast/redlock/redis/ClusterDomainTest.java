@@ -71,11 +71,13 @@ class ClusterDomainTest {
     @Tag("thorough")
     @ParameterizedTest
     @CsvSource({
-        "SILENT,   NXDOMAIN, 5, 127.0.0.2",
-        "SERVFAIL, NXDOMAIN, 2, 127.0.0.2",
-        "NXDOMAIN, SERVFAIL, 5, UnknownHostException"
+        "SILENT,   NXDOMAIN, 5, true,  127.0.0.2",
+        "SERVFAIL, NXDOMAIN, 2, true,  127.0.0.2",
+        "NXDOMAIN, SERVFAIL, 5, true,  UnknownHostException",
+        "NXDOMAIN, SERVFAIL, 5, false, UnknownHostException"
     })
-    void onlyTheZoneOfTheClusterDecides(String cluster, String others, int ndots, String result, @TempDir Path folder)
+    void onlyTheZoneOfTheClusterDecides(
+            String cluster, String others, int ndots, String knowsAddress, String result, @TempDir Path folder)
             throws IOException {
         CommandLine sandbox =
                 CommandLine.of("bwrap --dev-bind / / --unshare-net --cap-add CAP_NET_BIND_SERVICE".split(" "));
@@ -90,7 +92,7 @@ class ClusterDomainTest {
                         "--ro-bind",
                         file.toString(),
                         Path.of("/etc/resolv.conf").toRealPath().toString())
-                .with(Jdk.program("java"), "-cp", Jdk.classPath(), Pod.class.getName(), cluster, others)
+                .with(Jdk.program("java"), "-cp", Jdk.classPath(), Pod.class.getName(), cluster, others, knowsAddress)
                 .output();
 
         assertThat(output.lines()).containsExactly(result, result);
@@ -104,10 +106,12 @@ class ClusterDomainTest {
         public static void main(String[] responses) throws IOException {
             DatagramSocket dns = new DatagramSocket(53, InetAddress.ofLiteral("127.0.0.1"));
             Thread.ofPlatform().daemon().start(() -> serve(dns, responses[0], responses[1]));
-            var resolver = new NodeResolver(
-                    _ -> Optional.of(InetAddress.ofLiteral("127.0.0.2")),
-                    InetAddress::getAllByName,
-                    Duration.ofMinutes(1));
+            var resolver = Boolean.parseBoolean(responses[2])
+                    ? new NodeResolver(
+                            _ -> Optional.of(InetAddress.ofLiteral("127.0.0.2")),
+                            InetAddress::getAllByName,
+                            Duration.ofMinutes(1))
+                    : NodeResolver.ofServices(_ -> Optional.empty());
             for (int i = 0; i < 2; i++) {
                 try {
                     IO.println(resolver.resolve(new Endpoint("redis.shop.svc", 6379), "redis.shop.svc")

@@ -105,6 +105,21 @@ class NodeResolverTest {
         assertThat(resolver.resolve(new Endpoint("alone", 6379), "alone")).containsExactly(KNOWN);
     }
 
+    /** The cluster's zone has no address for a Pending pod. A relative name also goes to other zones, which may not respond. */
+    @Test
+    void serviceWithoutAKnownAddressIsLookedUpOnlyInTheZoneOfTheCluster() {
+        Endpoint node = new Endpoint("redis.shop.svc", 6379);
+        ClusterDomain domain = new ClusterDomain(Optional.of("kube.test"));
+        NodeResolver.Dns dns = name -> {
+            throw new UnknownHostException(name + (name.endsWith(".kube.test.") ? NO_SUCH_NAME : NO_RESPONSE));
+        };
+        NodeResolver ofServices = new NodeResolver(_ -> Optional.empty(), true, domain, dns, Duration.ofMinutes(1));
+        NodeResolver ofExternal = new NodeResolver(_ -> Optional.empty(), false, domain, dns, Duration.ofMinutes(1));
+
+        assertThatThrownBy(() -> ofServices.resolve(node, node.host())).isExactlyInstanceOf(UnknownHostException.class);
+        assertThatThrownBy(() -> ofExternal.resolve(node, node.host())).isInstanceOf(NoResponseException.class);
+    }
+
     @Test
     void connectionsShareOneLookupWhileDnsIsFrozen() throws Exception {
         for (int connection = 0; connection < 5; connection++) {

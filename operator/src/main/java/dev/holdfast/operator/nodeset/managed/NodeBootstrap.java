@@ -50,7 +50,8 @@ public final class NodeBootstrap {
     }
 
     /** Admits the nodes if that is allowed. Returns how far the bootstrap has come. */
-    public Progress admit(RedisNodeSet cached, NodeClient.Credentials credentials, ApplyErrors errors) {
+    public Progress admit(
+            RedisNodeSet cached, NodeClient.Credentials credentials, PendingPods pending, ApplyErrors errors) {
         Optional<Progress> known = Progress.recorded(cached);
         if (known.filter(Progress::isOver).isPresent()) {
             return known.orElseThrow();
@@ -61,7 +62,8 @@ public final class NodeBootstrap {
                 ? Optional.empty()
                 : nodes.inspect(cached, credentials).stream()
                         .filter(node -> node.state() == State.Unreachable)
-                        .findFirst();
+                        .findFirst()
+                        .map(pending::explain);
         if (unreachable.isPresent()) {
             return errors.isEmpty()
                     ? Progress.starting("Redis node " + unreachable.get().name() + " cannot be reached yet: "

@@ -18,7 +18,8 @@ final class ClusterIpResolver {
     /** By host. */
     private final LinkedHashMap<String, String> clusterIps = new LinkedHashMap<>();
 
-    private final NodeResolver resolver = new NodeResolver(this::clusterIp);
+    /** A set's status has its ClusterIPs only after the bootstrap, so they cannot show which names are those of Services. */
+    private final NodeResolver resolver = NodeResolver.ofServices(this::clusterIp);
 
     /** A team's set gets no fallback host; see docs/decisions.md, 66. */
     Endpoint addTo(Endpoint node, RedisNodeSet set) {

@@ -1,0 +1,44 @@
+package dev.holdfast.operator.nodeset.managed;
+
+import dev.holdfast.crds.RedisNodeSetStatus.Node;
+import dev.holdfast.crds.RedisNodeSetStatus.State;
+import dev.holdfast.operator.api.NodeSetNames;
+import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.api.model.PodCondition;
+import java.util.Collection;
+import java.util.Objects;
+
+/**
+ * Explains Redis nodes whose pods have not started. The Service of such a node has no address, so the failure of the connection
+ * would point to DNS.
+ *
+ * @param pods those of one node set
+ */
+public record PendingPods(Collection<Pod> pods) {
+
+    /** The same node. If it is unreachable and its pod is Pending, its reason says so. */
+    public Node explain(Node node) {
+        return pods.stream()
+                .filter(pod -> node.state() == State.Unreachable && isPendingPodOf(node, pod))
+                .findAny()
+                .map(pod -> new Node(node.name(), node.address(), node.state(), reason(pod), node.clusterIP()))
+                .orElse(node);
+    }
+
+    private static boolean isPendingPodOf(Node node, Pod pod) {
+        return pod.getMetadata().getName().equals(NodeSetNames.pod(node.name()))
+                && pod.getStatus() != null
+                && "Pending".equals(pod.getStatus().getPhase());
+    }
+
+    private static String reason(Pod pod) {
+        return "its pod " + pod.getMetadata().getName() + " is Pending"
+                + pod.getStatus().getConditions().stream()
+                        .filter(it -> "PodScheduled".equals(it.getType()) && "False".equals(it.getStatus()))
+                        .map(PodCondition::getMessage)
+                        .filter(Objects::nonNull)
+                        .findAny()
+                        .map(message -> ": " + message)
+                        .orElse("; see the pod's Events");
+    }
+}
