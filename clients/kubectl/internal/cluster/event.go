@@ -7,10 +7,11 @@ import (
 
 // ObjectEvent is an Event of a lock or a workload.
 type ObjectEvent struct {
-	InvolvedObject  struct{ APIVersion, Kind, Namespace, Name, UID string }
-	Related         struct{ Name string }
-	Reason, Message string
-	LastTimestamp   time.Time
+	InvolvedObject struct{ APIVersion, Kind, Namespace, Name, UID string }
+	Related        struct{ Name string }
+	Reason         EventReason
+	Message        string
+	LastTimestamp  time.Time
 }
 
 // BlockingPod returns the holder that an Event with the reason RolloutBlocked is about. Operators up to 0.0.6 name it

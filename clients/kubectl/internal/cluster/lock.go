@@ -68,7 +68,7 @@ type Turn struct {
 	// Until is nil while the pod holds the lock.
 	Until *time.Time `json:"until,omitempty"`
 	// Ended is a word such as HandedOver. Later operators may know more words.
-	Ended   string `json:"ended,omitempty"`
+	Ended   Ending `json:"ended,omitempty"`
 	Message string `json:"message,omitempty"`
 }
 
@@ -115,14 +115,11 @@ func (l Lock) TurnOf(pod string) (Turn, bool) {
 // IsPaused reports whether the operator has proved, for the present spec, that no pod holds the lock or can take it.
 func (l Lock) IsPaused() bool {
 	proof := l.Condition("Suspended")
-	return l.Spec.Suspend && proof.Status == "True" && proof.ObservedGeneration >= l.Metadata.Generation
+	return l.Spec.Suspend && proof.Status == True && proof.ObservedGeneration >= l.Metadata.Generation
 }
 
-// PodNotReporting is the reason of the condition Degraded while Redis contradicts what pods report.
-const PodNotReporting = "PodNotReporting"
-
 // holderFaults are the reasons of the condition Degraded that are about one holder.
-var holderFaults = []string{"HolderNotRunning", "HolderWithoutWorker", "HolderNotReady", "HolderIdle", "TargetPortMissing"}
+var holderFaults = []Reason{HolderNotRunning, HolderWithoutWorker, HolderNotReady, HolderIdle, TargetPortMissing}
 
 // Contradicts reports whether the operator has found that Redis contradicts this pod's last report.
 func (l Lock) Contradicts(pod string) bool {

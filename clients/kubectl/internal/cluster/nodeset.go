@@ -20,7 +20,10 @@ type NodeSet struct {
 }
 
 // Node is a Redis node.
-type Node struct{ Name, Address, State, Reason string }
+type Node struct {
+	Name, Address, Reason string
+	State                 NodeState
+}
 
 // String returns namespace/name.
 func (s NodeSet) String() string {

@@ -49,7 +49,8 @@ type Pod struct {
 		RuntimeClassName                               *string
 	}
 	Status struct {
-		Phase, Message                           string
+		Phase                                    Phase
+		Message                                  string
 		Conditions                               []Condition
 		InitContainerStatuses, ContainerStatuses []ContainerStatus
 	}
@@ -69,9 +70,11 @@ type Variable struct{ Name, Value string }
 
 // Condition is a condition of a pod, a lock or a node set.
 type Condition struct {
-	Type, Status, Reason, Message string
-	ObservedGeneration            int64
-	LastTransitionTime            time.Time
+	Type, Message      string
+	Status             Status
+	Reason             Reason
+	ObservedGeneration int64
+	LastTransitionTime time.Time
 }
 
 // ContainerStatus is what the kubelet reports about a container.
@@ -92,7 +95,10 @@ type State struct {
 }
 
 // Waiting says why a container does not run.
-type Waiting struct{ Reason, Message string }
+type Waiting struct {
+	Reason  Reason
+	Message string
+}
 
 // Running has the start of a container, by the clock of its machine.
 type Running struct{ StartedAt time.Time }
@@ -112,14 +118,14 @@ func (s State) String() string {
 	case s.Terminated != nil:
 		return strings.TrimSpace("exit code " + strconv.Itoa(s.Terminated.ExitCode) + " " + s.Terminated.Message)
 	case s.Waiting != nil:
-		return strings.TrimSuffix(s.Waiting.Reason+": "+s.Waiting.Message, ": ")
+		return strings.TrimSuffix(string(s.Waiting.Reason)+": "+s.Waiting.Message, ": ")
 	}
 	return "not created yet"
 }
 
 // CannotStart reports whether the kubelet has tried to start the container, and failed.
 func (s State) CannotStart() bool {
-	return s.Waiting != nil && !slices.Contains([]string{"", "ContainerCreating", "PodInitializing"}, s.Waiting.Reason)
+	return s.Waiting != nil && !slices.Contains([]Reason{"", ContainerCreating, PodInitializing}, s.Waiting.Reason)
 }
 
 // IsBlockedBySidecar reports whether the container lacks only the pod's locks. The kubelet names the empty variable.
@@ -192,7 +198,7 @@ func (p Pod) HasWaitContainer() bool {
 
 // IsOver reports whether the pod ends or has ended.
 func (p Pod) IsOver() bool {
-	return p.Metadata.DeletionTimestamp != nil || p.Status.Phase == "Succeeded" || p.Status.Phase == "Failed"
+	return p.Metadata.DeletionTimestamp != nil || p.Status.Phase == PodSucceeded || p.Status.Phase == PodFailed
 }
 
 // Locks returns the names of the pod's locks.
@@ -231,7 +237,7 @@ func find(conditions []Condition, kind string) Condition {
 
 // Is reports whether a condition such as Ready is true.
 func (p Pod) Is(kind string) bool {
-	return p.Condition(kind).Status == "True"
+	return p.Condition(kind).Status == True
 }
 
 // HasGate reports whether the pod is Ready only while it holds this lock.
@@ -251,16 +257,16 @@ func (p Pod) Report(lock string) Condition {
 
 // Campaigns reports whether the pod waits for a Leader lock, and would take it.
 func (p Pod) Campaigns(lock string) bool {
-	return p.Report(lock).Reason == "Campaigning"
+	return p.Report(lock).Reason == Campaigning
 }
 
 // TakesPart reports whether the pod holds a lock or shards of it, or waits for that.
 func (p Pod) TakesPart(lock string) bool {
-	return p.Campaigns(lock) || p.Report(lock).Status == "True"
+	return p.Campaigns(lock) || p.Report(lock).Status == True
 }
 
 // HasLostItsMachine recognizes the node controller's mark. A kubelet always gives a reason.
 func (p Pod) HasLostItsMachine() bool {
 	ready := p.Condition("Ready")
-	return ready.Status == "False" && ready.Reason == "" && p.Is("ContainersReady")
+	return ready.Status == False && ready.Reason == "" && p.Is("ContainersReady")
 }

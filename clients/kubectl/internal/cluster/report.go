@@ -25,7 +25,7 @@ var releasedWords = map[Cause]string{Unhealthy: "not healthy", EarlierLock: "an 
 
 // Cause reads a condition with the reason NotHeld. It also returns the message without its code, for people.
 func (c Condition) Cause() (Cause, string) {
-	if c.Reason != "NotHeld" {
+	if c.Reason != NotHeld {
 		return "", c.Message
 	}
 	if found := causeInMessage.FindStringSubmatch(c.Message); found != nil {
@@ -75,7 +75,7 @@ var tokenInMessage = regexp.MustCompile(`fencing token (\d+)`)
 // Token returns the fencing token with which the pod holds a Leader lock, or "" if it does not hold it.
 func (p Pod) Token(lock string) string {
 	report := p.Report(lock)
-	if found := tokenInMessage.FindStringSubmatch(report.Message); found != nil && report.Status == "True" {
+	if found := tokenInMessage.FindStringSubmatch(report.Message); found != nil && report.Status == True {
 		return found[1]
 	}
 	return ""

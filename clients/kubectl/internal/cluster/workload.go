@@ -38,7 +38,7 @@ func (a API) WorkloadOf(event ObjectEvent) (Workload, error) {
 // LacksPods reports whether its controller still tries to create pods.
 func (w Workload) LacksPods() bool {
 	if w.Kind == "Job" { // Each condition of a Job says that it is over or suspended.
-		return w.Status.Active == 0 && !slices.ContainsFunc(w.Status.Conditions, func(c Condition) bool { return c.Status == "True" })
+		return w.Status.Active == 0 && !slices.ContainsFunc(w.Status.Conditions, func(c Condition) bool { return c.Status == True })
 	}
 	return w.Status.Replicas < w.Spec.Replicas || w.Status.CurrentNumberScheduled < w.Status.DesiredNumberScheduled
 }

@@ -35,7 +35,7 @@ func readWarnings(api cluster.API, scope cluster.Scope) (warnings []warning, _ e
 		}
 	}
 	survey.ForEach(len(warnings), func(i int) {
-		if w := &warnings[i]; w.Reason == "FailedCreate" {
+		if w := &warnings[i]; w.Reason == cluster.EventFailedCreate {
 			w.workload, w.err = api.WorkloadOf(w.ObjectEvent)
 		}
 	})
@@ -52,13 +52,13 @@ func (r *Report) checkWarnings(warnings []warning, err error) {
 		_, holds := lock.TurnOf(pod)
 		set := slices.IndexFunc(r.NodeSets, func(set cluster.NodeSet) bool { return set.Metadata.UID == about.UID })
 		switch {
-		case w.Reason == "FailedCreate":
+		case w.Reason == cluster.EventFailedCreate:
 			r.checkRefusal(w, dated)
-		case w.Reason == "RolloutBlocked" && w.IsAbout(lock) && holds:
+		case w.Reason == cluster.EventRolloutBlocked && w.IsAbout(lock) && holds:
 			r.addAboutLock(Fault, lock, w.Message, "kubectl -n "+about.Namespace+" delete pod "+pod)
-		case w.Reason == "SuspensionBroken" && w.IsAbout(lock) && lock.IsPaused():
+		case w.Reason == cluster.EventSuspensionBroken && w.IsAbout(lock) && lock.IsPaused():
 			r.addAboutLock(Remark, lock, "its pause was not certain "+dated, "")
-		case (w.Reason == "ConfigurationRefused" || w.Reason == "AuthorityExpiring") && set >= 0:
+		case (w.Reason == cluster.EventConfigurationRefused || w.Reason == cluster.EventAuthorityExpiring) && set >= 0:
 			r.addAboutSet(Remark, r.NodeSets[set], dated)
 		}
 	}

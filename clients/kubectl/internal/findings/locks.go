@@ -48,13 +48,13 @@ func (r *Report) checkLock(lock cluster.Lock) {
 		}
 		r.addAboutLock(severity, lock, why, "With the context of that cluster, run kubectl holdfast --context CONTEXT status "+name)
 	}
-	if preferred := lock.Condition("Preferred"); len(lock.Spec.Prefer) > 0 && preferred.Status == "False" && preferred.Reason != "NoHolder" {
+	if preferred := lock.Condition("Preferred"); len(lock.Spec.Prefer) > 0 && preferred.Status == cluster.False && preferred.Reason != cluster.NoHolder {
 		r.addAboutLock(Remark, lock, rules.Preferred(lock), "")
 	}
 	if why, next := rules.LongQuarantine(lock, set); why != "" {
 		r.addAboutLock(Remark, lock, why, next)
 	}
-	if move := lock.Condition("HandedOver"); move.Status == "False" {
+	if move := lock.Condition("HandedOver"); move.Status == cluster.False {
 		r.addAboutLock(Remark, lock, "hand-over: "+move.Message, describe)
 	}
 }

@@ -37,8 +37,8 @@ func (r *Report) checkNodeSet(set cluster.NodeSet) {
 	}
 	for _, kind := range []string{"NodesSpread", "UpToDate", "CapacitySufficient"} {
 		switch condition := set.Condition(kind); {
-		case condition.Status != "False" || condition.Message == set.Condition("Ready").Message:
-		case kind == "CapacitySufficient" || condition.Reason == "MajorityOnOneMachine" || condition.Reason == "ObjectRefused":
+		case condition.Status != cluster.False || condition.Message == set.Condition("Ready").Message:
+		case kind == "CapacitySufficient" || condition.Reason == cluster.MajorityOnOneMachine || condition.Reason == cluster.ObjectRefused:
 			r.addAboutSet(Fault, set, condition.Message)
 		default:
 			r.addAboutSet(Remark, set, condition.Message)
@@ -57,18 +57,18 @@ func missingVotes(set cluster.NodeSet) (why string) {
 	switch ready, votes := set.Condition("Ready"), cmp.Or(set.Condition("AllNodesVoting"), set.Condition("FullStrength")); {
 	case ready.Type == "":
 		say("the operator has not seen it")
-	case ready.Status != "True":
+	case ready.Status != cluster.True:
 		say(cmp.Or(ready.Message, "it is not Ready"))
-	case votes.Status != "True":
+	case votes.Status != cluster.True:
 		say(cmp.Or(votes.Message, "not all Redis nodes vote"))
 	}
-	if local := set.Condition("LocalNodeReady"); local.Status == "False" {
+	if local := set.Condition("LocalNodeReady"); local.Status == cluster.False {
 		say(local.Message)
 	}
 	say(rules.Disagreement(&set))
 	for _, node := range set.Status.Nodes {
-		if node.State != "Voting" && (node.Reason == "" || !strings.Contains(why, node.Reason)) {
-			say(strings.TrimSuffix(cmp.Or(node.Address, node.Name)+" is "+node.State+": "+node.Reason, ": "))
+		if node.State != cluster.Voting && (node.Reason == "" || !strings.Contains(why, node.Reason)) {
+			say(strings.TrimSuffix(cmp.Or(node.Address, node.Name)+" is "+string(node.State)+": "+node.Reason, ": "))
 		}
 	}
 	return why

@@ -66,7 +66,7 @@ func (r *Report) checkPod(pod cluster.Pod, name string) *Finding {
 // waitsFor reports whether a pod fails only because a lock is not Ready. Without the lock's Secret, no sidecar starts.
 func waitsFor(lock cluster.Lock, pod cluster.Pod) bool {
 	state := pod.SidecarStatus().State
-	return lock.Condition("Ready").Status != "True" && (pod.Report(lock.Metadata.Name).Reason == "NoQuorum" || state.Waiting != nil && !state.CannotStart())
+	return lock.Condition("Ready").Status != cluster.True && (pod.Report(lock.Metadata.Name).Reason == cluster.NoQuorum || state.Waiting != nil && !state.CannotStart())
 }
 
 // addAboutPod gives one finding to the pods of a workload that have the same fault.

@@ -78,7 +78,7 @@ func facts(situation rules.Situation, assessment rules.Assessment) [][]string {
 	if lock.Spec.NodeSet != "" {
 		nodes = "RedisNodeSet " + lock.Spec.NodeSet
 	}
-	if votes := lock.Condition("NodeSetReady"); votes.Status == "True" && !strings.Contains(assessment.Why, votes.Message) {
+	if votes := lock.Condition("NodeSetReady"); votes.Status == cluster.True && !strings.Contains(assessment.Why, votes.Message) {
 		nodes += ": " + votes.Message
 	}
 	rows := [][]string{{"nodes", nodes}}
@@ -97,7 +97,7 @@ func facts(situation rules.Situation, assessment rules.Assessment) [][]string {
 	default:
 		rows = append(rows, []string{"acquired", rules.Count(lock.Status.Transitions, "time")})
 	}
-	if preferred := rules.Preferred(lock); preferred != "" && lock.Condition("Preferred").Status != "False" {
+	if preferred := rules.Preferred(lock); preferred != "" && lock.Condition("Preferred").Status != cluster.False {
 		rows = append(rows, []string{"preferred", preferred})
 	}
 	if lock.IsShards() {

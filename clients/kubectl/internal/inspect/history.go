@@ -113,7 +113,7 @@ func turnRows(lock cluster.Lock, turns []rules.Turn, now time.Time) [][]string {
 
 // course writes the start, the length and the end of a turn.
 func course(turn rules.Turn, now time.Time) (from, held, ended string) {
-	held, ended = "until now", turn.Ended
+	held, ended = "until now", string(turn.Ended)
 	if !turn.Since.IsZero() {
 		from = turn.Since.In(now.Location()).Format("Jan _2 15:04:05")
 	}

@@ -100,7 +100,7 @@ type preferred struct {
 
 func preferredOf(lock cluster.Lock) *preferred {
 	if condition := lock.Condition("Preferred"); condition.Type != "" {
-		return &preferred{condition.Status, condition.Reason, condition.Message}
+		return &preferred{string(condition.Status), string(condition.Reason), condition.Message}
 	}
 	return nil
 }

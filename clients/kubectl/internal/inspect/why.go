@@ -107,7 +107,7 @@ func (v view) explain(chosen selection) {
 		if lock.IsShards() && v.CauseOfLock(lock) == nil {
 			text.Linef(v.out, "lock %s", v.Name(lock.Metadata))
 			text.Linef(v.out, "  %s %s", v.mark(lock), cmp.Or(v.Assess(lock).Why, shardsHeadline(lock)))
-		} else if lock.Condition("Preferred").Status == "True" {
+		} else if lock.Condition("Preferred").Status == cluster.True {
 			text.Linef(v.out, "lock %s", v.Name(lock.Metadata))
 			text.Linef(v.out, "  ok %s", rules.Preferred(lock))
 		}

@@ -49,7 +49,7 @@ func readMutex(session *cli.Session, name string) (cluster.Lock, []cluster.Pod, 
 	}
 	return lock, slices.DeleteFunc(slices.Clone(s.Situation(lock).Pods), func(pod cluster.Pod) bool {
 		hasRun := pod.SidecarRuns() || pod.SidecarStatus().ContainerID != ""
-		return !pod.HasSidecar() || !hasRun || pod.Status.Phase == "Succeeded" || pod.Status.Phase == "Failed"
+		return !pod.HasSidecar() || !hasRun || pod.Status.Phase == cluster.PodSucceeded || pod.Status.Phase == cluster.PodFailed
 	}), s.NeedPods()
 }
 

@@ -17,7 +17,7 @@ func Clusters(names []string) string {
 
 // NoStandby says which clusters could not take a lock over. It is empty if all could, or if that is unknown.
 func NoStandby(lock cluster.Lock) string {
-	if standby := lock.Condition("StandbyReady"); standby.Reason == "NoStandby" {
+	if standby := lock.Condition("StandbyReady"); standby.Reason == cluster.NoStandby {
 		return standby.Message
 	}
 	return ""
@@ -25,7 +25,7 @@ func NoStandby(lock cluster.Lock) string {
 
 // Disagreement says why the clusters of a set do not agree. It is empty if they do, or if the set is nil.
 func Disagreement(set *cluster.NodeSet) string {
-	if set != nil && set.Condition("ClustersAgree").Status == "False" {
+	if set != nil && set.Condition("ClustersAgree").Status == cluster.False {
 		return set.Condition("ClustersAgree").Message
 	}
 	return ""
@@ -51,18 +51,18 @@ func standbyElsewhere(lock cluster.Lock) (sum int) {
 // operator sees their turns only while it reaches the nodes, and their times come from other clocks.
 func endsUnseen(lock cluster.Lock, before, next cluster.Turn) bool {
 	here := lock.Status.Cluster
-	return lock.IsShared() && before.Ended != "Suspended" && (before.Cluster != here || next.Cluster != here || before.Ended == "LostQuorum")
+	return lock.IsShared() && before.Ended != cluster.EndedSuspended && (before.Cluster != here || next.Cluster != here || before.Ended == cluster.EndedLostQuorum)
 }
 
 // notReady adds what the set says, because a shared set does not start until its clusters agree.
 func (a assessed) notReady(ready cluster.Condition, isNew bool) Assessment {
 	why := ready.Message
-	isAboutNodes := slices.Contains([]string{"NoQuorum", "NodeSetStarting", "ClusterNameMissing", "ClusterNameTaken"}, ready.Reason)
+	isAboutNodes := slices.Contains([]cluster.Reason{cluster.NoQuorum, cluster.NodeSetStarting, cluster.ClusterNameMissing, cluster.ClusterNameTaken}, ready.Reason)
 	if cause := Disagreement(a.NodeSet); isAboutNodes && !strings.Contains(why, cause) {
 		why += "; " + cause
 	}
 	switch {
-	case ready.Reason == "NodeSetStarting" && isNew:
+	case ready.Reason == cluster.NodeSetStarting && isNew:
 		return Assessment{Group: Idle, Why: why}
 	case a.NodeSet != nil && isAboutNodes:
 		return Assessment{Group: NeedsYou, Why: why, Next: DescribeNodeSet(*a.NodeSet)}

@@ -71,7 +71,7 @@ func Assess(situation Situation, now time.Time) Assessment {
 	a := assessed{situation, now, living}
 	result := a.assessment()
 	isPaused := a.Lock.IsPaused() || len(a.Lock.PausedBy()) > 0
-	if degraded := a.Lock.Condition("Degraded"); degraded.Status == "True" && result.Group != NeedsYou && !isPaused {
+	if degraded := a.Lock.Condition("Degraded"); degraded.Status == cluster.True && result.Group != NeedsYou && !isPaused {
 		result = Assessment{Group: NeedsYou, Why: degraded.Message, Next: a.describe()}
 	}
 	result.Pods, result.Shards = verdicts, a.shardMap()
@@ -88,7 +88,7 @@ func (a assessed) assessment() Assessment {
 			Next: a.plugin("resume " + a.Lock.Metadata.Name)}
 	case a.Lock.IsPaused():
 		return Assessment{Group: Idle, Why: "paused for " + Ago(suspended.LastTransitionTime, a.now), Next: a.plugin("resume " + a.Lock.Metadata.Name)}
-	case a.Lock.Spec.Suspend && suspended.Status == "False":
+	case a.Lock.Spec.Suspend && suspended.Status == cluster.False:
 		return Assessment{Group: NeedsYou, Why: with("not paused yet", suspended.Message), Next: a.describe()}
 	case a.Lock.Spec.Suspend:
 		return Assessment{Group: NeedsYou, Why: "not paused yet: the operator has not confirmed it", Next: a.plugin("check")}
@@ -96,11 +96,11 @@ func (a assessed) assessment() Assessment {
 		return Assessment{Group: Idle, Why: "the operator has not seen it yet"}
 	case ready.Type == "":
 		return Assessment{Group: NeedsYou, Why: "the operator has not seen it", Next: a.plugin("check")}
-	case ready.Reason == "ShardCountChanging" && a.Lock.Spec.Shards != a.Lock.ShardCount():
+	case ready.Reason == cluster.ShardCountChanging && a.Lock.Spec.Shards != a.Lock.ShardCount():
 		return a.anotherNumber()
-	case ready.Status != "True":
+	case ready.Status != cluster.True:
 		return a.notReady(ready, isNew)
-	case degraded.Reason == "RunsWithoutLock" || degraded.Reason == cluster.PodNotReporting:
+	case degraded.Reason == cluster.RunsWithoutLock || degraded.Reason == cluster.PodNotReporting:
 		return Assessment{Group: NeedsYou, Why: degraded.Message, Next: a.describe()}
 	case a.Lock.IsShards():
 		return a.shards()
@@ -212,11 +212,11 @@ func (a assessed) fine() Assessment {
 		return Assessment{Group: Fine, Why: why, Next: DescribeNodeSet(*a.NodeSet)}
 	}
 	if a.NodeSet != nil {
-		if all := a.NodeSet.Condition("AllNodesVoting"); all.Status == "False" {
+		if all := a.NodeSet.Condition("AllNodesVoting"); all.Status == cluster.False {
 			return Assessment{Group: Fine, Why: all.Message, Next: DescribeNodeSet(*a.NodeSet)}
 		}
 	}
-	if len(a.Lock.Spec.Prefer) > 0 && a.Lock.Condition("Preferred").Status == "False" {
+	if len(a.Lock.Spec.Prefer) > 0 && a.Lock.Condition("Preferred").Status == cluster.False {
 		return Assessment{Group: Fine, Why: Preferred(a.Lock)}
 	}
 	return Assessment{Group: Fine}
@@ -264,7 +264,7 @@ func (a assessed) hasResigned(pod string) bool {
 			last = turn
 		}
 	}
-	return last.Ended == "Released" && last.Message == "" && last.Until != nil && a.now.Sub(*last.Until) < longestStandDown
+	return last.Ended == cluster.EndedReleased && last.Message == "" && last.Until != nil && a.now.Sub(*last.Until) < longestStandDown
 }
 
 // withoutCandidate knows that the lock of a Job has no pods for most of the day.

@@ -87,7 +87,7 @@ func Judge(lock cluster.Lock, pod cluster.Pod, now time.Time) Verdict {
 
 func (j judged) verdict() Verdict {
 	pod := j.pod
-	if pod.Status.Phase == "Succeeded" || pod.Status.Phase == "Failed" {
+	if pod.Status.Phase == cluster.PodSucceeded || pod.Status.Phase == cluster.PodFailed {
 		return Verdict{State: Ended, Why: "the pod has ended"}
 	}
 	// A sidecar may acquire a lock before the kubelet shows that it runs.
@@ -111,7 +111,7 @@ func (j judged) verdict() Verdict {
 		return cannot(fmt.Sprintf("its sidecar has ended with code %d", sidecar.Terminated.ExitCode), j.logs(cluster.Sidecar))
 	case sidecar.Running == nil:
 		return j.notYet("its sidecar has not started", j.describe())
-	case j.lock.IsMutex() && j.lock.Condition("Ready").Reason == "NodeSetReplaced":
+	case j.lock.IsMutex() && j.lock.Condition("Ready").Reason == cluster.NodeSetReplaced:
 		return j.unlessStuck(Verdict{State: Waits, Why: "the lock's Redis nodes were replaced, so it may get no keys"})
 	case j.lock.IsMutex():
 		return j.unlessStuck(Verdict{State: Ready, Why: "acquires keys on demand"})
@@ -150,11 +150,11 @@ func (j judged) reported() Verdict {
 		return Verdict{State: Starts, Why: "its sidecar has not reported yet"}
 	case report.Type == "":
 		return cannot("its sidecar does not report, and may not reach the API server; if it lacks CPU, "+moreCPU, logs)
-	case report.Reason == "Superseded" || j.lock.Supersedes(j.pod.Token(j.lock.Metadata.Name)):
+	case report.Reason == cluster.Superseded || j.lock.Supersedes(j.pod.Token(j.lock.Metadata.Name)):
 		return cannot("another pod has taken the lock, and its sidecar has not reported since", logs)
-	case report.Status == "True" && j.now.Sub(report.LastTransitionTime) < timeToShow:
+	case report.Status == cluster.True && j.now.Sub(report.LastTransitionTime) < timeToShow:
 		return j.holds(report.LastTransitionTime)
-	case report.Status == "True":
+	case report.Status == cluster.True:
 		why := with("by its own report, which the lock's status does not show", report.Message)
 		if j.lock.IsShards() {
 			why = "shards " + why
@@ -162,22 +162,22 @@ func (j judged) reported() Verdict {
 		return Verdict{State: Holds, Why: why, NeedsPerson: true, Next: "kubectl holdfast check -n " + j.pod.Metadata.Namespace}
 	case j.pod.LacksCPU(j.lock.Metadata.Name):
 		return j.unlessStuck(cannot(noCPU, logs))
-	case j.lock.IsShards() && (report.Reason == "Campaigning" || report.Reason == "NotHeld" && cause != cluster.Stopping):
+	case j.lock.IsShards() && (report.Reason == cluster.Campaigning || report.Reason == cluster.NotHeld && cause != cluster.Stopping):
 		return j.withoutShard(report)
-	case (j.lock.Spec.Suspend || len(j.lock.PausedBy()) > 0) && (report.Reason == "Suspended" || report.Reason == "Campaigning"):
+	case (j.lock.Spec.Suspend || len(j.lock.PausedBy()) > 0) && (report.Reason == cluster.Suspended || report.Reason == cluster.Campaigning):
 		// An older sidecar campaigns during a pause, and the nodes refuse it.
 		return j.unlessStuck(Verdict{State: Paused, Why: "the lock is paused"})
-	case report.Reason == "Suspended" && j.lock.IsBlind():
+	case report.Reason == cluster.Suspended && j.lock.IsBlind():
 		return Verdict{State: Paused, Why: "another cluster may pause the lock"}
-	case report.Reason == "Suspended":
+	case report.Reason == cluster.Suspended:
 		return Verdict{State: Paused, Why: "its sidecar has not seen the end of the pause yet", Next: logs}
 	case j.pod.LacksWorker(j.lock.Metadata.Name):
 		return j.unlessStuck(cannot(noWorker, j.kubectl("logs "+j.pod.Metadata.Name)))
-	case report.Reason == "Campaigning" && j.pod.StartsWhenHeld() && !j.pod.ApplicationHasStarted():
+	case report.Reason == cluster.Campaigning && j.pod.StartsWhenHeld() && !j.pod.ApplicationHasStarted():
 		return j.unlessStuck(Verdict{State: Waits, Why: "its containers start when it holds the lock", CanTakeOver: true})
-	case report.Reason == "Campaigning":
+	case report.Reason == cluster.Campaigning:
 		return j.unlessStuck(j.withCaveat(Verdict{State: Ready, Why: "can take over", CanTakeOver: true}))
-	case report.Reason == "NoQuorum":
+	case report.Reason == cluster.NoQuorum:
 		return j.notYet(report.Message, logs)
 	case cause == cluster.Stopping:
 		return Verdict{State: Ended, Why: "its sidecar stops"}
@@ -186,7 +186,7 @@ func (j judged) reported() Verdict {
 	case cause == cluster.Unhealthy:
 		return j.unhealthy()
 	}
-	return j.notYet(with(report.Reason, text), logs)
+	return j.notYet(with(string(report.Reason), text), logs)
 }
 
 func (j judged) holds(since time.Time) Verdict {
@@ -229,11 +229,11 @@ func (j judged) withCaveat(verdict Verdict) Verdict {
 	case j.lock.ExpectsRequests() && j.pod.HasNeverAsked(name):
 		verdict.Why += ", but it is idle: its application has never asked for the lock"
 	// A Service of the user's may select the holder's label.
-	case (j.lock.IsExposed() || verdict.State == Holds) && j.pod.Condition("ContainersReady").Status == "False":
+	case (j.lock.IsExposed() || verdict.State == Holds) && j.pod.Condition("ContainersReady").Status == cluster.False:
 		verdict.Why += ", but its containers are not ready"
-	case j.lock.IsExposed() && verdict.State == Holds && j.pod.Condition("Ready").Status == "False":
+	case j.lock.IsExposed() && verdict.State == Holds && j.pod.Condition("Ready").Status == cluster.False:
 		verdict.Why += ", but it is not Ready"
-	case j.lock.Condition("Degraded").Reason == "ReadinessGateMissing" && !j.pod.HasGate(name):
+	case j.lock.Condition("Degraded").Reason == cluster.ReadinessGateMissing && !j.pod.HasGate(name):
 		verdict.Why += ", but it lacks the readiness gate"
 	default:
 		return verdict
@@ -278,9 +278,9 @@ func (j judged) stuck() (fault, next string) {
 // failure describes a container that cannot start.
 func (j judged) failure(container cluster.ContainerStatus, subject string) (fault, next string) {
 	switch container.State.Waiting.Reason {
-	case "ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName":
+	case cluster.ErrImagePull, cluster.ImagePullBackOff, cluster.ErrImageNeverPull, cluster.InvalidImageName:
 		return "the image " + container.Image + " cannot be pulled", j.describe()
-	case "CrashLoopBackOff":
+	case cluster.CrashLoopBackOff:
 		if last := container.LastState.Terminated; container.Name == cluster.Sidecar && last != nil && last.ExitCode == portInUse {
 			return "a port of its sidecar is in use", j.logs(container.Name) + " --previous"
 		}

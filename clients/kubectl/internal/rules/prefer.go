@@ -46,6 +46,6 @@ func Preferred(lock cluster.Lock) string {
 	case preferred.Type == "":
 		return "the operator has not said whether the best pod holds it"
 	default:
-		return with(preferred.Reason, preferred.Message)
+		return with(string(preferred.Reason), preferred.Message)
 	}
 }

@@ -97,7 +97,7 @@ func (a assessed) restless() (shards []int, times int) {
 	for shard := range a.Lock.ShardCount() {
 		changes, crashes := 0, 0
 		for _, turn := range a.Lock.Status.History {
-			if turn.SlotNumber() != shard || turn.Until == nil || turn.Ended == "PodDeleted" || turn.Ended == "Suspended" || a.now.Sub(*turn.Until) > restlessWindow {
+			if turn.SlotNumber() != shard || turn.Until == nil || turn.Ended == cluster.EndedPodDeleted || turn.Ended == cluster.EndedSuspended || a.now.Sub(*turn.Until) > restlessWindow {
 				continue
 			}
 			if changes++; a.endedInCrash(turn) {
@@ -121,7 +121,7 @@ func (a assessed) endedInCrash(turn cluster.Turn) bool {
 		end := state.Terminated
 		return end != nil && end.ExitCode != 0 && !end.FinishedAt.Before(turn.Since) && !end.FinishedAt.After(*turn.Until)
 	}
-	return turn.Ended == "Vanished" || turn.Ended == "Unhealthy" || slices.ContainsFunc(a.Pods, func(pod cluster.Pod) bool {
+	return turn.Ended == cluster.EndedVanished || turn.Ended == cluster.EndedUnhealthy || slices.ContainsFunc(a.Pods, func(pod cluster.Pod) bool {
 		return pod.Metadata.Name == turn.Pod && slices.ContainsFunc(pod.Status.ContainerStatuses, func(container cluster.ContainerStatus) bool {
 			return isInTurn(container.State) || isInTurn(container.LastState)
 		})
@@ -208,7 +208,7 @@ func (a assessed) unowned(free []int) Assessment {
 func (j judged) withoutShard(report cluster.Condition) Verdict {
 	cause, text := report.Cause()
 	switch {
-	case report.Reason == "Campaigning":
+	case report.Reason == cluster.Campaigning:
 		return j.unlessStuck(Verdict{State: Ready, Why: "takes part, and has no shard"})
 	case cause == cluster.NotPolling:
 		return j.unlessStuck(j.notYet("its application does not ask for shards with GET /v1/locks/"+j.lock.Metadata.Name,

@@ -45,7 +45,7 @@ func Turns(lock cluster.Lock, events []cluster.ObjectEvent) []Turn {
 			turns[index].Until = &known[i].Since
 		} else if exists && !endsUnseen(lock, turns[index].Turn, next) {
 			gap := max(0, int64(next.Since.Sub(*turns[index].Until)/time.Second))
-			turn.GapSeconds, turn.AfterPause = &gap, turns[index].Ended == "Suspended"
+			turn.GapSeconds, turn.AfterPause = &gap, turns[index].Ended == cluster.EndedSuspended
 		}
 		last[next.SlotNumber()] = i
 		turns = append(turns, turn)
@@ -62,9 +62,9 @@ func fromEvents(lock cluster.Lock, events []cluster.ObjectEvent) []cluster.Turn 
 		found := acquired.FindStringSubmatch(event.Message)
 		switch {
 		case !event.IsAbout(lock):
-		case event.Reason == "Released":
+		case event.Reason == cluster.EventReleased:
 			releases[event.Message] = append(releases[event.Message], event.LastTimestamp)
-		case event.Reason == "Acquired" && found != nil:
+		case event.Reason == cluster.EventAcquired && found != nil:
 			turn := cluster.Turn{Pod: found[1], Since: event.LastTimestamp}
 			turn.FencingToken, _ = strconv.ParseInt(found[3], 10, 64)
 			if slot, err := strconv.Atoi(found[2]); err == nil {

@@ -89,13 +89,13 @@ func (c *handOver) allowsMove(lock cluster.Lock, local []cluster.Pod) error {
 // missingForMove ignores the condition until it is about this request. An earlier one may have left it True.
 func missingForMove(lock cluster.Lock, request string) error {
 	switch done := lock.Condition("HandedOver"); {
-	case lock.Status.HandOver.Request == request && done.Status == "True":
+	case lock.Status.HandOver.Request == request && done.Status == cluster.True:
 		return nil
 	case lock.Metadata.Annotations[cluster.HandOverAnnotation] != request:
 		return final{errors.New("somebody has changed the annotation " + cluster.HandOverAnnotation + "; if a tool applies the lock from Git, set it there")}
 	case lock.Status.HandOver.Request != request:
 		return errors.New("the operator has not seen the request; see kubectl holdfast check -n " + lock.Metadata.Namespace)
-	case slices.Contains([]string{"HandOverFailed", "UnknownCluster", "NotAcrossClusters"}, done.Reason):
+	case slices.Contains([]cluster.Reason{cluster.HandOverFailed, cluster.UnknownCluster, cluster.NotAcrossClusters}, done.Reason):
 		return final{errors.New(text.Line(done.Message))}
 	default:
 		return errors.New(text.Line(done.Message))

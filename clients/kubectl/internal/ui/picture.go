@@ -118,7 +118,7 @@ func show(situation rules.Situation, events []cluster.ObjectEvent, now time.Time
 	if set := situation.NodeSet; set != nil {
 		shown.Redis.Quorum = set.Status.Quorum
 		for _, node := range set.Status.Nodes {
-			shown.Redis.Nodes = append(shown.Redis.Nodes, redisNode{node.Name, node.State, node.Reason})
+			shown.Redis.Nodes = append(shown.Redis.Nodes, redisNode{node.Name, string(node.State), node.Reason})
 		}
 	}
 	if lock.IsShared() {
@@ -134,7 +134,7 @@ func newSharing(lock cluster.Lock, set *cluster.NodeSet, why string) *sharing {
 		s.Clusters = append(s.Clusters, share{each, rules.Role(lock, each), handOverToCluster(lock, each)})
 	}
 	s.Faults = slices.DeleteFunc([]string{rules.NoStandby(lock), rules.Disagreement(set)}, func(fault string) bool { return strings.Contains(why, fault) })
-	if move := lock.Condition("HandedOver"); move.Status == "False" {
+	if move := lock.Condition("HandedOver"); move.Status == cluster.False {
 		s.PendingHandOver = &move.Message
 	}
 	return s

@@ -117,7 +117,7 @@ func verdict(pod cluster.Pod) (resumes bool, err error) {
 		return true, nil
 	case refuses("HOLDFAST_LOCKS") || refuses("HOLDFAST_START"):
 		return false, nil
-	case pod.Status.Phase == "Failed" && pod.Status.Message != "":
+	case pod.Status.Phase == cluster.PodFailed && pod.Status.Message != "":
 		return false, final{errors.New(pod.Status.Message)}
 	case ended != nil || status.State.CannotStart():
 		return false, final{errors.New(status.State.String())}

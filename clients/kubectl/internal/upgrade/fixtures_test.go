@@ -46,7 +46,7 @@ func set(p *cluster.Pod, condition cluster.Condition) {
 	p.Status.Conditions = append(others, condition)
 }
 
-func ready(status string) change {
+func ready(status cluster.Status) change {
 	return func(p *cluster.Pod) {
 		set(p, cluster.Condition{Type: "Ready", Status: status})
 		set(p, cluster.Condition{Type: "ContainersReady", Status: status})
@@ -59,7 +59,7 @@ func gated(p *cluster.Pod) {
 
 func reports(lock, reason, token string) change {
 	return func(p *cluster.Pod) {
-		c := cluster.Condition{Type: "holdfast.dev/" + lock, Status: "False", Reason: reason}
+		c := cluster.Condition{Type: "holdfast.dev/" + lock, Status: "False", Reason: cluster.Reason(reason)}
 		c.LastTransitionTime = p.SidecarStatus().State.Running.StartedAt
 		if token != "" {
 			c.Status, c.Message = "True", "holds "+lock+" with fencing token "+token
@@ -92,7 +92,7 @@ func sidecar(edit func(*cluster.ContainerStatus)) change {
 
 func sidecarWaits(reason string) change {
 	return sidecar(func(s *cluster.ContainerStatus) {
-		s.Started, s.State = false, cluster.State{Waiting: &cluster.Waiting{Reason: reason}}
+		s.Started, s.State = false, cluster.State{Waiting: &cluster.Waiting{Reason: cluster.Reason(reason)}}
 	})
 }
 

@@ -197,7 +197,7 @@ func (r planner) decideForRunning(m *member, members []*member, locks []cluster.
 			}
 		case m.Report(name).Status == "":
 			return skipped(m, "its sidecar has not said whether it holds "+name+"; run this again, or read the sidecar's log")
-		case lock.IsShards() && m.Report(name).Status == "True":
+		case lock.IsShards() && m.Report(name).Status == cluster.True:
 			s.notes = append(s.notes, "its shards of "+name+" may move to other pods")
 		case !m.holds[name]:
 		case successor != nil && (obstacle != "" || lock.IsExposed() && !r.keepHolders):

@@ -69,7 +69,7 @@ func failure(before, now cluster.Pod, refusal func() error) error {
 	case hasEnded && status.ContainerID == old.ContainerID:
 		return refusal()
 	// A back-off alone proves nothing, because the end of the old sidecar can cause one.
-	case hasEnded, status.RestartCount > old.RestartCount+1, status.State.CannotStart() && status.State.Waiting.Reason != "CrashLoopBackOff":
+	case hasEnded, status.RestartCount > old.RestartCount+1, status.State.CannotStart() && status.State.Waiting.Reason != cluster.CrashLoopBackOff:
 		return fmt.Errorf("the sidecar fails: %v", status.State)
 	}
 	return nil
