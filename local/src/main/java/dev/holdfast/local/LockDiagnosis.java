@@ -1,5 +1,10 @@
 package dev.holdfast.local;
 
+import static dev.holdfast.local.ShownLock.PodState.CANNOT;
+import static dev.holdfast.local.ShownLock.PodState.ENDED;
+import static dev.holdfast.local.ShownLock.PodState.HOLDS;
+import static dev.holdfast.local.ShownLock.PodState.PAUSED;
+import static dev.holdfast.local.ShownLock.PodState.READY;
 import static java.util.stream.Collectors.counting;
 import static java.util.stream.Collectors.groupingBy;
 
@@ -9,7 +14,9 @@ import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockSpec.Mode;
 import dev.holdfast.local.DeclaredResources.DeclaredLock;
+import dev.holdfast.local.ShownLock.Group;
 import dev.holdfast.local.ShownLock.LockVerdict;
+import dev.holdfast.local.ShownLock.PodState;
 import dev.holdfast.local.ShownLock.PodVerdict;
 import dev.holdfast.local.ShownLock.ShownNode;
 import dev.holdfast.local.ShownLock.ShownRedis;
@@ -27,12 +34,10 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Says whether a local lock needs a person, and why each pod does or does not hold it. It uses the words of the kubectl plugin.
- * Most causes of the plugin need Kubernetes, so they cannot occur here.
+ * Most causes of the plugin need Kubernetes, so they cannot occur here. For the others, a test compares both
+ * with the examples in {@code clients/kubectl/testdata/examples.json}.
  */
 final class LockDiagnosis {
-    /** The states of a pod, in the order in which the page lists them. */
-    private static final List<String> STATES = List.of("holds", "ready", "paused", "cannot", "ended");
-
     /** How much longer than its lease and its delay a failover may take. */
     private static final Duration GRACE = Duration.ofSeconds(10);
 
@@ -67,8 +72,7 @@ final class LockDiagnosis {
         owners = new ShardOwners(Objects.requireNonNullElse(spec.shards(), 0), turns.holders());
         pods = seen.stream()
                 .map(this::judge)
-                .sorted(Comparator.<PodVerdict>comparingInt(pod -> STATES.indexOf(pod.state()))
-                        .thenComparing(PodVerdict::pod))
+                .sorted(Comparator.comparing(PodVerdict::state).thenComparing(PodVerdict::pod))
                 .toList();
     }
 
@@ -85,7 +89,7 @@ final class LockDiagnosis {
                 DurationText.format(spec.lockDelay()),
                 spec.suspends(),
                 assess(restless),
-                in("ready").size(),
+                in(READY).size(),
                 pods,
                 spec.preferred().isEmpty() ? null : "the operator has not said whether the best pod holds it",
                 turns.holders(),
@@ -101,16 +105,16 @@ final class LockDiagnosis {
     private PodVerdict judge(SeenPod pod) {
         var answer = pod.answer();
         if (isShards() && !owners.shardsOf(pod.name()).isEmpty()) {
-            return verdict(pod, "holds", ShardOwners.named(owners.shardsOf(pod.name())));
+            return verdict(pod, HOLDS, ShardOwners.named(owners.shardsOf(pod.name())));
         }
         if (!pod.runs()) {
-            return verdict(pod, "cannot", "its sidecar has not started");
+            return verdict(pod, CANNOT, "its sidecar has not started");
         }
         if (spec.mode() == Mode.Mutex) {
-            return verdict(pod, "ready", "acquires keys on demand");
+            return verdict(pod, READY, "acquires keys on demand");
         }
         if (answer == null) {
-            return verdict(pod, "cannot", "its sidecar does not answer");
+            return verdict(pod, CANNOT, "its sidecar does not answer");
         }
         if (answer.fencingToken() == null) {
             return whyNotHeld(pod, answer);
@@ -118,51 +122,50 @@ final class LockDiagnosis {
         return turns.holders().stream()
                 .filter(turn -> turn.pod().equals(pod.name()))
                 .findAny()
-                .map(turn -> verdict(pod, "holds", "for " + span(turn.since())))
-                .orElseGet(() -> verdict(
-                        pod, "cannot", "another pod has taken the lock, and its sidecar has not reported since"));
+                .map(turn -> verdict(pod, HOLDS, "for " + span(turn.since())))
+                .orElseGet(() ->
+                        verdict(pod, CANNOT, "another pod has taken the lock, and its sidecar has not reported since"));
     }
 
     private PodVerdict whyNotHeld(SeenPod pod, LockAnswer answer) {
-        if (answer.state().equals("Stopping")) {
-            return verdict(pod, "ended", "its sidecar stops");
+        if (answer.isStopping()) {
+            return verdict(pod, ENDED, "its sidecar stops");
         }
-        if (!answer.state().equals("Following") && !answer.state().equals("Serving")) {
+        if (!answer.isStandingBy()) {
             var report = CandidateReport.noQuorum(answer.nodesReachable(), nodes, nodes / 2 + 1);
-            return verdict(pod, "cannot", report.message());
+            return verdict(pod, CANNOT, report.message());
         }
         if (spec.suspends()) {
             // The sidecars have had this setting since their start, so none has campaigned.
-            return verdict(pod, "paused", "the lock is paused");
+            return verdict(pod, PAUSED, "the lock is paused");
         }
         if (isShards()) {
             // The API does not say whether a pod takes part. One that does gets shards within seconds.
             return owners.hasNoneToSpare()
-                    ? verdict(pod, "ready", "takes part, and has no shard")
-                    : verdict(
-                            pod, "cannot", "its application does not ask for shards with GET /v1/locks/" + lock.name());
+                    ? verdict(pod, READY, "takes part, and has no shard")
+                    : verdict(pod, CANNOT, "its application does not ask for shards with GET /v1/locks/" + lock.name());
         }
         // The API does not say whether a sidecar campaigns. But all sidecars check the same application here, so
         // only that check can keep a lock with a quorum free.
         var health = spec.appHealth();
         if (health != null && turns.holders().isEmpty() && isFreeFor(Duration.ZERO)) {
             var check = health.httpGet();
-            return verdict(pod, "cannot", "its application does not answer GET :" + check.port() + check.path());
+            return verdict(pod, CANNOT, "its application does not answer GET :" + check.port() + check.path());
         }
-        return verdict(pod, "ready", "can take over");
+        return verdict(pod, READY, "can take over");
     }
 
-    private PodVerdict verdict(SeenPod pod, String state, String why) {
+    private PodVerdict verdict(SeenPod pod, PodState state, String why) {
         var api = pod.api();
         return new PodVerdict(
                 pod.name(),
                 state,
                 why,
-                state.equals("cannot"),
+                state == CANNOT,
                 "127.0.0.1:" + api.port(),
                 // These pods have no labels.
                 spec.preferred().isEmpty() ? null : spec.preferred().size() + " (no entry matches)",
-                state.equals("holds") && !isShards()
+                state == HOLDS && !isShards()
                         ? "curl -X POST " + api.url() + "/v1/locks/" + lock.name() + "/resign"
                         : null);
     }
@@ -184,32 +187,36 @@ final class LockDiagnosis {
         if (!turns.holders().isEmpty()) {
             return held();
         }
-        if (in("ready").isEmpty()) {
+        if (in(READY).isEmpty()) {
             return withoutCandidate("");
         }
         if (spec.mode() == Mode.Mutex) {
             return fine(null);
         }
-        return isFreeFor(GRACE)
-                ? needsYou("pods campaign, but none acquires it")
-                : idle("a pod is about to acquire it");
+        if (isFreeFor(GRACE)) {
+            return needsYou("pods campaign, but none acquires it");
+        }
+        return spec.lockDelay().isZero() || turns.turns().isEmpty()
+                ? idle("a pod is about to acquire it")
+                : idle("a pod is about to acquire it, but may have to wait for the lockDelay of "
+                        + span(spec.lockDelay()));
     }
 
     private LockVerdict held() {
-        if (in("cannot").isEmpty() || !in("ready").isEmpty()) {
+        if (in(CANNOT).isEmpty() || !in(READY).isEmpty()) {
             return fine(null);
         }
-        int empty = spec.holders() - in("holds").size();
+        int empty = spec.holders() - in(HOLDS).size();
         return spec.holders() > 1 && empty > 0
                 ? needsYou(empty + (empty == 1 ? " slot" : " slots") + " without a holder; " + commonestFault())
-                : fine("no other pod can take over: " + in("cannot").getFirst().why());
+                : fine("no other pod can take over: " + in(CANNOT).getFirst().why());
     }
 
     private LockVerdict allOwned() {
-        if (!in("cannot").isEmpty()) {
+        if (!in(CANNOT).isEmpty()) {
             return fine("all shards have an owner; " + commonestFault());
         }
-        int asking = in("holds").size() + in("ready").size();
+        int asking = in(HOLDS).size() + in(READY).size();
         return fine(
                 asking > owners.of()
                         ? asking + " pods share " + owners.of() + " shards, so more pods add no speed"
@@ -218,32 +225,32 @@ final class LockDiagnosis {
 
     private LockVerdict unowned(List<Integer> vacant) {
         var lack = vacant.size() == owners.of() ? "no shard has an owner; " : have(vacant) + " no owner; ";
-        if (in("holds").isEmpty()) {
+        if (in(HOLDS).isEmpty()) {
             return withoutCandidate(lack);
         }
         if (!isFreeFor(GRACE)) {
             return fine("pods are about to acquire " + ShardOwners.named(vacant));
         }
         return needsYou(lack
-                + (in("cannot").isEmpty()
+                + (in(CANNOT).isEmpty()
                         ? "the pods that ask send more=false, or their sidecars lack CPU; add pods, or raise the CPU limit"
                         : commonestFault() + "; the others send more=false, or their sidecars lack CPU"));
     }
 
     private LockVerdict withoutCandidate(String lack) {
-        return in("cannot").isEmpty() ? idle("no pod uses it now") : needsYou(lack + commonestFault());
+        return in(CANNOT).isEmpty() ? idle("no pod uses it now") : needsYou(lack + commonestFault());
     }
 
     /** Among equally common faults, the first one wins. */
     private String commonestFault() {
-        var counts = in("cannot").stream().collect(groupingBy(PodVerdict::why, LinkedHashMap::new, counting()));
+        var counts = in(CANNOT).stream().collect(groupingBy(PodVerdict::why, LinkedHashMap::new, counting()));
         var most = Collections.max(counts.entrySet(), Map.Entry.comparingByValue());
-        int living = pods.size() - in("ended").size();
+        int living = pods.size() - in(ENDED).size();
         return living == 1 ? most.getKey() : most.getValue() + " of " + living + " pods: " + most.getKey();
     }
 
-    private List<PodVerdict> in(String state) {
-        return pods.stream().filter(pod -> pod.state().equals(state)).toList();
+    private List<PodVerdict> in(PodState state) {
+        return pods.stream().filter(pod -> pod.state() == state).toList();
     }
 
     private boolean isShards() {
@@ -252,7 +259,7 @@ final class LockDiagnosis {
 
     /** The lease of a holder that has vanished must expire first, so the time counts from then. */
     private boolean isFreeFor(Duration time) {
-        return now.isAfter(
+        return !now.isBefore(
                 freeSince.plus(spec.leaseDuration()).plus(spec.lockDelay()).plus(time));
     }
 
@@ -264,9 +271,12 @@ final class LockDiagnosis {
         return answers.isEmpty() ? "no sidecar answers" : voting() + " of " + nodes + " Redis nodes vote";
     }
 
-    /** Writes the time until now with one unit, rounded down. */
     private String span(Instant since) {
-        var span = Duration.between(since, now);
+        return span(Duration.between(since, now));
+    }
+
+    /** Writes a time with one unit, rounded down. */
+    static String span(Duration span) {
         if (span.toSeconds() < 100) {
             return Math.max(0, span.toSeconds()) + " s";
         }
@@ -281,14 +291,14 @@ final class LockDiagnosis {
     }
 
     private static LockVerdict needsYou(String why) {
-        return new LockVerdict("needs-you", why);
+        return new LockVerdict(Group.NEEDS_YOU, why);
     }
 
     private static LockVerdict fine(@Nullable String why) {
-        return new LockVerdict("fine", why);
+        return new LockVerdict(Group.FINE, why);
     }
 
     private static LockVerdict idle(String why) {
-        return new LockVerdict("idle", why);
+        return new LockVerdict(Group.IDLE, why);
     }
 }

@@ -60,8 +60,9 @@ record ShardOwners(int of, List<SeenTurn> holders) {
                         && turn.until() != null
                         && !turn.until().isBefore(since))
                 .toList();
-        long crashes =
-                losses.stream().filter(turn -> "Vanished".equals(turn.ended())).count();
+        long crashes = losses.stream()
+                .filter(turn -> turn.ended() == TurnLog.Ending.Vanished)
+                .count();
         return losses.size() > MOST_CHANGES || crashes > MOST_CRASHES ? losses.size() : 0;
     }
 

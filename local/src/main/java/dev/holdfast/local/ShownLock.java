@@ -1,5 +1,6 @@
 package dev.holdfast.local;
 
+import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import dev.holdfast.local.TurnLog.SeenTurn;
 import java.time.Instant;
@@ -28,11 +29,35 @@ record ShownLock(
         @Nullable ShownShards shards,
         ShownRedis redis) {
 
-    record LockVerdict(String group, @Nullable String why) {}
+    /** Whether a lock needs a person. The words are those of the plugin. */
+    enum Group {
+        @JsonProperty("needs-you")
+        NEEDS_YOU,
+        @JsonProperty("fine")
+        FINE,
+        @JsonProperty("idle")
+        IDLE
+    }
+
+    /** What a pod does about a lock, in the order in which the page lists pods. The words are those of the plugin. */
+    enum PodState {
+        @JsonProperty("holds")
+        HOLDS,
+        @JsonProperty("ready")
+        READY,
+        @JsonProperty("paused")
+        PAUSED,
+        @JsonProperty("cannot")
+        CANNOT,
+        @JsonProperty("ended")
+        ENDED
+    }
+
+    record LockVerdict(Group group, @Nullable String why) {}
 
     record PodVerdict(
             String pod,
-            String state,
+            PodState state,
             String why,
             boolean needsPerson,
             String node,

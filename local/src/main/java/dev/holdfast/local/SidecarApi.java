@@ -57,6 +57,19 @@ record SidecarApi(int port) {
             this(lock, state, held, fencingToken, validFor, holder, nodesReachable, slot, handingOver, 0, List.of());
         }
 
+        boolean isStopping() {
+            return state.equals("Stopping");
+        }
+
+        boolean lacksQuorum() {
+            return state.equals("NoQuorum");
+        }
+
+        /** Whether the sidecar has a quorum, and does not lead. */
+        boolean isStandingBy() {
+            return state.equals("Following") || state.equals("Serving");
+        }
+
         private static LockAnswer read(JsonNode json) {
             var token = json.path("fencingToken");
             var holder = json.path("holder").path("pod");

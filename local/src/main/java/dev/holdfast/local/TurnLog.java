@@ -27,6 +27,14 @@ final class TurnLog {
         this.lease = lease;
     }
 
+    /** The words of {@code status.history} that can occur without Kubernetes. */
+    enum Ending {
+        Released,
+        HandedOver,
+        LostQuorum,
+        Vanished
+    }
+
     /** An entry of {@code status.history}. */
     record SeenTurn(
             String pod,
@@ -34,7 +42,7 @@ final class TurnLog {
             long fencingToken,
             Instant since,
             @Nullable Instant until,
-            @Nullable String ended) {}
+            @Nullable Ending ended) {}
 
     private final class Entry {
         private final String pod;
@@ -43,7 +51,7 @@ final class TurnLog {
         private final Instant since;
         private Instant lastSeen;
         private Instant promisedUntil;
-        private String endsAs = "Released";
+        private Ending endsAs = Ending.Released;
         private @Nullable Instant until;
 
         private Entry(String pod, LockAnswer answer, Instant now) {
@@ -60,15 +68,15 @@ final class TurnLog {
                 // This also opens a turn again that had ended only because its pod answered too slowly.
                 lastSeen = now;
                 promisedUntil = now.plus(lease);
-                endsAs = answer.handingOver() ? "HandedOver" : "Released";
+                endsAs = answer.handingOver() ? Ending.HandedOver : Ending.Released;
                 until = null;
             } else if (until == null && answer == null) {
-                endsAs = "Vanished";
+                endsAs = Ending.Vanished;
                 until = superseded || now.isAfter(promisedUntil) ? lastSeen : null;
             } else if (until == null && answer != null) {
-                boolean vanished = endsAs.equals("Vanished");
+                boolean vanished = endsAs == Ending.Vanished;
                 until = vanished ? lastSeen : now;
-                endsAs = !vanished && answer.state().equals("NoQuorum") ? "LostQuorum" : endsAs;
+                endsAs = !vanished && answer.lacksQuorum() ? Ending.LostQuorum : endsAs;
             }
         }
     }

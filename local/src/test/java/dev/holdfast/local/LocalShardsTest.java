@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Locale;
 import java.util.Random;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -128,7 +129,7 @@ class LocalShardsTest {
 
     private static List<String> verdicts(ShownLock lock) {
         return lock.pods().stream()
-                .map(pod -> pod.pod() + " " + pod.state() + ": " + pod.why())
+                .map(pod -> pod.pod() + " " + pod.state().name().toLowerCase(Locale.ROOT) + ": " + pod.why())
                 .toList();
     }
 }

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.local.DeclaredResources.DeclaredLock;
 import dev.holdfast.local.LiveTable.TableRow;
 import dev.holdfast.local.LockDiagnosis.SeenPod;
-import dev.holdfast.local.ShownLock.PodVerdict;
 import dev.holdfast.local.ShownLock.ShownTurn;
 import dev.holdfast.local.SidecarApi.ListedShard;
 import dev.holdfast.local.SidecarApi.LockAnswer;
@@ -29,29 +28,30 @@ class LockDiagnosisTest {
     /** A pod is written as its state, as "dead" or "silent", or as the slot or the shard that it holds. */
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
-        lockDelay: 0s           |  0 | Following 0      | fine      |                                     | holds ready
-        lockDelay: 0s           |  0 | 0 silent         | fine      | no other pod can take over: its sidecar does not answer | holds cannot
-        holders: 2              |  0 | 0 dead           | needs-you | 1 slot without a holder; 1 of 2 pods: its sidecar has not started | holds cannot
-        lockDelay: 5s           | 24 | Following        | idle      | a pod is about to acquire it        | ready
-        lockDelay: 5s           | 26 | Following        | needs-you | pods campaign, but none acquires it | ready
-        lockDelay: 0s           |  0 | NoQuorum         | needs-you | 1 of 3 Redis nodes vote                   | cannot
-        lockDelay: 0s           |  0 | dead             | needs-you | no sidecar answers                  | cannot
-        lockDelay: 0s           |  0 | Stopping         | idle      | no pod uses it now                  | ended
-        suspend: true           | 120 | Following       | idle      | paused for 2 min                    | paused
-        mode: Mutex             |  0 | Serving dead     | fine      |                                     | ready cannot
-        appHealth: {httpGet: {path: /up, port: 80}} | 60 | Following | needs-you | its application does not answer GET :80/up | cannot
-        mode: Shards, shards: 2 |  0 | 0 1 Serving      | fine      | 3 pods share 2 shards, so more pods add no speed | holds holds ready
-        mode: Shards, shards: 2 |  0 | 0 1 dead         | fine      | all shards have an owner; 1 of 3 pods: its sidecar has not started | holds holds cannot
-        mode: Shards, shards: 4 |  0 | 1                | fine      | pods are about to acquire shards 0, 2-3 | holds
-        mode: Shards, shards: 2 | 60 | 0 silent         | needs-you | shard 1 has no owner; 1 of 2 pods: its sidecar does not answer; the others send more=false, or their sidecars lack CPU | holds cannot
-        mode: Shards, shards: 2 |  0 | Serving          | needs-you | no shard has an owner; its application does not ask for shards with GET /v1/locks/pay | cannot
+        lockDelay: 0s           |  0 | Following 0      | FINE      |                                     | HOLDS READY
+        lockDelay: 0s           |  0 | 0 silent         | FINE      | no other pod can take over: its sidecar does not answer | HOLDS CANNOT
+        holders: 2              |  0 | 0 dead           | NEEDS_YOU | 1 slot without a holder; 1 of 2 pods: its sidecar has not started | HOLDS CANNOT
+        lockDelay: 5s           | 24 | Following        | IDLE      | a pod is about to acquire it        | READY
+        lockDelay: 5s           | 26 | Following        | NEEDS_YOU | pods campaign, but none acquires it | READY
+        lockDelay: 0s           |  0 | NoQuorum         | NEEDS_YOU | 1 of 3 Redis nodes vote                   | CANNOT
+        lockDelay: 0s           |  0 | dead             | NEEDS_YOU | no sidecar answers                  | CANNOT
+        lockDelay: 0s           |  0 | Stopping         | IDLE      | no pod uses it now                  | ENDED
+        suspend: true           | 120 | Following       | IDLE      | paused for 2 min                    | PAUSED
+        mode: Mutex             |  0 | Serving dead     | FINE      |                                     | READY CANNOT
+        appHealth: {httpGet: {path: /up, port: 80}} | 60 | Following | NEEDS_YOU | its application does not answer GET :80/up | CANNOT
+        mode: Shards, shards: 2 |  0 | 0 1 Serving      | FINE      | 3 pods share 2 shards, so more pods add no speed | HOLDS HOLDS READY
+        mode: Shards, shards: 2 |  0 | 0 1 dead         | FINE      | all shards have an owner; 1 of 3 pods: its sidecar has not started | HOLDS HOLDS CANNOT
+        mode: Shards, shards: 4 |  0 | 1                | FINE      | pods are about to acquire shards 0, 2-3 | HOLDS
+        mode: Shards, shards: 2 | 60 | 0 silent         | NEEDS_YOU | shard 1 has no owner; 1 of 2 pods: its sidecar does not answer; the others send more=false, or their sidecars lack CPU | HOLDS CANNOT
+        mode: Shards, shards: 2 |  0 | Serving          | NEEDS_YOU | no shard has an owner; its application does not ask for shards with GET /v1/locks/pay | CANNOT
         """)
     void eachSituationHasItsVerdict(
-            String spec, int seconds, String pods, String group, @Nullable String why, String states) throws Exception {
+            String spec, int seconds, String pods, ShownLock.Group group, @Nullable String why, String states)
+            throws Exception {
         var shown = new Scene(spec).at(seconds, pods.split(" ", -1));
 
         assertThat(shown.verdict()).isEqualTo(new ShownLock.LockVerdict(group, why));
-        assertThat(shown.pods()).map(PodVerdict::state).containsExactly(states.split(" ", -1));
+        assertThat(shown.pods()).map(pod -> pod.state().name()).containsExactly(states.split(" ", -1));
     }
 
     @Test

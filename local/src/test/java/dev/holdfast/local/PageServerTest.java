@@ -118,7 +118,7 @@ class PageServerTest {
                 "10s",
                 "0s",
                 false,
-                new LockVerdict("fine", why),
+                new LockVerdict(ShownLock.Group.FINE, why),
                 0,
                 List.of(),
                 null,
