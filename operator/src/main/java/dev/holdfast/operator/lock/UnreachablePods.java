@@ -9,6 +9,8 @@ import io.fabric8.kubernetes.client.KubernetesClientException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -38,8 +40,17 @@ final class UnreachablePods {
     /** A kubelet that works has made a holder with a readiness gate Ready after this time. */
     private static final Duration GATE_DELAY = Duration.ofSeconds(15);
 
-    /** @param written on the monotonic clock, in nanoseconds */
-    private record Marks(Set<String> pods, long written) {}
+    /**
+     * After an outage of the API server, all Kubernetes nodes can count as lost, and they return one by one. The marks of all pods
+     * then stay for this time, so that the lock does not move to the first pod that returns.
+     */
+    private static final Duration RECOVERY = Duration.ofSeconds(40);
+
+    /** For one lock at a time. Each is a request. */
+    private static final int MOST_NODES_READ = 16;
+
+    /** Times are on the monotonic clock, in nanoseconds. */
+    private record Marks(Set<String> pods, long written, long keptUntil) {}
 
     private final LongSupplier nanoClock;
     private final Predicate<String> isNodeLost;
@@ -69,29 +80,57 @@ final class UnreachablePods {
      * @param mark gets a pod's name, and how long its mark stays; zero removes it. It must not block
      */
     Optional<Duration> update(DistributedLock lock, LockHolders pods, Instant now, BiConsumer<String, Duration> mark) {
+        Set<String> holders = Stream.concat(
+                        pods.silent().stream(), pods.pods().stream().map(UnreachablePods::name))
+                .collect(Collectors.toSet());
         Set<String> unreachable = pods.living().stream()
                 .filter(pod -> LockHolders.isOnLostKubernetesNode(pod)
                         || isOverdue(pod, now)
-                        || holdsInSilence(lock, pods, pod)
-                        || (isKeptBehindGate(pods, pod, now)
-                                && isNodeLost.test(pod.getSpec().getNodeName())))
+                        || holdsInSilence(lock, pods, pod))
                 .map(UnreachablePods::name)
-                .collect(Collectors.toSet());
-        write(lock.getMetadata().getUid(), unreachable, mark);
+                .collect(Collectors.toCollection(HashSet::new));
+        if (holders.stream().anyMatch(unreachable::contains) || isHolderKeptBehindGate(pods, now)) {
+            unreachable.addAll(onLostNodes(pods.living()));
+        }
+        write(
+                lock.getMetadata().getUid(),
+                unreachable,
+                unreachable.size() == pods.living().size(),
+                mark);
         // A lost Kubernetes node can have standbys of many locks for days, so only a holder is worth a timer.
-        boolean isAnyHolder = Stream.concat(
-                        pods.silent().stream(), pods.pods().stream().map(UnreachablePods::name))
-                .anyMatch(unreachable::contains);
-        return Optional.of(REPEAT).filter(_ -> isAnyHolder);
+        return Optional.of(REPEAT).filter(_ -> holders.stream().anyMatch(unreachable::contains));
     }
 
-    private synchronized void write(String uid, Set<String> pods, BiConsumer<String, Duration> mark) {
+    /**
+     * The holder must not hand over to a pod that is as unreachable. That pod may not show it, because Kubernetes marks one pod after
+     * another, and leaves out those that are not Ready anyway.
+     */
+    private List<String> onLostNodes(List<Pod> pods) {
+        Set<String> lost = pods.stream()
+                .flatMap(pod -> Stream.ofNullable(pod.getSpec().getNodeName()))
+                .distinct()
+                .limit(MOST_NODES_READ)
+                .filter(isNodeLost)
+                .collect(Collectors.toCollection(HashSet::new));
+        return pods.stream()
+                .filter(pod -> lost.contains(pod.getSpec().getNodeName()))
+                .map(UnreachablePods::name)
+                .toList();
+    }
+
+    private synchronized void write(
+            String uid, Set<String> unreachable, boolean areAll, BiConsumer<String, Duration> mark) {
         long now = nanoClock.getAsLong();
-        Marks last = byUid.getOrDefault(uid, new Marks(Set.of(), now));
+        Marks last = byUid.getOrDefault(uid, new Marks(Set.of(), now, now));
+        long keptUntil = areAll ? now + RECOVERY.toNanos() : last.keptUntil;
+        Set<String> pods = new HashSet<>(unreachable);
+        if (!unreachable.isEmpty() && keptUntil - now > 0) {
+            pods.addAll(last.pods);
+        }
         if (!last.pods.equals(pods) || now - last.written >= REPEAT.toNanos()) {
             last.pods.stream().filter(pod -> !pods.contains(pod)).forEach(pod -> mark.accept(pod, Duration.ZERO));
             pods.forEach(pod -> mark.accept(pod, MARK_LIFETIME));
-            byUid.put(uid, new Marks(pods, now));
+            byUid.put(uid, new Marks(pods, now, keptUntil));
             byUid.values().removeIf(marks -> marks.pods.isEmpty() || now - marks.written > MARK_LIFETIME.toNanos());
         }
     }
@@ -107,13 +146,11 @@ final class UnreachablePods {
     }
 
     /** A standby with a readiness gate is not Ready anyway, so Kubernetes does not note in it that its kubelet is lost. */
-    private static boolean isKeptBehindGate(LockHolders pods, Pod pod, Instant now) {
-        return LockHolders.hasGate(pods.lock(), pod)
-                && pods.holds().stream()
-                        .anyMatch(hold -> hold.pod().equals(pod) && isOlder(hold.since(), GATE_DELAY, now))
-                && pod.getStatus().getConditions().stream()
-                        .anyMatch(
-                                it -> "Ready".equals(it.getType()) && "ReadinessGatesNotReady".equals(it.getReason()));
+    private static boolean isHolderKeptBehindGate(LockHolders pods, Instant now) {
+        return pods.holds().stream()
+                .filter(hold -> LockHolders.hasGate(pods.lock(), hold.pod()) && isOlder(hold.since(), GATE_DELAY, now))
+                .flatMap(hold -> hold.pod().getStatus().getConditions().stream())
+                .anyMatch(it -> "Ready".equals(it.getType()) && "ReadinessGatesNotReady".equals(it.getReason()));
     }
 
     private static boolean isOlder(@Nullable String time, Duration age, Instant now) {

@@ -11,10 +11,12 @@ import io.fabric8.kubernetes.client.utils.Serialization;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -25,6 +27,7 @@ class UnreachablePodsTest {
 
     private final AtomicLong clock = new AtomicLong();
     private final List<Duration> marks = new ArrayList<>();
+    private final Set<String> marked = new HashSet<>();
     private final UnreachablePods unreachable = new UnreachablePods(clock::get, "lost"::equals);
 
     @ParameterizedTest
@@ -61,19 +64,45 @@ class UnreachablePodsTest {
         assertThat(marks).containsExactly(UnreachablePods.MARK_LIFETIME, UnreachablePods.MARK_LIFETIME, Duration.ZERO);
     }
 
+    @Test
+    void standbysLookNoBetterThanTheHolderWhileAllKubernetesNodesAreLostOrReturning() {
+        update("holds noKubelet onLost, waits gateClosed onLost, waits onLost", true);
+        assertThat(marked).containsExactlyInAnyOrder("pay-0", "pay-1", "pay-2");
+
+        clock.addAndGet(Duration.ofSeconds(30).toNanos());
+        update("holds noKubelet onLost, waits gateClosed, waits onLost", true);
+        assertThat(marked).containsExactlyInAnyOrder("pay-0", "pay-1", "pay-2");
+
+        clock.addAndGet(Duration.ofSeconds(10).toNanos());
+        update("holds noKubelet onLost, waits gateClosed, waits onLost", true);
+        assertThat(marked).containsExactlyInAnyOrder("pay-0", "pay-2");
+    }
+
+    /** Commas separate the pods. */
     private Optional<Duration> update(String traits, boolean isExposed) {
+        String[] each = traits.split(", ", -1);
         DistributedLock lock = Serialization.unmarshal(
                 "metadata: {uid: '1'}\nspec: {exposure: {readinessGate: '%s'}}".formatted(isExposed ? "Holder" : "Off"),
                 DistributedLock.class);
-        LockHolders pods = LockHolders.of("pay", List.of(pod(traits)))
+        LockHolders pods = LockHolders.of(
+                        "pay",
+                        IntStream.range(0, each.length)
+                                .mapToObj(i -> pod(i, each[i]))
+                                .toList())
                 .contradictedBy(_ -> false, traits.contains("silent") ? Set.of("pay-0") : Set.of());
-        return unreachable.update(lock, pods, NOW, (_, stays) -> marks.add(stays));
+        return unreachable.update(lock, pods, NOW, (pod, stays) -> {
+            marks.add(stays);
+            marked.remove(pod);
+            if (stays.isPositive()) {
+                marked.add(pod);
+            }
+        });
     }
 
-    private static Pod pod(String traits) {
+    private static Pod pod(int number, String traits) {
         Pod pod = Serialization.unmarshal("""
                 metadata:
-                  name: pay-0
+                  name: pay-%d
                   annotations: {holdfast.dev/locks: pay, fencing-token.holdfast.dev/pay: "7"}
                 spec: {nodeName: healthy}
                 status:
@@ -81,7 +110,7 @@ class UnreachablePodsTest {
                   conditions:
                     - {type: holdfast.dev/pay, status: "False", reason: Campaigning, lastTransitionTime: "2026-01-01T00:59:40Z"}
                     - {type: Ready, status: "True"}
-                """, Pod.class);
+                """.formatted(number), Pod.class);
         PodCondition report = pod.getStatus().getConditions().get(0);
         PodCondition ready = pod.getStatus().getConditions().get(1);
         for (String trait : traits.split(" ", -1)) {
