@@ -12,7 +12,7 @@ import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.config.LockConfig;
-import dev.holdfast.sidecar.kubernetes.OwnPod;
+import dev.holdfast.sidecar.kubernetes.PodConditions;
 import dev.holdfast.sidecar.metrics.SidecarMetrics;
 import dev.holdfast.sidecar.state.SavedState;
 import dev.holdfast.sidecar.workers.WorkerReport;
@@ -83,12 +83,12 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
     }
 
     /** Starts one {@link UnreachableWatch} for each node set that has Leader locks. */
-    void watchUnreachable(OwnPod pod, Environment environment) {
+    void watchUnreachable(PodConditions pod, Environment environment) {
         only(ServedLeader.class)
                 .collect(groupingBy(ServedLeader::nodeSet, toMap(ServedLeader::name, ServedLeader::priority)))
                 .forEach((uid, locks) -> {
                     Roster roster = Objects.requireNonNull(engines.get(uid)).unreachable();
-                    new UnreachableWatch(roster, pod, environment, locks).start();
+                    new UnreachableWatch(roster, pod::reportAgain, environment, locks).start();
                 });
     }
 

@@ -2,7 +2,6 @@ package dev.holdfast.sidecar;
 
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.Roster;
-import dev.holdfast.sidecar.kubernetes.OwnPod;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
@@ -11,6 +10,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -29,7 +29,7 @@ final class UnreachableWatch {
     private static final long POLL_PERIOD = Duration.ofSeconds(1).toNanos();
 
     private final Roster roster;
-    private final OwnPod pod;
+    private final Supplier<CompletableFuture<?>> report;
     private final Environment environment;
     private final Map<String, Priority> locks;
 
@@ -38,10 +38,17 @@ final class UnreachableWatch {
 
     private boolean isPolling;
 
-    /** @param locks by name */
-    UnreachableWatch(Roster roster, OwnPod pod, Environment environment, Map<String, Priority> locks) {
+    /**
+     * @param report sends the pod's conditions again, and completes when the API server has responded
+     * @param locks by name
+     */
+    UnreachableWatch(
+            Roster roster,
+            Supplier<CompletableFuture<?>> report,
+            Environment environment,
+            Map<String, Priority> locks) {
         this.roster = roster;
-        this.pod = pod;
+        this.report = report;
         this.environment = environment;
         this.locks = Map.copyOf(locks);
     }
@@ -59,7 +66,7 @@ final class UnreachableWatch {
         locks.forEach((lock, priority) -> {
             CompletableFuture<?> response = marked.get(lock);
             if (response == null && listed.contains(lock)) {
-                marked.put(lock, pod.read());
+                marked.put(lock, report.get());
                 priority.onUnreachable(true);
                 log.atWarn()
                         .addKeyValue("lock", lock)

@@ -7,13 +7,10 @@ import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.VirtualNodes;
 import dev.holdfast.sidecar.SimulatedPod.Application;
 import dev.holdfast.sidecar.SimulatedPod.Sidecar;
-import dev.holdfast.sidecar.kubernetes.OwnPod;
-import dev.holdfast.sidecar.kubernetes.PodView;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -26,7 +23,7 @@ class UnreachableWatchTest {
     private final VirtualNodes nodes = new VirtualNodes(1);
 
     /** The API server responds to no pod until a test completes this. */
-    private final CompletableFuture<PodView> response = new CompletableFuture<>();
+    private final CompletableFuture<Boolean> response = new CompletableFuture<>();
 
     @Test
     void holderHandsOverOnlyAfterTheOperatorsMark() {
@@ -78,7 +75,7 @@ class UnreachableWatchTest {
         SimulatedPod early = start("second", Sidecar.CURRENT, Application.WORKER);
         mark(early, Duration.ofSeconds(5));
         if (responds) {
-            response.complete(PodView.GONE);
+            response.complete(true);
         }
         nodes.pass(LONG);
         SimulatedPod late = start("third", Sidecar.CURRENT, Application.WORKER);
@@ -102,19 +99,8 @@ class UnreachableWatchTest {
 
     private SimulatedPod start(String name, Sidecar sidecar, Application application) {
         SimulatedPod pod = new SimulatedPod(nodes, name, LOCK, sidecar);
-        OwnPod own = new OwnPod() {
-            @Override
-            public void observe(Consumer<PodView> observer) {}
-
-            @Override
-            public CompletableFuture<PodView> read() {
-                return response;
-            }
-
-            @Override
-            public void allowStart(boolean isAllowed) {}
-        };
-        new UnreachableWatch(pod.engine.unreachable(), own, pod.process, Map.of(LOCK.name(), pod.priority)).start();
+        new UnreachableWatch(pod.engine.unreachable(), () -> response, pod.process, Map.of(LOCK.name(), pod.priority))
+                .start();
         pod.run(application);
         nodes.pass(Duration.ofSeconds(15));
         return pod;

@@ -1,9 +1,11 @@
 package dev.holdfast.operator.lock;
 
+import dev.holdfast.contract.ConditionReasons;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec.Exposure;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.api.model.PodCondition;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.KubernetesClientException;
 import java.time.Duration;
@@ -86,6 +88,9 @@ final class UnreachablePods {
         Set<String> unreachable = pods.living().stream()
                 .filter(pod -> LockHolders.isOnLostKubernetesNode(pod)
                         || isOverdue(pod, now)
+                        || supersededAt(pods, pod)
+                                .filter(time -> isOlder(time, REPEAT, now))
+                                .isPresent()
                         || holdsInSilence(lock, pods, pod))
                 .map(UnreachablePods::name)
                 .collect(Collectors.toCollection(HashSet::new));
@@ -97,8 +102,12 @@ final class UnreachablePods {
                 unreachable,
                 unreachable.size() == pods.living().size(),
                 mark);
-        // A lost Kubernetes node can have standbys of many locks for days, so only a holder is worth a timer.
-        return Optional.of(REPEAT).filter(_ -> holders.stream().anyMatch(unreachable::contains));
+        // A lost Kubernetes node can have standbys of many locks for days, so a marked standby is not worth a timer.
+        boolean needsTimer = pods.living().stream()
+                .anyMatch(pod -> unreachable.contains(name(pod))
+                        ? holders.contains(name(pod))
+                        : supersededAt(pods, pod).isPresent());
+        return Optional.of(REPEAT).filter(_ -> needsTimer);
     }
 
     /**
@@ -138,6 +147,16 @@ final class UnreachablePods {
     /** Kubernetes evicts the pods of a lost Kubernetes node, and they stay in that state. */
     private static boolean isOverdue(Pod pod, Instant now) {
         return isOlder(pod.getMetadata().getDeletionTimestamp(), OVERDUE, now);
+    }
+
+    /**
+     * When the operator has withdrawn a claim, if the pod has not reported since. After a restore of etcd, its sidecar does not know
+     * that its last report is lost, and the mark makes it report again.
+     */
+    private static Optional<String> supersededAt(LockHolders pods, Pod pod) {
+        return LockHolders.condition(pods.lock(), pod)
+                .filter(it -> ConditionReasons.SUPERSEDED.equals(it.getReason()))
+                .map(PodCondition::getLastTransitionTime);
     }
 
     /** Traffic follows only a holder that reports. Without exposure, one that does not report works as well. */

@@ -40,6 +40,8 @@ class UnreachablePodsTest {
             waits overdue               | true  | true  | false
             waits silent                | true  | true  | true
             waits silent                | false | false | false
+            waits superseded            | false | true  | false
+            waits superseded new        | false | false | true
             holds gateClosed            | true  | false | false
             holds gateClosed onLost     | true  | true  | true
             holds gateClosed onLost new | true  | false | false
@@ -121,6 +123,7 @@ class UnreachablePodsTest {
                     report.setReason("Held");
                 }
                 case "new" -> report.setLastTransitionTime(NOW.minusSeconds(10).toString());
+                case "superseded" -> report.setReason("Superseded");
                 case "noKubelet" -> ready.setStatus("False");
                 case "unready" -> {
                     ready.setStatus("False");

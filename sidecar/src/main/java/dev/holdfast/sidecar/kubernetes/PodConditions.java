@@ -221,6 +221,12 @@ public final class PodConditions implements OwnPod {
         return view;
     }
 
+    /** Like {@link #read}, but sends all conditions again, because the API server may have lost them. */
+    public synchronized CompletableFuture<PodView> reportAgain() {
+        patched.clear();
+        return read();
+    }
+
     @Override
     public synchronized void allowStart(boolean isAllowed) {
         String value = isAllowed ? "true" : "";

@@ -87,6 +87,18 @@ class PodConditionsTest {
     }
 
     @Test
+    void standbySendsAnUnchangedConditionWhenItReportsAgain() {
+        start();
+        JsonObject first = pod.onlyPatch().json().getJsonObject(0);
+        pod.answer(PATCHED);
+
+        var _ = conditions.reportAgain();
+
+        assertThat(pod.patches.getLast().json()).containsExactly(first);
+        assertThat(pod.patches).hasSize(2);
+    }
+
+    @Test
     void holderWithoutAWorkerIsMarkedAndStaysTheHolder() {
         VirtualNodes nodes = new VirtualNodes(1);
         Election election = electionOn(nodes);
