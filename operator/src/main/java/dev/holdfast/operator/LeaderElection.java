@@ -50,6 +50,9 @@ final class LeaderElection implements AutoCloseable {
     private static final Duration RETRY = Duration.ofSeconds(2);
     private static final Duration VACANT = LEASE_DURATION.multipliedBy(2);
 
+    /** A standby takes a released Lease within this time. */
+    private static final Duration STAND_DOWN = RETRY.multipliedBy(3);
+
     private static final Duration STANDBY_POLL = Duration.ofMillis(500);
     private static final Duration CACHE_POLL = Duration.ofMillis(20);
 
@@ -75,6 +78,8 @@ final class LeaderElection implements AutoCloseable {
     private final Thread thread = Thread.ofVirtual().name("leadership").unstarted(this::run);
     /** Wakes the thread when one of the flags has changed. */
     private final Semaphore news = new Semaphore(0);
+
+    private final RedisIsolation isolation = new RedisIsolation();
 
     private volatile boolean closed;
     private volatile boolean hasReadLocks;
@@ -203,7 +208,9 @@ final class LeaderElection implements AutoCloseable {
             Duration pause = RETRY;
             try {
                 if (isReachable()) {
-                    campaign();
+                    if (campaign()) {
+                        standDown();
+                    }
                     backoff = 1;
                     continue;
                 }
@@ -224,8 +231,23 @@ final class LeaderElection implements AutoCloseable {
         }
     }
 
-    /** Runs new loops until the lease is lost, etcd is restored, or newer loops could read more namespaces. */
-    private void campaign() {
+    private void standDown() {
+        log.warn(
+                "this replica cannot reach the cluster's Redis although its pods are Ready, so another replica may lead;"
+                        + " check the NetworkPolicies of the operator, and the network of this Kubernetes node");
+        long end = System.nanoTime() + STAND_DOWN.toNanos();
+        while (!closed && end - System.nanoTime() > 0) {
+            awaitNews(Duration.ofNanos(end - System.nanoTime()));
+        }
+    }
+
+    /**
+     * Runs new loops until the lease is lost, etcd is restored, or newer loops could read more namespaces.
+     *
+     * @return whether this replica has resigned because of {@link RedisIsolation}
+     */
+    private boolean campaign() {
+        AtomicBoolean resigned = new AtomicBoolean();
         AtomicBoolean won = new AtomicBoolean();
         AtomicBoolean lost = new AtomicBoolean();
         Future<?> election = CompletableFuture.completedFuture(null);
@@ -235,6 +257,8 @@ final class LeaderElection implements AutoCloseable {
                 Poller standby = new Poller("standby-watch", STANDBY_POLL, () -> {
                     if (!won.get()) {
                         started.standBy(standIn.mayLeaderBeLost());
+                    } else if (leading && isolation.shouldResign(started.isIsolatedFromRedis(), System.nanoTime())) {
+                        tell(resigned);
                     }
                 })) {
             standby.start();
@@ -243,13 +267,13 @@ final class LeaderElection implements AutoCloseable {
             standIn.start();
             hasReadLocks = true;
             var _ = started.failure.thenRun(news::release);
-            while (!lost.get() && !closed && !wasEtcdRestored && !started.isOutdated()) {
+            while (!lost.get() && !resigned.get() && !closed && !wasEtcdRestored && !started.isOutdated()) {
                 if (started.failure.isDone()) {
                     throw new IllegalStateException("an informer has stopped", started.failure.resultNow());
                 }
                 if (won.get() && !leading) {
                     if (!awaitCaches(started, lost)) {
-                        return;
+                        return false;
                     }
                     started.reconcile();
                     lacksQuorum = started::lacksQuorum;
@@ -258,7 +282,7 @@ final class LeaderElection implements AutoCloseable {
                 }
                 if (leading) {
                     if (!started.hasCurrentCaches() && !awaitCaches(started, lost)) {
-                        return;
+                        return false;
                     }
                     started.guardRollbacks();
                     started.applyClusterNodeSet();
@@ -281,6 +305,7 @@ final class LeaderElection implements AutoCloseable {
             election.cancel(false);
             release();
         }
+        return resigned.get();
     }
 
     /**

@@ -275,12 +275,26 @@ final class Reconciliation implements AutoCloseable {
 
     /** Whether the status of the cluster's Redis says so. Call it after {@link #fillCaches}. */
     boolean lacksQuorum() {
+        return clusterSetWithoutQuorum().isPresent();
+    }
+
+    /** See {@link RedisIsolation}. Call it after {@link #fillCaches}. */
+    boolean isIsolatedFromRedis() {
+        return clusterSetWithoutQuorum()
+                .filter(set -> RedisIsolation.isShownBy(
+                        set.getStatus(),
+                        nodeSets.getEventSourceManager()
+                                .getEventSourceFor(Pod.class)
+                                .getSecondaryResources(set)))
+                .isPresent();
+    }
+
+    private Optional<RedisNodeSet> clusterSetWithoutQuorum() {
         return nodeSets.getEventSourceManager()
                 .getControllerEventSource()
                 .get(new ResourceID(PodContract.CLUSTER_NODE_SET, settings.operatorNamespace()))
                 .filter(Reconciliation::hasAdmittedNodes)
-                .filter(set -> set.getStatus().voting() < set.getStatus().quorum())
-                .isPresent();
+                .filter(set -> set.getStatus().voting() < set.getStatus().quorum());
     }
 
     private static boolean hasAdmittedNodes(RedisNodeSet set) {

@@ -107,8 +107,8 @@ record DegradedCondition(String reason, String message, List<String> pods) {
                 .map(names -> new DegradedCondition(
                         NOT_REPORTING,
                         RESTART + ShardStatus.some(names)
-                                + "; their sidecars cannot update them, for example because their ServiceAccount was"
-                                + " created again; restart these pods",
+                                + "; their sidecars cannot update them, because they cannot reach the API server, or because their"
+                                + " ServiceAccount was created again; check the network, or restart these pods",
                         names));
     }
 
