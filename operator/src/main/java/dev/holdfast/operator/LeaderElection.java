@@ -11,6 +11,7 @@ import io.fabric8.kubernetes.client.dsl.Resource;
 import io.fabric8.kubernetes.client.extended.leaderelection.LeaderCallbacks;
 import io.fabric8.kubernetes.client.extended.leaderelection.LeaderElectionConfigBuilder;
 import io.fabric8.kubernetes.client.extended.leaderelection.LeaderElector;
+import io.fabric8.kubernetes.client.extended.leaderelection.resourcelock.LeaderElectionRecord;
 import io.fabric8.kubernetes.client.extended.leaderelection.resourcelock.LeaseLock;
 import java.net.HttpURLConnection;
 import java.time.Duration;
@@ -174,12 +175,24 @@ final class LeaderElection implements AutoCloseable {
         }
     }
 
-    /** A standby needs no call, because its {@link StandIn} reads the Lease. */
-    private void lookForRestore() {
-        try {
-            readLease();
-        } catch (KubernetesClientException e) {
-            log.atDebug().setCause(e).log("cannot read the lease");
+    /** Compares the version at each read of the elector, so that a leader notices a restore of etcd within seconds. */
+    private final class CheckedLeaseLock extends LeaseLock {
+        private long before;
+
+        CheckedLeaseLock() {
+            super(namespace, LEASE, LeaderElection.this.identity);
+        }
+
+        @Override
+        public synchronized @Nullable LeaderElectionRecord get(KubernetesClient through) {
+            before = leaseVersion;
+            return super.get(through);
+        }
+
+        @Override
+        protected synchronized LeaderElectionRecord toRecord(Lease lease) {
+            compareVersions(before, lease.getMetadata().getResourceVersion());
+            return super.toRecord(lease);
         }
     }
 
@@ -287,12 +300,7 @@ final class LeaderElection implements AutoCloseable {
                     started.guardRollbacks();
                     started.applyClusterNodeSet();
                 }
-                if (awaitNews(VACANT)) {
-                    continue;
-                }
-                if (won.get()) {
-                    lookForRestore();
-                } else if (isVacant()) {
+                if (!awaitNews(VACANT) && !won.get() && isVacant()) {
                     throw new IllegalStateException("no replica renews the lease; the election starts again");
                 }
             }
@@ -318,7 +326,6 @@ final class LeaderElection implements AutoCloseable {
     private boolean awaitCaches(Reconciliation started, AtomicBoolean lost) {
         long began = System.nanoTime();
         started.watches.ping();
-        lookForRestore();
         while (!lost.get() && !closed && !wasEtcdRestored) {
             if (started.watches.areCurrentAt(began)) {
                 return true;
@@ -385,7 +392,7 @@ final class LeaderElection implements AutoCloseable {
         return client.leaderElector()
                 .withConfig(new LeaderElectionConfigBuilder()
                         .withName(LEASE)
-                        .withLock(new LeaseLock(namespace, LEASE, identity))
+                        .withLock(new CheckedLeaseLock())
                         .withLeaseDuration(LEASE_DURATION)
                         .withRenewDeadline(RENEW_DEADLINE)
                         .withRetryPeriod(RETRY)

@@ -5,9 +5,12 @@ import static org.awaitility.Awaitility.await;
 import dev.holdfast.kit.HttpCalls;
 import dev.holdfast.redlock.redis.CutProxy;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
+import io.fabric8.kubernetes.api.model.ConfigMapBuilder;
+import io.fabric8.kubernetes.api.model.coordination.v1.Lease;
 import io.fabric8.kubernetes.api.model.coordination.v1.LeaseBuilder;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.KubernetesClientBuilder;
+import io.fabric8.kubernetes.client.dsl.Resource;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.ZoneOffset;
@@ -57,6 +60,54 @@ class EtcdRestoreTest {
 
             await().atMost(TIMEOUT).until(() -> shop.endpoints("payments"), List.of("10.1.1.2")::equals);
         }
+    }
+
+    /** The restored state is newer than the start of the leader's term, and its Lease still names that leader. */
+    @Test
+    void aLeaderFillsNewCaches(@TempDir Path certificate) throws Exception {
+        try (ApiServer before = RealApiServer.another();
+                ApiServer restored = RealApiServer.another();
+                CutProxy proxy = new CutProxy(endpoint(before));
+                KubernetesClient client = new KubernetesClientBuilder()
+                        .withConfig(before.operatorConfig(Chart.NAMESPACE)
+                                .withMasterUrl("https://" + proxy.endpoint())
+                                .build())
+                        .build();
+                OperatorApp leader = new OperatorApp(
+                        Replicas.config(Set.of(), certificate.toString()), client, new FakeNodes(_ -> ""))) {
+            OperatorRights.grant(restored.client(), Chart.NAMESPACE);
+            TestNamespace shop = lockThatIsHeldBy(restored, "10.1.1.2");
+            for (int write = 0; write < LOST_WRITES / 3; write++) {
+                renewLeaseOfAnotherReplica(restored, write);
+            }
+            leader.start();
+            await().atMost(TIMEOUT).until(leader::isLeading);
+            lockThatIsHeldBy(before, "10.1.1.1");
+            for (int write = 0; write < LOST_WRITES; write++) {
+                before.client()
+                        .resource(new ConfigMapBuilder()
+                                .withNewMetadata()
+                                .withNamespace("shop")
+                                .withName("lost-" + write)
+                                .endMetadata()
+                                .build())
+                        .create();
+            }
+            await().during(Duration.ofSeconds(5)).until(leader::isLeading);
+            lease(restored)
+                    .edit(it -> new LeaseBuilder(it)
+                            .withSpec(lease(before).require().getSpec())
+                            .build());
+
+            proxy.leadTo(endpoint(restored));
+            proxy.cut();
+
+            await().atMost(TIMEOUT).until(() -> shop.endpoints("payments"), List.of("10.1.1.2")::equals);
+        }
+    }
+
+    private static Resource<Lease> lease(ApiServer server) {
+        return server.client().leases().inNamespace(Chart.NAMESPACE).withName(LeaderElection.LEASE);
     }
 
     private static Endpoint endpoint(ApiServer server) {
