@@ -3,6 +3,7 @@ package dev.holdfast.logging;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
@@ -25,6 +26,7 @@ final class Output {
 
     private final Function<LogEvent, String> format;
     private final OutputStream stream;
+    private final Duration timeout;
     private final BlockingQueue<Entry> waiting = new ArrayBlockingQueue<>(MOST_WAITING);
     private final AtomicLong dropped = new AtomicLong();
     private volatile boolean isBehind;
@@ -32,14 +34,19 @@ final class Output {
     private record Entry(LogEvent line, CountDownLatch written) {}
 
     Output(Function<LogEvent, String> format, OutputStream stream) {
+        this(format, stream, Duration.ofMillis(100));
+    }
+
+    Output(Function<LogEvent, String> format, OutputStream stream, Duration timeout) {
+        this.timeout = timeout;
         this.format = format;
         this.stream = stream;
         Thread.ofPlatform().daemon().name("holdfast-log").start(this::writeAll);
     }
 
     /**
-     * Writes an event. Waits until it is written, because the process may end right after it. The wait takes a tenth of
-     * a second at most. While the reader is behind, there is no wait.
+     * Writes an event. Waits until it is written, because the process may end right after it. The wait ends after the
+     * timeout. While the reader is behind, there is no wait.
      */
     void write(LogEvent line) {
         Entry entry = new Entry(line, new CountDownLatch(1));
@@ -47,7 +54,7 @@ final class Output {
             dropped.incrementAndGet();
         } else if (!isBehind) {
             try {
-                isBehind = !entry.written.await(100, TimeUnit.MILLISECONDS);
+                isBehind = !entry.written.await(timeout.toMillis(), TimeUnit.MILLISECONDS);
             } catch (InterruptedException _) {
                 Thread.currentThread().interrupt();
             }

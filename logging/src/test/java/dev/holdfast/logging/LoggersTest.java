@@ -27,7 +27,7 @@ class LoggersTest {
     private Logger logger(Function<LogEvent, String> format, String levels) {
         Clock clock = Clock.fixed(Instant.parse("2026-11-24T01:02:03Z"), ZoneOffset.UTC);
         LogSettings settings = LogSettings.read(Map.of("HOLDFAST_LOG_LEVEL", levels));
-        return LogProvider.loggers(settings, new Output(format, written), clock, context)
+        return LogProvider.loggers(settings, new Output(format, written, Duration.ofMinutes(1)), clock, context)
                 .getLogger("election");
     }
 
