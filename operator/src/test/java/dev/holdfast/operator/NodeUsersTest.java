@@ -74,6 +74,7 @@ class NodeUsersTest {
 
     private static boolean accepts(RedisNodeClient nodes, TestNamespace namespace, String password) {
         return nodes.inspect(namespace.nodeSet("default"), new NodeClient.Credentials("holdfast", password, ""))
+                        .nodes()
                         .getFirst()
                         .state()
                 != State.Unreachable;

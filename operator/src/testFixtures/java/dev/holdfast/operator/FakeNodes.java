@@ -87,15 +87,16 @@ final class FakeNodes implements NodeClient {
     }
 
     @Override
-    public List<Node> inspect(RedisNodeSet set, Credentials credentials) {
+    public Inspection inspect(RedisNodeSet set, Credentials credentials) {
         if (real(set).isPresent()) {
             return real(set).get().inspect(set, credentials);
         }
         List<String> addresses = NodeSetNames.addresses(set);
-        return IntStream.range(0, addresses.size())
+        List<Node> nodes = IntStream.range(0, addresses.size())
                 .mapToObj(
                         slot -> node(set, "holdfast-" + set.getMetadata().getName() + '-' + slot, addresses.get(slot)))
                 .toList();
+        return new Inspection(nodes, Map.of());
     }
 
     private Node node(RedisNodeSet set, String name, String address) {

@@ -1,7 +1,7 @@
 package dev.holdfast.redlock;
 
 /**
- * Why a Redis node is unreachable, for programs. Most failures have none of these causes. {@link NodeStatus#reason} is for people.
+ * Why a Redis node is unreachable or has no vote, for programs. Most failures have none of these causes. {@link NodeStatus#reason} is for people.
  *
  * @hidden
  */
@@ -41,5 +41,29 @@ public enum FailureCause {
      *
      * @hidden
      */
-    TIMEOUT
+    TIMEOUT,
+    /**
+     * The server is a replica, or has replicas.
+     *
+     * @hidden
+     */
+    REPLICATION,
+    /**
+     * New connections to the address of an external node reach different servers.
+     *
+     * @hidden
+     */
+    SEVERAL_SERVERS,
+    /**
+     * The other external nodes record a later server in this one's place.
+     *
+     * @hidden
+     */
+    REPLACED,
+    /**
+     * Some process uses another server in the place of this external node.
+     *
+     * @hidden
+     */
+    IN_USE
 }

@@ -57,7 +57,7 @@ public final class Sights {
     public String objection(int place) {
         return switch (at(place).status()) {
             case Reply.Admitted _ when counted(place).isPresent() -> "";
-            case Reply.Admitted _ -> voter(place).filter(this::isReplaced).isPresent() ? REPLACED : UNCONFIRMED;
+            case Reply.Admitted _ -> cause(place).isPresent() ? REPLACED : UNCONFIRMED;
             case Reply.Forgotten _ when isTaken(place) -> IN_USE;
             case Reply.Forgotten _ when haveEnoughVoters() -> "in quarantine, as it may have lost its data";
             case Reply.Forgotten _
@@ -67,6 +67,13 @@ public final class Sights {
             case Reply.Unreachable(var reason) -> reason;
             default -> throw new IllegalStateException("not a status: " + at(place));
         };
+    }
+
+    /** Why the server at this place has no vote, if the cause is another server in its place. */
+    public Optional<FailureCause> cause(int place) {
+        return at(place).status() instanceof Reply.Forgotten && isTaken(place)
+                ? Optional.of(FailureCause.IN_USE)
+                : voter(place).filter(this::isReplaced).map(_ -> FailureCause.REPLACED);
     }
 
     Sight at(int place) {

@@ -2,6 +2,7 @@ package dev.holdfast.operator.nodeset;
 
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
+import dev.holdfast.redlock.FailureCause;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -11,13 +12,12 @@ import java.util.stream.Collectors;
 /** The nodes of a set that do not vote, in the words of its conditions. */
 record MissingVotes(List<Node> nodes) {
 
-    /** How the reason of a node begins, and the condition's reason for it. If several apply, the first counts. */
-    private static final List<Map.Entry<String, String>> MISTAKES = List.of(
-            Map.entry("its address leads to several servers", "SeveralServers"),
-            Map.entry("another server has taken its place", "Replaced"),
-            Map.entry("another server has this place", "InUse"),
-            Map.entry("it has replicas", "Replication"),
-            Map.entry("it is a replica", "Replication"));
+    /** The condition's reason for each mistake. If several apply, the first counts. */
+    private static final List<Map.Entry<FailureCause, String>> MISTAKES = List.of(
+            Map.entry(FailureCause.SEVERAL_SERVERS, "SeveralServers"),
+            Map.entry(FailureCause.REPLACED, "Replaced"),
+            Map.entry(FailureCause.IN_USE, "InUse"),
+            Map.entry(FailureCause.REPLICATION, "Replication"));
 
     /** In characters. Users write the addresses, and a server may send any text. */
     private static final int LONGEST = 300;
@@ -28,9 +28,9 @@ record MissingVotes(List<Node> nodes) {
     }
 
     /** The condition's reason, if a known mistake keeps a node from voting. */
-    Optional<String> mistake() {
+    Optional<String> mistake(Map<String, FailureCause> causes) {
         return MISTAKES.stream()
-                .filter(mistake -> nodes.stream().anyMatch(node -> why(node).startsWith(mistake.getKey())))
+                .filter(mistake -> nodes.stream().anyMatch(node -> causes.get(node.name()) == mistake.getKey()))
                 .map(Map.Entry::getValue)
                 .findFirst();
     }

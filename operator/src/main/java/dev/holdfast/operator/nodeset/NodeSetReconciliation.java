@@ -29,6 +29,7 @@ import dev.holdfast.operator.nodeset.placement.NodeSpread.Survey;
 import dev.holdfast.operator.nodeset.placement.SpreadCondition;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.nodeset.redis.NodeClient.Credentials;
+import dev.holdfast.operator.nodeset.redis.NodeClient.Inspection;
 import dev.holdfast.operator.nodeset.redis.NodeFiles;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.redis.KeptKeys;
@@ -125,9 +126,13 @@ final class NodeSetReconciliation {
         PendingPods pending = new PendingPods(context.getSecondaryResources(Pod.class));
         Progress bootstrap = tools.bootstrap.admit(set, files.credentials(), pending, errors);
         // Before the bootstrap, no node votes. So the operator can replace a node that does not start.
-        Supplier<List<Node>> inspection = () -> bootstrap.isOver() ? inspectNodes(files, statefulSets) : List.of();
-        List<Node> nodes = inspection.get().stream().map(pending::explain).toList();
+        Supplier<Inspection> inspect =
+                () -> bootstrap.isOver() ? inspectNodes(files, statefulSets) : new Inspection(List.of(), Map.of());
+        Supplier<List<Node>> inspection = () -> inspect.get().nodes();
+        Inspection found = inspect.get();
+        List<Node> nodes = found.nodes().stream().map(pending::explain).toList();
         NodeSetStatus status = new NodeSetStatus(set, bootstrap, withClusterIps(nodes));
+        status.causes = found.causes();
         boolean haveKeptKeys = copyKeptKeys(nodes, files.credentials());
         if (tenants.areInAllNamespaces()) {
             takeOverWatch(haveKeptKeys);
@@ -147,10 +152,10 @@ final class NodeSetReconciliation {
         Credentials credentials = login.credentials();
         Optional<LocalNodes.Applied> local = tools.localNodes.apply(set, login, secrets, context, errors);
         tools.sharedSets.watch(set, credentials);
-        List<Node> nodes = tools.nodes.inspect(set, credentials).stream()
-                .map(login::explain)
-                .toList();
+        Inspection found = tools.nodes.inspect(set, credentials);
+        List<Node> nodes = login.explain(found);
         NodeSetStatus status = new NodeSetStatus(set, NodeBootstrap.external(set), nodes);
+        status.causes = found.causes();
         if (!NodeSetNames.isDurable(set)) {
             copyKeptKeys(nodes, credentials);
         }
@@ -190,12 +195,13 @@ final class NodeSetReconciliation {
     }
 
     /** A node votes only if it does so on the set itself and on the logical set of each tenant. */
-    private List<Node> inspectNodes(NodeFiles files, List<StatefulSet> statefulSets) {
+    private Inspection inspectNodes(NodeFiles files, List<StatefulSet> statefulSets) {
         Set<String> ready = statefulSets.stream()
                 .filter(NodeReplacement::isReady)
                 .map(node -> node.getMetadata().getName())
                 .collect(Collectors.toSet());
-        return tenants.addVotes(tools.nodes.inspect(set, files.credentials()), ready);
+        Inspection own = tools.nodes.inspect(set, files.credentials());
+        return new Inspection(tenants.addVotes(own.nodes(), ready), own.causes());
     }
 
     /** The files of locks take these addresses from the status. */

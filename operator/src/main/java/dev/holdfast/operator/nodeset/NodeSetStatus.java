@@ -11,11 +11,13 @@ import dev.holdfast.operator.nodeset.clusters.LocalNodeCondition;
 import dev.holdfast.operator.nodeset.managed.NodeBootstrap.Progress;
 import dev.holdfast.operator.nodeset.managed.NodeReplacement.ReplacementPlan;
 import dev.holdfast.operator.nodeset.placement.SpreadCondition;
+import dev.holdfast.redlock.FailureCause;
 import io.fabric8.kubernetes.api.model.Condition;
 import java.time.Clock;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
@@ -27,6 +29,9 @@ final class NodeSetStatus {
 
     /** The state of each node; empty before they are admitted. */
     final List<Node> nodes;
+
+    /** Why nodes do not vote, by their names. */
+    Map<String, FailureCause> causes = Map.of();
 
     /** Absent if the operator runs no node of the set, and before the nodes are admitted. */
     Optional<ReplacementPlan> replacement = Optional.empty();
@@ -116,7 +121,7 @@ final class NodeSetStatus {
                 .set(Progress.CONDITION, bootstrap.isOver(), bootstrap.reason(), bootstrap.message())
                 .set(Progress.FORMER_CONDITION, bootstrap.isOver(), bootstrap.formerReason(), bootstrap.message())
                 .set("QuorumAvailable", isQuorate, isQuorate ? "Quorum" : "NoQuorum", votes)
-                .set("AllNodesVoting", allVote(), missing.mistake().orElse(strength), votes)
+                .set("AllNodesVoting", allVote(), missing.mistake(causes).orElse(strength), votes)
                 // The name in format 0. Scripts wait for it, and know only two reasons.
                 .set("FullStrength", allVote(), strength, votes);
         if (refused.isEmpty()) {

@@ -1,6 +1,7 @@
 package dev.holdfast.operator.nodeset;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
 
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus;
@@ -8,11 +9,13 @@ import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.nodeset.managed.NodeBootstrap.Progress;
+import dev.holdfast.redlock.FailureCause;
 import io.fabric8.kubernetes.api.model.Condition;
 import io.fabric8.kubernetes.client.utils.Serialization;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -56,22 +59,23 @@ class MissingVotesTest {
 
     @ParameterizedTest
     @CsvSource({
-        "its address leads to several servers; name one, SeveralServers",
-        "another server has taken its place, Replaced",
-        "another server has this place; stop it, InUse",
-        "it has replicas; remove them, Replication",
-        "it is a replica; use an independent master, Replication",
-        "it refuses to write: it is a replica, SomeDoNotVote",
+        "SEVERAL_SERVERS, SeveralServers",
+        "REPLACED, Replaced",
+        "IN_USE, InUse",
+        "REPLICATION, Replication",
+        "CONNECTION_REFUSED, SomeDoNotVote",
     })
-    void aMistakeHasAReasonOfItsOwn(String why, String reason) {
-        Node[] seen = {
-            VOTES,
-            new Node("1", "b:6379", State.Unreachable, "no answer in time"),
-            new Node("2", "c:6379", State.Quarantined, why)
-        };
+    void aMistakeHasAReasonOfItsOwn(FailureCause cause, String reason) {
+        List<Node> seen = List.of(
+                VOTES,
+                new Node("1", "b:6379", State.Unreachable, "no answer in time"),
+                new Node("2", "c:6379", State.Quarantined, "any words"));
+        NodeSetStatus status = new NodeSetStatus(set, Progress.fresh(), seen);
+        status.causes = Map.of("1", FailureCause.TIMEOUT, "2", cause);
 
-        assertThat(condition("AllNodesVoting", seen).getReason()).isEqualTo(reason);
-        assertThat(condition("FullStrength", seen).getReason()).isEqualTo("SomeDoNotVote");
+        assertThat(status.build(Clock.systemUTC()).conditions())
+                .extracting(Condition::getType, Condition::getReason)
+                .contains(tuple("AllNodesVoting", reason), tuple("FullStrength", "SomeDoNotVote"));
     }
 
     @Test

@@ -72,6 +72,18 @@ final class Failures {
         }
     }
 
+    /** A server has responded, and its settings do not let it vote. */
+    static final class UnfitServerException extends IllegalStateException {
+        private static final long serialVersionUID = 1;
+
+        private final transient Failure failure;
+
+        UnfitServerException(Failure failure) {
+            super(failure.reason());
+            this.failure = failure;
+        }
+    }
+
     private Failures() {}
 
     static boolean isNoScript(JedisDataException e) {
@@ -124,6 +136,7 @@ final class Failures {
             return new Failure(NOT_REDIS);
         }
         return switch (root) {
+            case UnfitServerException unfit -> unfit.failure;
             case NodeResolver.NoResponseException _ -> NO_DNS_RESPONSE;
             // The resolver's message varies from call to call, but a node's reason must only change when its status
             // does.

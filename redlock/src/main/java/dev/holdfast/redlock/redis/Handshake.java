@@ -1,6 +1,8 @@
 package dev.holdfast.redlock.redis;
 
+import dev.holdfast.redlock.FailureCause;
 import dev.holdfast.redlock.Request;
+import dev.holdfast.redlock.redis.Failures.Failure;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -74,8 +76,8 @@ final class Handshake {
     /** @throws RuntimeException of any kind if the server cannot be a node */
     void check(NodeConnection connection) {
         Map<String, String> info = parse(connection.info());
-        objection(info, set.durable()).ifPresent(reason -> {
-            throw new IllegalStateException(reason);
+        objection(info, set.durable()).ifPresent(failure -> {
+            throw new Failures.UnfitServerException(failure);
         });
         runId = info.getOrDefault("run_id", "");
         long limit = Long.parseLong(info.getOrDefault("maxmemory", "0"));
@@ -115,38 +117,39 @@ final class Handshake {
     }
 
     /** Why this server must not vote; empty if it may. */
-    static Optional<String> objection(Map<String, String> info, boolean durable) {
+    static Optional<Failure> objection(Map<String, String> info, boolean durable) {
         // Redis calls it redis_mode, Valkey server_mode. The mode comes first, because a Sentinel has no role.
         String mode = info.getOrDefault("redis_mode", info.getOrDefault("server_mode", ""));
         if (mode.equals("sentinel")) {
-            return Optional.of(
-                    "it is a Sentinel, not a Redis server; list independent masters that no Sentinel manages");
+            return Optional.of(new Failure(
+                    "it is a Sentinel, not a Redis server; list independent masters that no Sentinel manages"));
         }
         if (mode.isEmpty()) {
-            return Optional.of(unreported("mode"));
+            return Optional.of(new Failure(unreported("mode")));
         }
         if (!mode.equals("standalone")) {
-            return Optional.of("it runs in " + mode + " mode; use a standalone server");
+            return Optional.of(new Failure("it runs in " + mode + " mode; use a standalone server"));
         }
         Optional<String> missing = Stream.of("role", "connected_slaves", "maxmemory_policy", "run_id")
                 .filter(field -> info.getOrDefault(field, "").isEmpty())
                 .findFirst();
         if (missing.isPresent()) {
-            return missing.map(Handshake::unreported);
+            return Optional.of(new Failure(unreported(missing.get())));
         }
         if (!"master".equals(info.get("role"))) {
-            return Optional.of("it is a replica; use an independent master");
+            return Optional.of(new Failure("it is a replica; use an independent master", FailureCause.REPLICATION));
         }
         if (!"0".equals(info.get("connected_slaves"))) {
-            return Optional.of("it has replicas; remove them");
+            return Optional.of(new Failure("it has replicas; remove them", FailureCause.REPLICATION));
         }
         String policy = info.getOrDefault("maxmemory_policy", "");
         if (!policy.equals("noeviction")) {
-            return Optional.of("its maxmemory-policy is " + policy + "; set noeviction");
+            return Optional.of(new Failure("its maxmemory-policy is " + policy + "; set noeviction"));
         }
         if (durable && !info.getOrDefault("aof_enabled", "").equals("1")) {
-            return Optional.of("the node set is durable but the server keeps no append-only file; set appendonly yes"
-                    + " and appendfsync always");
+            return Optional.of(
+                    new Failure("the node set is durable but the server keeps no append-only file; set appendonly yes"
+                            + " and appendfsync always"));
         }
         return Optional.empty();
     }

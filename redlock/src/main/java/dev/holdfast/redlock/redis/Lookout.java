@@ -69,6 +69,7 @@ final class Lookout implements AutoCloseable {
             if (look.afresh()) {
                 connect();
                 if (voting.isEmpty() && !reachesTheSameServerAgain()) {
+                    failureCause = Optional.of(FailureCause.SEVERAL_SERVERS);
                     return Sight.refused(handshake.runId(), new Reply.NoVote(Sights.SEVERAL_SERVERS));
                 }
             }

@@ -2,6 +2,7 @@ package dev.holdfast.redlock.redis;
 
 import dev.holdfast.redlock.ExternalNode.Look;
 import dev.holdfast.redlock.ExternalNode.Sight;
+import dev.holdfast.redlock.FailureCause;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.NodeStatus.State;
 import dev.holdfast.redlock.Reply;
@@ -9,6 +10,7 @@ import dev.holdfast.redlock.Request;
 import dev.holdfast.redlock.Sights;
 import dev.holdfast.redlock.SystemEnvironment;
 import dev.holdfast.redlock.Tick;
+import dev.holdfast.redlock.redis.Failures.Failure;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -108,15 +110,15 @@ public final class NodeSetAdmin {
 
     /** Reads the status of all nodes without taking part in the set. Takes up to five seconds if one is silent. */
     public static List<NodeStatus> inspect(NodeSet set) {
-        return inspect(set, Optional.empty());
+        return inspect(set, Optional.empty()).stream().map(Finding::status).toList();
     }
 
     /**
-     * Like {@link #inspect(NodeSet)}, with a resolver for the names of the nodes.
+     * Like {@link #inspect(NodeSet)}, with a resolver for the names of the nodes, and with the causes.
      *
      * @hidden
      */
-    public static List<NodeStatus> inspect(NodeSet set, Optional<NodeResolver> resolver) {
+    public static List<Finding> inspect(NodeSet set, Optional<NodeResolver> resolver) {
         if (set.external()) {
             return inspectExternal(set, resolver);
         }
@@ -124,62 +126,78 @@ public final class NodeSetAdmin {
                 set,
                 INSPECTION_TIMEOUT,
                 node -> inspect(set, resolver, node),
-                (node, reason) -> status(set, node, State.UNREACHABLE, reason));
+                (node, reason) -> finding(set, node, State.UNREACHABLE, new Failure(reason)));
     }
 
-    private static List<NodeStatus> inspectExternal(NodeSet set, Optional<NodeResolver> resolver) {
-        List<Sight> seen = NodeCalls.fanOut(
+    private static List<Finding> inspectExternal(NodeSet set, Optional<NodeResolver> resolver) {
+        List<Probe> probes = NodeCalls.fanOut(
                 set,
                 INSPECTION_TIMEOUT,
                 node -> probe(set, resolver, node),
-                (_, reason) -> Sight.without(new Reply.Unreachable(reason)));
-        Sights sights = new Sights(seen);
-        return IntStream.range(0, seen.size())
+                (_, reason) -> new Probe(Sight.without(new Reply.Unreachable(reason)), Optional.empty()));
+        Sights sights = new Sights(probes.stream().map(Probe::sight).toList());
+        return IntStream.range(0, probes.size())
                 .mapToObj(node -> {
+                    Probe probe = probes.get(node);
                     String objection = sights.objection(node);
-                    State state = seen.get(node).status() instanceof Reply.Unreachable
+                    State state = probe.sight.status() instanceof Reply.Unreachable
                             ? State.UNREACHABLE
                             : objection.isEmpty() ? State.VOTING : State.QUARANTINED;
-                    return status(set, node, state, objection);
+                    return finding(set, node, state, new Failure(objection, probe.cause.or(() -> sights.cause(node))));
                 })
                 .toList();
     }
 
+    private record Probe(Sight sight, Optional<FailureCause> cause) {}
+
     /** Looks at an external node over several connections, because each may reach another server. */
-    private static Sight probe(NodeSet set, Optional<NodeResolver> resolver, int node) {
+    private static Probe probe(NodeSet set, Optional<NodeResolver> resolver, int node) {
         List<String> nobody = Collections.nCopies(set.nodes().size(), Look.NOBODY);
         Look look = new Look(UUID.randomUUID().toString(), true, nobody, 0, "", List.of());
         SystemEnvironment environment = new SystemEnvironment();
         Tick began = environment.now();
         try (Lookout lookout = new Lookout(set, resolver, node, environment)) {
-            Sight first = lookout.look(look);
-            for (int i = 1; i < PROBES && !first.run().isEmpty(); i++) {
+            Probe first = new Probe(lookout.look(look), lookout.failureCause());
+            for (int i = 1; i < PROBES && !first.sight.run().isEmpty(); i++) {
                 if (environment.now().mostSince(began) > PROBING.toNanos()) {
                     break;
                 }
                 String run = lookout.look(look).run();
-                if (!run.isEmpty() && !run.equals(first.run())) {
-                    return Sight.without(new Reply.NoVote(Sights.SEVERAL_SERVERS));
+                if (!run.isEmpty() && !run.equals(first.sight.run())) {
+                    return new Probe(
+                            Sight.without(new Reply.NoVote(Sights.SEVERAL_SERVERS)),
+                            Optional.of(FailureCause.SEVERAL_SERVERS));
                 }
             }
             return first;
         }
     }
 
-    private static NodeStatus inspect(NodeSet set, Optional<NodeResolver> resolver, int node) {
+    private static Finding inspect(NodeSet set, Optional<NodeResolver> resolver, int node) {
         Handshake handshake = new Handshake(set, node);
-        return NodeCalls.on(
-                set,
-                resolver,
-                node,
-                (_, connection) -> handshake.perform(connection).isPresent()
-                        ? status(set, node, State.VOTING, handshake.isFull() ? Failures.FULL : "")
-                        : status(set, node, State.QUARANTINED, handshake.objection()));
+        try {
+            return NodeCalls.on(
+                            set,
+                            resolver,
+                            node,
+                            (_, connection) -> handshake.perform(connection).isPresent())
+                    ? finding(set, node, State.VOTING, new Failure(handshake.isFull() ? Failures.FULL : ""))
+                    : finding(set, node, State.QUARANTINED, new Failure(handshake.objection()));
+        } catch (RuntimeException e) {
+            return finding(set, node, State.UNREACHABLE, Failures.of(e));
+        }
     }
 
-    private static NodeStatus status(NodeSet set, int node, State state, String reason) {
-        return new NodeStatus(set.nodes().get(node).toString(), state, reason, 0);
+    private static Finding finding(NodeSet set, int node, State state, Failure why) {
+        return new Finding(new NodeStatus(set.nodes().get(node).toString(), state, why.reason(), 0), why.cause());
     }
+
+    /**
+     * The status of a node, with the cause for programs.
+     *
+     * @hidden
+     */
+    public record Finding(NodeStatus status, Optional<FailureCause> cause) {}
 
     /** A server cannot be a node of the set. The message names the server and the reason. */
     public static final class UnusableNodeException extends Exception {

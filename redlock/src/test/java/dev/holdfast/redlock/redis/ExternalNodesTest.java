@@ -9,6 +9,7 @@ import dev.holdfast.kit.FreePorts;
 import dev.holdfast.redlock.Acquisition;
 import dev.holdfast.redlock.ExternalNode.Look;
 import dev.holdfast.redlock.ExternalNode.Sight;
+import dev.holdfast.redlock.FailureCause;
 import dev.holdfast.redlock.Lease;
 import dev.holdfast.redlock.Lock;
 import dev.holdfast.redlock.NodeStatus;
@@ -24,6 +25,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -63,6 +65,16 @@ class ExternalNodesTest {
         await().atMost(PATIENCE).untilAsserted(() -> {
             assertThat(status.get().get(node).reason()).startsWith(beginning);
             assertThat(status.get().get(node).state()).isNotEqualTo(State.VOTING);
+        });
+    }
+
+    private static void awaitMistake(NodeSet set, int node, FailureCause cause, String beginning) {
+        await().atMost(PATIENCE).untilAsserted(() -> {
+            NodeSetAdmin.Finding found =
+                    NodeSetAdmin.inspect(set, Optional.empty()).get(node);
+            assertThat(found.status().reason()).startsWith(beginning);
+            assertThat(found.status().state()).isNotEqualTo(State.VOTING);
+            assertThat(found.cause()).hasValue(cause);
         });
     }
 
@@ -132,7 +144,7 @@ class ExternalNodesTest {
                             first,
                             servers.newServer().endpoint(),
                             servers.newServer().endpoint());
-            awaitReason(() -> NodeSetAdmin.inspect(servers.set()), 0, "its address leads to several servers");
+            awaitMistake(servers.set(), 0, FailureCause.SEVERAL_SERVERS, "its address leads to several servers");
             Redlock one = servers.client("a");
             Redlock other = servers.client("b");
 
@@ -188,7 +200,7 @@ class ExternalNodesTest {
             assertThat(wrong.acquire(LOCK, LEASE.multipliedBy(2))).isInstanceOf(Acquisition.HeldByAnother.class);
 
             awaitReason(wrong::nodeStatus, 2, "another server has this place");
-            awaitReason(() -> NodeSetAdmin.inspect(wrongSet), 2, "another server has this place");
+            awaitMistake(wrongSet, 2, FailureCause.IN_USE, "another server has this place");
             assertThat(held.isHeld()).isTrue();
             awaitAllVoting(right);
         }
@@ -210,7 +222,7 @@ class ExternalNodesTest {
 
             servers.address(0).leadTo(servers.server(0).endpoint());
 
-            awaitReason(() -> NodeSetAdmin.inspect(servers.set()), 0, "another server has taken its place");
+            awaitMistake(servers.set(), 0, FailureCause.REPLACED, "another server has taken its place");
             awaitAllVoting(servers.client("b"));
         }
     }
@@ -245,7 +257,7 @@ class ExternalNodesTest {
             holder.close();
 
             replicate(replica, master);
-            awaitReason(() -> NodeSetAdmin.inspect(servers.set()), 0, "it has replicas");
+            awaitMistake(servers.set(), 0, FailureCause.REPLICATION, "it has replicas");
             replica.command("REPLICAOF NO ONE");
             replica.command("DEL " + servers.set().keys().entry("payments")); // A write that the replica missed.
             replicate(master, replica);

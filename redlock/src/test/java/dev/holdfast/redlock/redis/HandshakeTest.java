@@ -2,6 +2,7 @@ package dev.holdfast.redlock.redis;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.holdfast.redlock.FailureCause;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -20,8 +21,17 @@ class HandshakeTest {
                         Handshake.parse("server_name:valkey\r\nserver_mode:standalone\r\n" + REST), false))
                 .isEmpty();
         assertThat(Handshake.objection(Handshake.parse("server_mode:cluster\r\n" + REST), false))
-                .hasValue("it runs in cluster mode; use a standalone server");
+                .hasValue(new Failures.Failure("it runs in cluster mode; use a standalone server"));
         assertThat(Handshake.objection(Handshake.parse(REST), false)).isPresent();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"role:slave", "connected_slaves:1"})
+    void replicationHasItsCause(String line) {
+        var info = Handshake.parse("redis_mode:standalone\r\n" + REST + line);
+
+        assertThat(Handshake.objection(info, false).flatMap(Failures.Failure::cause))
+                .hasValue(FailureCause.REPLICATION);
     }
 
     /** Azure's Redis hides its replication, and Redis Enterprise its policy. */
@@ -31,7 +41,7 @@ class HandshakeTest {
         var info = Handshake.parse("redis_mode:standalone\r\n" + REST);
         info.remove(field);
 
-        Optional<String> objection = Handshake.objection(info, false);
+        Optional<String> objection = Handshake.objection(info, false).map(Failures.Failure::reason);
 
         assertThat(objection.orElseThrow()).startsWith("its INFO does not report " + field.replace("redis_", ""));
     }

@@ -12,18 +12,20 @@ final class ConnectionFailures {
 
     static Optional<ConnectionFailure> of(List<FailureCause> causes) {
         return ConnectionFailure.mostCommon(
-                causes.stream().map(ConnectionFailures::reported).toList());
+                causes.stream().flatMap(cause -> reported(cause).stream()).toList());
     }
 
     /** The engine is a library of its own, so it does not know the contract with the operator. */
-    private static ConnectionFailure reported(FailureCause cause) {
+    private static Optional<ConnectionFailure> reported(FailureCause cause) {
         return switch (cause) {
-            case NO_DNS_RESPONSE -> ConnectionFailure.NO_DNS_RESPONSE;
-            case NO_SUCH_NAME -> ConnectionFailure.NO_SUCH_NAME;
-            case PASSWORD_REFUSED -> ConnectionFailure.PASSWORD_REFUSED;
-            case TLS_FAILED -> ConnectionFailure.TLS_FAILED;
-            case CONNECTION_REFUSED -> ConnectionFailure.CONNECTION_REFUSED;
-            case TIMEOUT -> ConnectionFailure.TIMEOUT;
+            case NO_DNS_RESPONSE -> Optional.of(ConnectionFailure.NO_DNS_RESPONSE);
+            case NO_SUCH_NAME -> Optional.of(ConnectionFailure.NO_SUCH_NAME);
+            case PASSWORD_REFUSED -> Optional.of(ConnectionFailure.PASSWORD_REFUSED);
+            case TLS_FAILED -> Optional.of(ConnectionFailure.TLS_FAILED);
+            case CONNECTION_REFUSED -> Optional.of(ConnectionFailure.CONNECTION_REFUSED);
+            case TIMEOUT -> Optional.of(ConnectionFailure.TIMEOUT);
+            // The status of the node set names these.
+            case REPLICATION, SEVERAL_SERVERS, REPLACED, IN_USE -> Optional.empty();
         };
     }
 }

@@ -114,7 +114,7 @@ final class LocalNodeRestart {
             return Optional.of("another cluster has replaced its Redis node");
         }
         // The cluster that had the turn before may have stopped its node since the last look.
-        return missingVote(nodes.inspect(node.set(), credentials))
+        return missingVote(nodes.inspect(node.set(), credentials).nodes())
                 .or(() -> Optional.of("the Redis nodes answer faster")
                         .filter(_ -> System.nanoTime() - began > LATEST_EVICTION.toNanos()));
     }

@@ -10,6 +10,7 @@ import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.api.SecretView;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.nodeset.redis.NodeFiles;
+import dev.holdfast.redlock.FailureCause;
 import io.fabric8.kubernetes.api.model.Secret;
 import java.util.List;
 import java.util.Optional;
@@ -78,12 +79,13 @@ public final class ExternalLogin {
                                 : ""));
     }
 
-    /** The same node. If it has refused the login, its reason begins with what the Secret has to do with that. */
-    public Node explain(Node node) {
-        String answer = node.reason();
-        return answer != null && (answer.contains("NOAUTH") || answer.contains("WRONGPASS"))
-                ? new Node(node.name(), node.address(), node.state(), cause() + " (" + answer + ')')
-                : node;
+    /** The same nodes. The reason of each that has refused the login begins with what the Secret has to do with that. */
+    public List<Node> explain(NodeClient.Inspection found) {
+        return found.nodes().stream()
+                .map(node -> found.causes().get(node.name()) == FailureCause.PASSWORD_REFUSED
+                        ? new Node(node.name(), node.address(), node.state(), cause() + " (" + node.reason() + ')')
+                        : node)
+                .toList();
     }
 
     private String cause() {

@@ -60,7 +60,7 @@ public final class NodeBootstrap {
         // name yet.
         Optional<Node> unreachable = known.filter(Progress::isBegun).isPresent()
                 ? Optional.empty()
-                : nodes.inspect(cached, credentials).stream()
+                : nodes.inspect(cached, credentials).nodes().stream()
                         .filter(node -> node.state() == State.Unreachable)
                         .findFirst()
                         .map(pending::explain);

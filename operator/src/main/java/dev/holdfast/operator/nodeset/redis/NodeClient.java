@@ -4,6 +4,7 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.redlock.EarlyAdmission;
+import dev.holdfast.redlock.FailureCause;
 import dev.holdfast.redlock.redis.LockEntries;
 import dev.holdfast.redlock.redis.SharedNodes;
 import java.time.Instant;
@@ -28,8 +29,8 @@ public interface NodeClient {
      */
     Optional<String> admitFresh(RedisNodeSet set, Credentials credentials);
 
-    /** The present state of each node, in order. */
-    List<Node> inspect(RedisNodeSet set, Credentials credentials);
+    /** The present state of each node. */
+    Inspection inspect(RedisNodeSet set, Credentials credentials);
 
     /** Works on the nodes' users and functions, and on the node sets of namespaces. */
     <T> T shared(RedisNodeSet set, Credentials operator, Function<SharedNodes, T> work);
@@ -57,6 +58,12 @@ public interface NodeClient {
             Set<String> uids,
             Function<String, Optional<EarlyAdmission>> early,
             Credentials credentials);
+
+    /**
+     * @param nodes in the order of the set
+     * @param causes why nodes do not vote, by their names; most failures have no cause
+     */
+    record Inspection(List<Node> nodes, Map<String, FailureCause> causes) {}
 
     /**
      * What the operator logs in with.
@@ -89,7 +96,7 @@ public interface NodeClient {
         }
 
         @Override
-        public List<Node> inspect(RedisNodeSet set, Credentials credentials) {
+        public Inspection inspect(RedisNodeSet set, Credentials credentials) {
             return patience.whileOthersGoOn(() -> nodes.inspect(set, credentials));
         }
 

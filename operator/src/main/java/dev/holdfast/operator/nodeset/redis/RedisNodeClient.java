@@ -8,15 +8,18 @@ import dev.holdfast.crds.RedisNodeSetStatus.State;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.nodeset.redis.NodeClient.Credentials;
 import dev.holdfast.redlock.EarlyAdmission;
+import dev.holdfast.redlock.FailureCause;
 import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.redis.NodeSet;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.NodeSet.Security;
 import dev.holdfast.redlock.redis.NodeSetAdmin;
+import dev.holdfast.redlock.redis.NodeSetAdmin.Finding;
 import dev.holdfast.redlock.redis.NodeSetAdmin.UnusableNodeException;
 import dev.holdfast.redlock.redis.SharedNodes;
 import dev.holdfast.redlock.redis.SharedQuarantine;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -24,7 +27,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import java.util.stream.IntStream;
 
 /** Connects to Redis nodes with the code that sidecars use, so that the safety rules have only one implementation. */
 public final class RedisNodeClient implements NodeClient, AutoCloseable {
@@ -64,16 +66,22 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
     }
 
     @Override
-    public List<Node> inspect(RedisNodeSet set, Credentials credentials) {
+    public Inspection inspect(RedisNodeSet set, Credentials credentials) {
         List<String> addresses = NodeSetNames.addresses(set);
-        List<NodeStatus> seen = mistake(set, credentials)
+        List<Finding> seen = mistake(set, credentials)
                 .map(reason -> addresses.stream()
                         .map(address -> new NodeStatus(address, NodeStatus.State.UNREACHABLE, reason, 0))
+                        .map(status -> new Finding(status, Optional.empty()))
                         .toList())
                 .orElseGet(() -> NodeSetAdmin.inspect(nodeSet(set, credentials), resolver.of(set)));
-        return IntStream.range(0, seen.size())
-                .mapToObj(slot -> node(NodeSetNames.title(set, slot), addresses.get(slot), seen.get(slot)))
-                .toList();
+        List<Node> nodes = new ArrayList<>();
+        Map<String, FailureCause> causes = new HashMap<>();
+        for (int slot = 0; slot < seen.size(); slot++) {
+            String name = NodeSetNames.title(set, slot);
+            nodes.add(node(name, addresses.get(slot), seen.get(slot).status()));
+            seen.get(slot).cause().ifPresent(cause -> causes.put(name, cause));
+        }
+        return new Inspection(List.copyOf(nodes), Map.copyOf(causes));
     }
 
     /** A mistake in the configuration that makes every attempt fail. */

@@ -6,10 +6,13 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
 import dev.holdfast.operator.api.SecretStore;
+import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.nodeset.redis.RedisNodeClient;
+import dev.holdfast.redlock.FailureCause;
 import dev.holdfast.redlock.redis.RedisProcess;
 import io.fabric8.kubernetes.client.utils.Serialization;
 import java.io.IOException;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -57,7 +60,7 @@ class ExternalLoginTest {
     }
 
     private Node inspect(ExternalLogin login) {
-        return login.explain(nodes.inspect(set, login.credentials()).getFirst());
+        return login.explain(nodes.inspect(set, login.credentials())).getFirst();
     }
 
     /** A server that is new to the set is in quarantine, which only a user that has logged in can see. */
@@ -107,6 +110,8 @@ class ExternalLoginTest {
     void anotherFailureIsNotBlamedOnTheSecret() {
         Node silent = new Node("0", "a:6379", State.Unreachable, "no answer in time");
 
-        assertThat(new ExternalLogin("login", Optional.empty()).explain(silent)).isEqualTo(silent);
+        assertThat(new ExternalLogin("login", Optional.empty())
+                        .explain(new NodeClient.Inspection(List.of(silent), Map.of("0", FailureCause.TIMEOUT))))
+                .containsExactly(silent);
     }
 }

@@ -18,6 +18,7 @@ import dev.holdfast.operator.certificates.CertificateRenewal.Purpose;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.managed.ConfiguredRedis;
 import dev.holdfast.operator.nodeset.redis.NodeClient.Credentials;
+import dev.holdfast.redlock.FailureCause;
 import dev.holdfast.redlock.redis.ExternalServers;
 import dev.holdfast.redlock.redis.Functions;
 import dev.holdfast.redlock.redis.NodeSet.Endpoint;
@@ -139,7 +140,7 @@ class RedisNodeClientTest {
     }
 
     private static Node inspect(RedisNodeClient nodes, RedisNodeSet set, Credentials credentials) {
-        return nodes.inspect(set, credentials).getFirst();
+        return nodes.inspect(set, credentials).nodes().getFirst();
     }
 
     @ParameterizedTest
@@ -152,8 +153,10 @@ class RedisNodeClientTest {
             try (ConfiguredRedis node = new ConfiguredRedis(server, files(set, secrets));
                     RedisNodeClient nodes = reaching(node)) {
                 await().atMost(SOON)
-                        .untilAsserted(() -> assertThat(
-                                        nodes.inspect(set, operator).getFirst().state())
+                        .untilAsserted(() -> assertThat(nodes.inspect(set, operator)
+                                        .nodes()
+                                        .getFirst()
+                                        .state())
                                 .as(node.log())
                                 .isEqualTo(State.Quarantined));
 
@@ -203,13 +206,16 @@ class RedisNodeClientTest {
 
             nodes.watchQuarantine(set, Set.of(set.getMetadata().getUid()), _ -> Optional.empty(), Credentials.NONE);
             await().atMost(SOON)
-                    .untilAsserted(() -> assertThat(nodes.inspect(set, Credentials.NONE))
+                    .untilAsserted(() -> assertThat(
+                                    nodes.inspect(set, Credentials.NONE).nodes())
                             .allMatch(node -> node.state() == State.Voting));
             nodes.watchQuarantine(set, Set.of(), _ -> Optional.empty(), Credentials.NONE);
 
             servers.address(0)
                     .leadTo(servers.server(0).endpoint(), servers.newServer().endpoint());
-            Node several = inspect(nodes, set, Credentials.NONE);
+            NodeClient.Inspection found = nodes.inspect(set, Credentials.NONE);
+            Node several = found.nodes().getFirst();
+            assertThat(found.causes()).containsEntry(several.name(), FailureCause.SEVERAL_SERVERS);
             assertThat(several.state()).isEqualTo(State.Quarantined);
             assertThat(several.reason()).startsWith("its address leads to several servers");
         }
@@ -294,7 +300,7 @@ class RedisNodeClientTest {
             RedisNodeSet set =
                     set(Tls.Off, Optional.of(new External(List.of("localhost:" + odd.getLocalPort()), null, Tls.Off)));
 
-            Node node = nodes.inspect(set, Credentials.NONE).getFirst();
+            Node node = nodes.inspect(set, Credentials.NONE).nodes().getFirst();
 
             assertThat(node.state()).isEqualTo(State.Unreachable);
             assertThat(node.reason()).startsWith(reason);
@@ -342,16 +348,19 @@ class RedisNodeClientTest {
     void theReasonNamesABadSetting() {
         try (RedisNodeClient nodes = new RedisNodeClient()) {
             RedisNodeSet nowhere = set(Tls.Off, Optional.of(new External(List.of("no port"), null, Tls.Off)));
-            assertThat(nodes.inspect(nowhere, Credentials.NONE).getFirst().reason())
+            assertThat(nodes.inspect(nowhere, Credentials.NONE)
+                            .nodes()
+                            .getFirst()
+                            .reason())
                     .contains("no port");
 
             RedisNodeSet untrusted = set(Tls.On, Optional.of(new External(List.of("localhost:1"), "login", Tls.On)));
             Credentials login = SIDECAR;
-            Node first = nodes.inspect(untrusted, login).getFirst();
+            Node first = nodes.inspect(untrusted, login).nodes().getFirst();
             assertThat(first.reason()).contains("there is no ca.crt");
-            assertThat(nodes.inspect(untrusted, login).getFirst()).isEqualTo(first);
+            assertThat(nodes.inspect(untrusted, login).nodes().getFirst()).isEqualTo(first);
             Credentials large = new Credentials("", "", "x".repeat(300_000));
-            assertThat(nodes.inspect(untrusted, large).getFirst().reason())
+            assertThat(nodes.inspect(untrusted, large).nodes().getFirst().reason())
                     .startsWith("the credentials are larger than 256 KiB");
         }
     }
