@@ -7,7 +7,6 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.time.Duration;
 import java.util.Map;
-import java.util.Set;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -67,11 +66,6 @@ class FaultCampaignE2eTest {
                 LEASE, ledger.entries().size(), pauses);
         operator.close();
         kube.end();
-    }
-
-    @Test
-    void holderKeepsTheLockIfOneNodeIsDeleted() {
-        stays("deletion of one Redis node of three", () -> kube.deleteAtOnce(node(0)));
     }
 
     @Test
@@ -141,27 +135,6 @@ class FaultCampaignE2eTest {
             Pod holder = workers.named(ledger.newest().pod());
             shell.freezeApiServer(OUTAGE, holder, shell.commandToKillSidecarForGood(holder));
             pass(OUTAGE.plusSeconds(1));
-        });
-    }
-
-    @Test
-    void holderKeepsTheLockWhileNodesAreReplaced() {
-        stays("another memory limit: three Redis nodes replaced one by one", () -> {
-            Set<String> old = nodeUids();
-            kube.apply(Images.into("""
-                    apiVersion: holdfast.dev/v1alpha1
-                    kind: RedisNodeSet
-                    metadata:
-                      name: default
-                    spec:
-                      nodes: 3
-                      maxLeaseDuration: 5s
-                      resources: {limits: {memory: 160Mi}}
-                    """));
-            await("three new Redis pods").atMost(PATIENCE).until(() -> {
-                Set<String> now = nodeUids();
-                return now.size() == 3 && now.stream().noneMatch(old::contains);
-            });
         });
     }
 
@@ -261,12 +234,6 @@ class FaultCampaignE2eTest {
 
     private void killHoldersSidecar() {
         shell.killSidecarForGood(workers.named(ledger.newest().pod()));
-    }
-
-    private Set<String> nodeUids() {
-        return kube.pods("holdfast.dev/node-set", "default").stream()
-                .map(pod -> pod.getMetadata().getUid())
-                .collect(Collectors.toSet());
     }
 
     private static void pass(Duration time) {

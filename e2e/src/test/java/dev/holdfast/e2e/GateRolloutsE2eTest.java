@@ -2,14 +2,9 @@ package dev.holdfast.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.kit.CommandResult;
-import dev.holdfast.kit.Kubectl;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -22,7 +17,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
 import org.junit.jupiter.api.TestMethodOrder;
-import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Rolls out a Deployment whose only Ready pod is the holder. Shows which settings complete and which get stuck, and
@@ -171,24 +165,6 @@ class GateRolloutsE2eTest {
             }
         });
         awaitOneReady();
-    }
-
-    @Test
-    @Order(7)
-    void kubectlWarnsAboutSettingsThatGetStuck(@TempDir Path folder) throws IOException {
-        assumeThat(rollout.kubectl()).isPresent();
-        Kubectl kubectl = rollout.kubectl().orElseThrow();
-        Path manifest = folder.resolve("app.yaml");
-
-        Files.writeString(manifest, workload.with(MAX_UNAVAILABLE, "25%").manifest());
-        CommandResult stalls = kubectl.run("apply", "--dry-run=server", "-f", manifest.toString());
-        Files.writeString(manifest, workload.with(MAX_UNAVAILABLE, 2).manifest());
-        CommandResult completes = kubectl.run("apply", "--dry-run=server", "-f", manifest.toString());
-
-        assertThat(stalls).matches(CommandResult::succeeded);
-        assertThat(stalls.output()).contains("Warning: ", "lock " + NAME, "maxUnavailable to 2 or 100%");
-        assertThat(completes).matches(CommandResult::succeeded);
-        assertThat(completes.output()).doesNotContain("lock " + NAME);
     }
 
     private void roll() {

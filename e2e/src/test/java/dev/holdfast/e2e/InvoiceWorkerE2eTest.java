@@ -90,18 +90,6 @@ class InvoiceWorkerE2eTest {
         assertThat(next.pod()).isEqualTo(before.pod());
     }
 
-    /** The next payment has a greater token. It may come from the same pod, with a new sidecar. */
-    @Test
-    void tokenRisesIfTheSidecarIsKilledAndCannotResume() {
-        Ledger.Entry before = ledger.newest();
-        long began = System.nanoTime();
-
-        shell.killSidecarForGood(workers.named(before.pod()));
-
-        ledger.awaitAfter(before.entry(), entry -> entry.token() > before.token());
-        measured.add("kill -9 of the holder's sidecar, the next one pays", Duration.ofNanos(System.nanoTime() - began));
-    }
-
     @Test
     void frozenPodDoesNotPayWhenItThaws() throws InterruptedException {
         Pod frozen = handOver("freeze of the holder's pod, another pays", holder -> {

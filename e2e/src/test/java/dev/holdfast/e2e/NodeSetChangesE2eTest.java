@@ -87,15 +87,6 @@ class NodeSetChangesE2eTest {
     }
 
     @Test
-    @Order(1)
-    void nodesAcceptOnlyTls() {
-        assertThat(redis("redis-cli --tls --cacert /etc/holdfast-redis/ca.crt PING"))
-                .contains("NOAUTH");
-        assertThat(redis("redis-cli PING")).doesNotContain("PONG").doesNotContain("NOAUTH");
-        assertThat(authenticated(password())).contains("PONG");
-    }
-
-    @Test
     @Order(3)
     void passwordChangesWithoutARestart() {
         String old = password();

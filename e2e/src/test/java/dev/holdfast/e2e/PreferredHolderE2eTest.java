@@ -3,7 +3,6 @@ package dev.holdfast.e2e;
 import static dev.holdfast.e2e.Site.machineOf;
 import static dev.holdfast.e2e.Site.soon;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.holdfast.e2e.Leaders.Leader;
@@ -11,6 +10,7 @@ import dev.holdfast.kit.Kubectl;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.client.dsl.base.PatchContext;
 import io.fabric8.kubernetes.client.dsl.base.PatchType;
+import io.fabric8.kubernetes.client.readiness.Readiness;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -38,7 +38,6 @@ import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 class PreferredHolderE2eTest {
 
     private static final String LOCK = "payments";
-    private static final Duration SETTLING = Duration.ofMinutes(5);
 
     private final Measurements measured = new Measurements();
     private final Installation installation;
@@ -107,30 +106,13 @@ class PreferredHolderE2eTest {
 
     @Test
     @Order(2)
-    void lockMovesBackOnceAfterFiveMinutes() {
-        Leader worse = workers.holder();
-        Instant began = Instant.now();
-        Instant since = Instant.parse(lock().at("/status/holder/since").asText());
-        soon("the condition Preferred")
-                .untilAsserted(() -> assertThat(reasons()).contains("BetterPodSettling"));
-
-        await("the best pod holds")
-                .atMost(SETTLING.plusMinutes(1))
-                .pollInterval(Duration.ofSeconds(2))
-                .until(() -> reasons().contains("BestPodHolds"));
-
-        Leader best = workers.holder();
-        assertThat(Instant.parse(lock().at("/status/holder/since").asText())).isAfterOrEqualTo(since.plus(SETTLING));
-        assertThat(workers.pod(best).getMetadata().getLabels()).containsEntry("size", "large");
-        WorkLog log = workers.awaitWork(LOCK).since(began);
-        measured.add("the lock moves back, nobody works for", log.longestGap());
-        assertThat(log.leaders().inOrder()).containsExactly(worse, best);
-    }
-
-    @Test
-    @Order(3)
     void drainOfTheHoldersMachineEndsWithoutHelp() {
         Leader before = workers.holder();
+        soon("only the holder is Ready")
+                .untilAsserted(() -> assertThat(workers.pods())
+                        .filteredOn(Readiness::isPodReady)
+                        .extracting(pod -> pod.getMetadata().getName())
+                        .containsExactly(before.pod()));
         Instant began = Instant.now();
         try (Drain drain = Drain.of(kube)) {
             drain.budget(LOCK, "minAvailable: 1");

@@ -177,7 +177,7 @@ class RolloutWarningsTest {
         assertThat(awaitWarnings("Deployment", "crew-of-eight", "crew", "replicas: 8"))
                 .singleElement()
                 .asString()
-                .contains("waits for 6 of 8 pods to be Ready, and only 3 holders are; ", "maxUnavailable to 5");
+                .contains("waits for 6 of 8 pods to be Ready, and only 3 holders are; ", "maxUnavailable to 5 or 100%");
         assertThat(warnings(apply("Deployment", "crew", "crew", "replicas: 3"))).isEmpty();
         assertThat(warnings(apply("StatefulSet", "crew", "crew", "replicas: 3")))
                 .isEmpty();
