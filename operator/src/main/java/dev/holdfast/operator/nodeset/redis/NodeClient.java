@@ -60,6 +60,8 @@ public interface NodeClient {
             Credentials credentials);
 
     /**
+     * What the operator has found on the nodes of a set.
+     *
      * @param nodes in the order of the set
      * @param causes why nodes do not vote, by their names; most failures have no cause
      */
