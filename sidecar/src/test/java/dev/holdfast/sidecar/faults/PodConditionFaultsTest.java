@@ -110,7 +110,7 @@ class PodConditionFaultsTest {
     void restartedContainerReplacesTheOldCondition() throws Exception {
         long token = awaitHeld();
         awaitCondition(held(token));
-        sidecar.kill();
+        sidecar.close();
         try (TestPod.History history = pod.history("payments")) {
             sidecar = startSidecar();
             long next = awaitHeld();
@@ -193,7 +193,7 @@ class PodConditionFaultsTest {
     @Test
     void electionsDoNotNeedTheApiServer() throws Exception {
         awaitHeld();
-        sidecar.kill();
+        sidecar.close();
         apiServer.stop();
         sidecar = startSidecar();
         long token = awaitHeld();

@@ -76,10 +76,11 @@ class BrowserTest {
         if (System.getProperty("user.name").equals("root")) {
             command.add("--no-sandbox"); // Otherwise Chromium refuses to run as root.
         }
-        return new ProcessBuilder(command)
-                .redirectErrorStream(true)
-                .redirectOutput(ProcessBuilder.Redirect.DISCARD)
-                .start();
+        ProcessBuilder browser =
+                new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(ProcessBuilder.Redirect.DISCARD);
+        // A killed Chromium does not delete the folder of its socket.
+        browser.environment().put("TMPDIR", profile.toString());
+        return browser.start();
     }
 
     /** Kills its helpers too, because they write to the profile. */
