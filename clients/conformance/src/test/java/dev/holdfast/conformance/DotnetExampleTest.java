@@ -46,6 +46,7 @@ class DotnetExampleTest {
                         folder,
                         "cp '%s'/../examples/from-your-language/dotnet/*.cs* .; dotnet build -o out --disable-build-servers"
                                 .formatted(Driver.CLIENTS))
+                .env("TMPDIR", folder.toString()) // .NET does not delete its temporary files.
                 .output();
     }
 
@@ -66,6 +67,7 @@ class DotnetExampleTest {
     private void startWorker() throws IOException {
         Process process = CommandLine.of("dotnet", folder + "/out/Example.dll")
                 .errors(ProcessBuilder.Redirect.DISCARD)
+                .env("TMPDIR", folder.toString())
                 .env("HOLDFAST_URL", sidecar.base().toString())
                 .start();
         processes.add(process);

@@ -103,8 +103,8 @@ class InstallTest {
                 Arguments.of(NPM + "git+$git; node -e 'require(\"@holdfast-dev/client/testing\")'", "node $name.mjs"),
                 Arguments.of(NPM + "../repository/clients/node", "node $name.mjs"),
                 Arguments.of(
-                        "cp -r ../repository/examples/from-your-language/dotnet .; dotnet build dotnet -o out --disable-build-servers",
-                        "dotnet out/Example.dll"),
+                        "cp -r ../repository/examples/from-your-language/dotnet .; TMPDIR=$PWD dotnet build dotnet -o out --disable-build-servers",
+                        "env TMPDIR=$PWD dotnet out/Example.dll"),
                 Arguments.of(
                         "true", "'" + System.getProperty("java.home") + "/bin/java' -cp '" + jar + "' ${name^}.java"));
     }
