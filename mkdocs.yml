@@ -48,6 +48,8 @@ nav:
       - leader.md
       - traffic.md
       - keys.md
+      - scheduled-jobs.md
+      - plain-http.md
       - shards.md
       - Unchanged programs: run.md
       - jobs.md
