@@ -9,6 +9,7 @@ import dev.holdfast.sidecar.mutex.KeyLease;
 import dev.holdfast.sidecar.mutex.KeyLease.Ending;
 import dev.holdfast.sidecar.mutex.KeyLease.ReleaseResult;
 import dev.holdfast.sidecar.mutex.Leases;
+import dev.holdfast.sidecar.request.BadRequestException;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
@@ -39,7 +40,8 @@ final class LeaseRoutes {
                     Input.ofQuery(call);
                     answer(call, lease, json(lease));
                 }))
-                .delete("/v1/leases/:leaseId", onLease(LeaseRoutes::release))
+                .delete("/v1/leases/:leaseId", onLease((call, lease) -> release(call, lease, keepForInQuery(call))))
+                .post("/v1/leases/:leaseId/release", onLease(LeaseRoutes::releaseByPost))
                 .post("/v1/leases/:leaseId/renew", onLease(LeaseRoutes::renew));
     }
 
@@ -76,12 +78,31 @@ final class LeaseRoutes {
     }
 
     /**
+     * Releases a key for a client that cannot send DELETE, such as BusyBox's wget. It takes {@code keepFor} from the
+     * body, like the other POST calls, or from the query, like DELETE.
+     */
+    private static void releaseByPost(Call call, Grant lease) {
+        Optional<Duration> inQuery = keepForInQuery(call);
+        Optional<Duration> inBody = keepFor(Input.ofBody(call, "{\"keepFor\":\"5m\"}", "keepFor"));
+        if (inQuery.isPresent() && inBody.isPresent()) {
+            throw new BadRequestException("keepFor is in both the query and the body; give it once");
+        }
+        release(call, lease, inBody.or(() -> inQuery));
+    }
+
+    private static Optional<Duration> keepForInQuery(Call call) {
+        return keepFor(Input.ofQuery(call, "keepFor"));
+    }
+
+    private static Optional<Duration> keepFor(Input input) {
+        return input.duration("keepFor", SHORTEST_KEPT, KeyLease.LONGEST_KEPT);
+    }
+
+    /**
      * Answers when a quorum of nodes has confirmed the release, or cannot. From then on another holder can acquire the
      * key, unless the caller keeps it with {@code keepFor}.
      */
-    private static void release(Call call, Grant lease) {
-        Optional<Duration> keepFor =
-                Input.ofQuery(call, "keepFor").duration("keepFor", SHORTEST_KEPT, KeyLease.LONGEST_KEPT);
+    private static void release(Call call, Grant lease, Optional<Duration> keepFor) {
         call.when(
                 call.reportsKill() && lease instanceof KeyLease key ? key.releaseAfterKill() : lease.release(keepFor),
                 release -> {

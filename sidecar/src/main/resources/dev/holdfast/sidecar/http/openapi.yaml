@@ -695,7 +695,8 @@ paths:
         - name: keepFor
           in: query
           description: |
-            From 1s to 24h. No pod can acquire the key for this long after the release. Use it for a job that must not run again soon. Unlike a
+            From 1s to 24h. No pod can acquire the key for this long after the release. The time counts from the release and not from the start of the work, so it
+            can block the next run of a slow job. [Scheduled jobs](scheduled-jobs.md) avoid that with one key per due time. Unlike a
             lease, this time is measured by the clocks of the Redis nodes, and the operator copies it to Redis nodes that restart.
           schema: {$ref: "#/components/schemas/Duration"}
           example: 5m
@@ -706,6 +707,44 @@ paths:
         "403": {$ref: "#/components/responses/ForeignHost"}
         "404": {$ref: "#/components/responses/NoLeaseId"}
         "410": {$ref: "#/components/responses/Gone"}
+        "503": {$ref: "#/components/responses/NotKept"}
+  /v1/leases/{leaseId}/release:
+    parameters:
+      - $ref: "#/components/parameters/LeaseId"
+    post:
+      operationId: releaseLeaseByPost
+      tags: [leases]
+      summary: Release the key, with POST
+      description: |
+        This call does the same as `DELETE /v1/leases/{leaseId}`, for HTTP clients that send only GET and POST, such as BusyBox's `wget`.
+        Sidecars of 0.0.7 and older respond with 404.
+      parameters:
+        - name: keepFor
+          in: query
+          description: The same as the field of the body. Set at most one of them.
+          schema: {$ref: "#/components/schemas/Duration"}
+      requestBody:
+        required: false
+        description: At most 4096 bytes.
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                keepFor:
+                  description: From 1s to 24h. No pod can acquire the key for this long, counted from the release.
+                  $ref: "#/components/schemas/Duration"
+            example: {keepFor: 5m}
+      responses:
+        "204":
+          description: The key is released. The next waiter gets it within a round trip.
+        "400": {$ref: "#/components/responses/Mistake"}
+        "403": {$ref: "#/components/responses/ForeignHost"}
+        "404": {$ref: "#/components/responses/NoLeaseId"}
+        "410": {$ref: "#/components/responses/Gone"}
+        "413": {$ref: "#/components/responses/TooLarge"}
+        "415": {$ref: "#/components/responses/NotJson"}
         "503": {$ref: "#/components/responses/NotKept"}
   /v1/leases/{leaseId}/renew:
     parameters:

@@ -114,6 +114,7 @@ class OpenApiTest {
         keys();
         severalKeys();
         leases();
+        releaseByPost();
         dapr();
         sendForms();
         askAsAForeignHost();
@@ -239,6 +240,19 @@ class OpenApiTest {
         post(404, LEASE + "/renew", "/v1/leases/none/renew", "");
     }
 
+    private void release(int status, String leaseId, String body) throws Exception {
+        post(status, LEASE + "/release", "/v1/leases/" + leaseId + "/release", body);
+    }
+
+    private void releaseByPost() throws Exception {
+        String id = pods.take(pods.portOfA, "x", "{}").getString("leaseId");
+        release(400, id, "{\"x\":1}");
+        release(413, id, "x".repeat(5000));
+        release(204, id, "");
+        release(410, id, "");
+        release(404, "none", "");
+    }
+
     private void dapr() throws Exception {
         get(200, "/v1.0/metadata", "/v1.0/metadata", pods.portOfA);
         get(204, "/v1.0/healthz/outbound", "/v1.0/healthz/outbound", pods.portOfA);
@@ -257,6 +271,7 @@ class OpenApiTest {
                 LOCK + "/acquire",
                 KEY + "/acquire",
                 LEASE + "/renew",
+                LEASE + "/release",
                 DAPR + "lock/{lock}",
                 DAPR + "unlock/{lock}")) {
             String lock = path.endsWith("resign") ? "payments" : "orders";
@@ -408,12 +423,15 @@ class OpenApiTest {
 
     private void loseTheQuorum() throws Exception {
         String id = pods.take(pods.portOfA, "x", "{\"leaseDuration\":\"2s\"}").getString("leaseId");
+        String other =
+                pods.take(pods.portOfA, "y", "{\"leaseDuration\":\"2s\"}").getString("leaseId");
         pods.cluster.server(0).kill();
         pods.cluster.server(1).kill();
         HttpResponse<String> renewal = pods.post(pods.portOfA, "/v1/leases/" + id + "/renew", "");
         check("POST " + LEASE + "/renew", 200, renewal);
         assertThat(new JsonObject(renewal.body()).getBoolean("renewed")).isFalse();
         check("DELETE " + LEASE, 503, pods.delete(pods.portOfA, "/v1/leases/" + id + "?keepFor=1s"));
+        release(503, other, "{\"keepFor\":\"1s\"}");
         while (pods.get(pods.portOfA, "/v1/locks/payments/held").statusCode() != 503) {
             Thread.sleep(10);
         }
