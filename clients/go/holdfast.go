@@ -22,6 +22,8 @@ var (
 	// is longer. The work has not run.
 	ErrUnavailable = errors.New("holdfast: the sidecar is unavailable")
 	// ErrNested means that the caller already runs work under this key, leadership or lock of shards.
+	// A goroutine that the work does not wait for can wait for the same key, with a context from outside the work.
+	// [context.WithoutCancel] is not enough, because it keeps the values that name the work's keys.
 	ErrNested = errors.New("holdfast: the lock is not reentrant")
 	// ErrRefused means that the call is wrong, for example because the pod has no such lock. A retry does not help.
 	ErrRefused = errors.New("holdfast: the call was refused")

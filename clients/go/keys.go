@@ -34,12 +34,16 @@ type Option func(*keyRequest)
 // Wait sets how long to wait while another caller holds a key. Without it, [Client.WithKey] waits only until that
 // holder shows that it lives, for a third of its lease at most, and takes the key if that holder releases it or has
 // crashed. [Client.TryWithKey] does not wait for a holder that lives.
+//
+// If the context has a deadline, choose a wait that leaves time for the work, such as half of the time until the
+// deadline. Otherwise the calls for a busy key get it just before their deadline, and the client logs one warning.
+// A duration of zero or less is the same as no Wait.
 func Wait(duration time.Duration) Option {
 	return func(r *keyRequest) { r.longest = duration }
 }
 
 // KeepFor lets no caller get the key for a while after work that has returned nil, from one second to 24 hours.
-// It is only for one key.
+// It is only for one key. The time counts from the release, so see [Client.Once] before you use it for a scheduled job.
 func KeepFor(duration time.Duration) Option {
 	return func(r *keyRequest) { r.keepFor = &duration }
 }
@@ -47,10 +51,14 @@ func KeepFor(duration time.Duration) Option {
 // Once runs work once, even if many processes call it for the same key, and reports whether this call has run it.
 // Without an error, the work is done. If the process that does it crashes or fails, one of the waiting processes does it.
 //
-// The work counts as done for keepFor, from one second to 24 hours. That must be longer than the difference between the
-// callers' schedules, and shorter than the time until the next run. The work can run again if a process crashes just
-// after it, or if most Redis nodes restart without storage. If it must never run twice, record that it is done in the
-// same transaction as its results. The errors are those of [Client.WithKey], without [ErrHeld].
+// The work counts as done for keepFor, from one second to 24 hours. That time counts from the release, not from the
+// start, so a scheduled job with a fixed key skips its next run when its duration plus keepFor exceeds its period.
+// Give each due time its own key, such as "report-2030-01-31T03:00:00Z", and a keepFor that outlasts the latest call
+// for that key. Runs with different keys can overlap; docs/scheduled-jobs.md shows how to prevent that.
+//
+// The work can run again if a process crashes just after it, or if most Redis nodes restart without storage. If it must
+// never run twice, record that it is done in the same transaction as its results. The errors are those of
+// [Client.WithKey], without [ErrHeld].
 func (c *Client) Once(ctx context.Context, lock, key string, keepFor time.Duration, work func(context.Context, Lease) error) (hasRun bool, err error) {
 	for ; ; sleep(ctx, 2*retryDelay, nil) {
 		err := c.WithKey(ctx, lock, key, func(ctx context.Context, lease Lease) error {
@@ -75,6 +83,7 @@ var errKept = fmt.Errorf("%w", ErrHeld) // Its last holder has released it with 
 // It does not skip a job that runs elsewhere; [Client.Once] does.
 // It returns the error of the work, the cause of ctx, or one of this package's errors.
 // Pass the work's context to inner calls, so that a call for the same key returns [ErrNested].
+// Begin and commit transactions inside the work, because one that began earlier commits after the release.
 func (c *Client) WithKey(ctx context.Context, lock, key string, work func(context.Context, Lease) error, options ...Option) error {
 	name, err := keyName(key)
 	if err != nil {
@@ -127,7 +136,7 @@ type holder struct{ url string }
 func (c *Client) hold(ctx context.Context, lock string, names []string, k keyRequest, options []Option, work func(context.Context, *term, response) error) error {
 	for _, name := range names {
 		if outer, ok := ctx.Value(heldKey{c.url, lock, name}).(*term); ok && outer.validFor() > 0 {
-			return fmt.Errorf("%w: the caller holds %s/%s; pass its lease to the inner work", ErrNested, lock, name)
+			return fmt.Errorf("%w: the caller holds %s/%s; pass its lease to the inner work, or, for a goroutine that the work does not wait for, pass a Wait and a context from outside the work", ErrNested, lock, name)
 		}
 	}
 	for _, option := range options {
@@ -151,6 +160,7 @@ func (c *Client) hold(ctx context.Context, lock string, names []string, k keyReq
 	q := queueOf(c.url)
 	o := q.acquire(ctx, k, acquire)
 	if o.err != nil {
+		q.warnOfWaitUntilDeadline(ctx, k, o)
 		return o.err
 	}
 	defer q.free(k.size())
@@ -170,7 +180,9 @@ func (c *Client) hold(ctx context.Context, lock string, names []string, k keyReq
 		}
 	}
 	err := t.result(work(ctx, t, r))
-	if err == nil && k.keepFor != nil {
+	if err != nil {
+		q.warnOfWaitUntilDeadline(ctx, k, o)
+	} else if k.keepFor != nil {
 		deletion.path += fmt.Sprintf("?keepFor=%dms", k.keepFor.Milliseconds())
 	}
 	return err

@@ -34,6 +34,8 @@ const forever = time.Duration(math.MaxInt64)
 type queue struct {
 	asking atomic.Int32 // calls that have room, and no outcome yet
 
+	deadlineWarning sync.Once
+
 	mu               sync.Mutex
 	lines            map[lineID]*line
 	used             int // keys that are held or requested
@@ -66,8 +68,9 @@ type line struct {
 
 	// The mutex of the queue guards these fields.
 	calls            int
-	extra, closed    int     // places that it has taken, and that it may still take
-	refusal, failure outcome // the latest ones
+	extra, closed    int           // places that it has taken, and that it may still take
+	refusal, failure outcome       // the latest ones
+	grantedAt        time.Duration // when a call last got the key
 }
 
 type outcome struct {
@@ -75,12 +78,14 @@ type outcome struct {
 	response response
 	err      error
 	at       time.Duration
+
+	wasGranted bool // This call, or another one of this process, got the key while this call waited.
 }
 
 type sender func(context.Context, keyRequest) (*term, response, error)
 
 // acquire sends the call when it is due. After a success, the caller must free its keys.
-func (q *queue) acquire(ctx context.Context, k keyRequest, send sender) outcome {
+func (q *queue) acquire(ctx context.Context, k keyRequest, send sender) (result outcome) {
 	call := func() (o outcome) {
 		if o.err = q.reserve(ctx, k); o.err == nil {
 			if o.term, o.response, o.err = q.ask(ctx, k, send); o.err != nil {
@@ -96,6 +101,7 @@ func (q *queue) acquire(ctx context.Context, k keyRequest, send sender) outcome 
 	// All calls for the key keep this line, so that its refusal outlasts the call that got it.
 	expired := q.join(lineID{"expired", k.path, fmt.Sprintf("%q", k.Keys), k.isNested}, callsPerKey)
 	defer q.leave(expired)
+	defer func() { result = q.trackGrants(expired, k, result) }()
 	if o, hasOutcome := q.wait(ctx, k, call); hasOutcome {
 		return o
 	}
@@ -198,6 +204,17 @@ func (q *queue) latest(l *line) (refusal, failure outcome) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return l.refusal, l.failure
+}
+
+// trackGrants records a grant in the line, and returns the outcome with its time and wasGranted.
+func (q *queue) trackGrants(l *line, k keyRequest, o outcome) outcome {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if o.at = clock.Now(); o.err == nil {
+		l.grantedAt = o.at
+	}
+	o.wasGranted = l.grantedAt > k.begun
+	return o
 }
 
 // record ignores a cancelled call, whose cause may be the error of any other call.

@@ -18,7 +18,12 @@ export class UnavailableError extends HoldfastError {
   override name = "UnavailableError";
 }
 
-/** The caller already runs work under this key, leadership or lock of shards. */
+/**
+ * The caller already runs work under this key, leadership or lock of shards.
+ *
+ * Listeners, timers and promises inherit the keys of the work that triggers them. If the work does not await such a
+ * function, wrap it outside the work with `AsyncResource.bind`, so that it can wait for the same key.
+ */
 export class NestedError extends HoldfastError {
   override name = "NestedError";
 }

@@ -30,6 +30,8 @@ export class Holdfast {
    * Runs work while this process holds a key of a lock of mode Mutex, and returns its result. It does not skip a job
    * that runs elsewhere; `once` does. Rejects with the error of the work, a `HeldError`, a `LeaseLostError` or an
    * `UnavailableError`.
+   *
+   * Begin and commit transactions inside the work, because one that began earlier commits after the release.
    */
   async withKey<T>(lock: string, key: Key, ...rest: Arguments<KeyOptions, Work<Lease, T>>): Promise<T> {
     const [options, work] = split("withKey", ["waitMs", "ifAvailable", "keepForMs", "signal"], rest);
@@ -57,6 +59,10 @@ export class Holdfast {
   /**
    * Runs work once, even if many processes call this for the same key, and returns whether this call has run it. It
    * resolves when the work is done. If the process that does it crashes or fails, one of the waiting processes does it.
+   *
+   * `keepForMs` counts from the release, not from the start, so a scheduled job with a fixed key skips its next run when
+   * its duration plus `keepForMs` exceeds its period. Give each due time its own key, such as
+   * `report-2030-01-31T03:00:00Z`. Runs with different keys can overlap; docs/scheduled-jobs.md shows how to prevent that.
    *
    * The work can run again if a process crashes just after it, or if most Redis nodes restart without storage. If it must
    * never run twice, record that it is done in the same transaction as its results.

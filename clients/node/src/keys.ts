@@ -111,7 +111,12 @@ export class KeyCall {
   async #enqueue(options: KeyOptions): Promise<Acquired> {
     const outer = outerKeys();
     const nested = this.#ids.find((id) => outer.some(({ ids }) => ids.includes(id)));
-    if (nested) throw new NestedError(`the caller holds ${nested}; pass its lease to the inner work`);
+    if (nested) {
+      throw new NestedError(
+        `the caller holds ${nested}; pass its lease to the inner work, or, if the work does not await this call, as with an ` +
+          "event listener, give it a waitMs and wrap its function outside the work with AsyncResource.bind of node:async_hooks",
+      );
+    }
     this.#begun = now();
     this.#isNested = outer.length > 0;
     this.#skipsWait = false;

@@ -44,6 +44,9 @@ export interface KeyOptions extends Options {
   /**
    * How long to wait while another caller holds a key. Without it, `withKey` waits only until that holder shows that it
    * lives, for a third of its lease at most, and takes the key if that holder releases it or has crashed.
+   *
+   * If `signal` has a timeout, choose a wait that leaves time for the work. Otherwise the calls for a busy key get it
+   * just before they abort.
    */
   waitMs?: number | undefined;
   /**
@@ -53,14 +56,17 @@ export interface KeyOptions extends Options {
    * one lease and the lock's `lockDelay`, and gets the key.
    */
   ifAvailable?: boolean | undefined;
-  /** Only for one key. No caller gets it for this long after work that has succeeded, from one second to 24 hours. */
+  /**
+   * Only for one key. No caller gets it for this long after work that has succeeded, from one second to 24 hours. The
+   * time counts from the release, so see `once` before you use it for a scheduled job.
+   */
   keepForMs?: number | undefined;
 }
 
 export interface OnceOptions extends Options {
   /**
-   * How long the work counts as done, from one second to 24 hours. This must be longer than the difference between the
-   * callers' schedules, and shorter than the time until the next run.
+   * How long the work counts as done, from one second to 24 hours. It counts from the release, and must outlast the
+   * latest call for the same key.
    */
   keepForMs: number;
 }

@@ -1,10 +1,11 @@
 // What is special to Node, on the package as applications load it.
 import assert from "node:assert/strict";
-import { getEventListeners, once } from "node:events";
+import { AsyncResource } from "node:async_hooks";
+import { EventEmitter, getEventListeners, once } from "node:events";
 import { createRequire } from "node:module";
 import { after, test } from "node:test";
 import { setTimeout } from "node:timers/promises";
-import { HeldError, HoldfastError, LeaseLostError } from "@holdfast-dev/client";
+import { HeldError, HoldfastError, LeaseLostError, NestedError } from "@holdfast-dev/client";
 import { InMemoryLocks } from "@holdfast-dev/client/testing";
 
 const locks = new InMemoryLocks();
@@ -39,6 +40,22 @@ test("wrong calls say what to do, and hold nothing", async () => {
   for (const call of calls) await assert.rejects(call, (error) => error instanceof HoldfastError && /; (use|pass) /.test(error.message));
 
   assert.equal(await client.withKey("orders", "a", () => "free"), "free");
+});
+
+test("a listener that is bound outside the work gets the key after that work", async () => {
+  const orders = new EventEmitter();
+  const calls = [];
+  const listener = () => calls.push(client.withKey("orders", "paid", { waitMs: 30_000 }, ({ fencingToken }) => fencingToken));
+  orders.on("paid", listener);
+  orders.on("paid", AsyncResource.bind(listener));
+
+  const token = await client.withKey("orders", "paid", async ({ fencingToken }) => {
+    orders.emit("paid");
+    await assert.rejects(calls[0], (error) => error instanceof NestedError && error.message.includes("AsyncResource.bind"));
+    return fencingToken;
+  });
+
+  assert.ok((await calls[1]) > token);
 });
 
 test("an unknown option gets one warning", async (t) => {

@@ -49,7 +49,10 @@ class Client:
         up to one lease and the lock's ``lockDelay``, and gets the key.
 
         With ``keep_for``, from one second to 24 hours, no caller gets the key for that long after a block that has
-        succeeded.
+        succeeded. The time counts from the release, so see ``once`` before you use it for a scheduled job.
+
+        Begin and commit transactions inside the block, because one that began earlier commits after the release. The
+        client logs one warning if it releases a key inside an ``atomic`` block of Django.
         """
         name = key_name(key)
         call = KeyCall(self._sidecar, lock, name, wait, keep_for, blocking)
@@ -71,8 +74,13 @@ class Client:
         """Runs work once, even if many processes call this for the same key, and returns whether this call has run it.
 
         It returns when the work is done. If the process that does it crashes or fails, one of the waiting processes
-        does it. The work counts as done for ``keep_for``, from one second to 24 hours. That must be longer than the
-        difference between the callers' schedules, and shorter than the time until the next run.
+        does it.
+
+        The work counts as done for ``keep_for``, from one second to 24 hours. That time counts from the release, not
+        from the start, so a scheduled job with a fixed key skips its next run when its duration plus ``keep_for``
+        exceeds its period. Give each due time its own key, such as ``report-2030-01-31T03:00:00Z``, and a ``keep_for``
+        that outlasts the latest call for that key. Runs with different keys can overlap; docs/scheduled-jobs.md shows
+        how to prevent that.
 
         The work can run again if a process crashes just after it, or if most Redis nodes restart without storage. If it
         must never run twice, record that it is done in the same transaction as its results.

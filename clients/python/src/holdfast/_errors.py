@@ -15,7 +15,11 @@ class UnavailableError(HoldfastError):
 
 
 class NestedError(HoldfastError):
-    """The caller already runs work under this key, leadership or lock of shards."""
+    """The caller already runs work under this key, leadership or lock of shards.
+
+    A task inherits the keys of the block that starts it. If the block does not wait for the task, start the task with
+    ``context=contextvars.Context()``, so that it can wait for the same key.
+    """
 
 
 class ClosedError(HoldfastError):

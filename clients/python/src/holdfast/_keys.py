@@ -7,6 +7,7 @@ from typing import Self
 from urllib.parse import quote
 
 from ._clock import Duration, now, to_seconds
+from ._django import warn_of_open_transaction
 from ._errors import HeldError, HoldfastError, NestedError, UnavailableError
 from ._queue import Line, Outcome, Ticket, overloaded, queue_of
 from ._sidecar import PING_TIMEOUT, RETRY_DELAY, TIMEOUT, Json, Request, Response, Sidecar, lock_path
@@ -71,12 +72,18 @@ class KeyCall:
         if self._term and not self._term.is_over:
             self._term.finish_blocking(has_failed=True)
         self._queue.free(self._ticket)
+        if self._term:
+            warn_of_open_transaction(self._name)
 
     async def acquire(self) -> Term:
         outer = [(key, term) for key, term in _outer.get() if term.is_held()]
         for key, _ in outer:
             if key in self._ids:
-                raise NestedError(f"the caller holds {key}; pass its lease to the inner work")
+                raise NestedError(
+                    f"the caller holds {key}; pass its lease to the inner work, or, if the block does not wait for this"
+                    " call, give it a wait and start it in an empty context: asyncio.create_task(...,"
+                    " context=contextvars.Context()), or contextvars.Context().run(...) in a thread"
+                )
         self._begun, self._is_nested = now(), bool(outer)
         try:
             term = self._term = await (self._enqueue() if self._blocking else self._call())

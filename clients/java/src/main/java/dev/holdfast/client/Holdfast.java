@@ -82,6 +82,8 @@ public final class Holdfast implements AutoCloseable {
      * Runs work while this process holds a key, and releases the key afterwards. The client renews the key until the
      * work ends. If the key is lost, the client interrupts the thread before another process can hold the key.
      *
+     * <p>Begin and commit transactions inside the work, because one that began earlier commits after the release.
+     *
      * @param lock a DistributedLock of mode Mutex, which this pod names
      * @param key any text that is not empty, such as the id of an order. If it is too long for the sidecar, the client
      *     uses {@code sha256:} and the SHA-256 of its UTF-8 bytes in hex.
@@ -215,14 +217,18 @@ public final class Holdfast implements AutoCloseable {
      * Runs work once, even if many processes call this for the same key. Returns when this process or another one has
      * done the work. If the process that does it crashes or fails, one of the waiting processes does it.
      *
+     * <p>{@code keepFor} counts from the release, not from the start, so a scheduled job with a fixed key skips its next
+     * run when its duration plus {@code keepFor} exceeds its period. Give each due time its own key. Runs with different
+     * keys can overlap; docs/scheduled-jobs.md shows how to prevent that.
+     *
      * <p>The work can run again if a process crashes between the end of the work and the return of this method, or if a
      * majority of Redis nodes without storage restarts within {@code keepFor}. If work must never run twice, record
      * that it is done in the same transaction as its results.
      *
      * @param lock a DistributedLock of mode Mutex, which this pod names
-     * @param key the name of the work, such as {@code migrate-v42} or {@code nightly}
-     * @param keepFor how long the work counts as done, from one second to 24 hours. This must be longer than the
-     *     difference between the callers' schedules, and shorter than the time until the next run.
+     * @param key the name of the work, such as {@code migrate-v42} or {@code report-2030-01-31T03:00:00Z}
+     * @param keepFor how long the work counts as done, from one second to 24 hours. It must outlast the latest call
+     *     for the same key.
      * @return whether this call has run the work
      * @throws LeaseLostException if the key was lost before the work had ended
      * @throws HoldfastException if the sidecar refused, or did not answer

@@ -251,7 +251,8 @@ public final class Lease implements AutoCloseable {
 
     /**
      * Releases a key, but lets no process acquire it for a while. Use this for work that must not run again soon. For a
-     * leadership, {@code keepFor} has no effect.
+     * leadership, {@code keepFor} has no effect. The time counts from the release, so see {@link Holdfast#once} before
+     * you use it for a scheduled job.
      *
      * @param keepFor from one second to 24 hours, or zero. Redis nodes without storage forget it if all restart at once.
      * @return whether the sidecar has confirmed the release

@@ -1,0 +1,31 @@
+package holdfast
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/holdfast-dev/holdfast/clients/go/internal/clock"
+)
+
+// warnOfWaitUntilDeadline logs one warning for each sidecar if a failed call has spent over three quarters of its
+// timeout in the queue for a busy key. Calls get a key in order, so under overload each of them gets it too late to
+// finish, and almost none succeeds.
+//
+// It ignores timeouts that a shorter wait would not prevent: those of slow work, and those of calls during which this
+// process never got the key, as in an outage or behind one slow holder.
+func (q *queue) warnOfWaitUntilDeadline(ctx context.Context, k keyRequest, o outcome) {
+	deadline, hasDeadline := ctx.Deadline()
+	if !hasDeadline || !errors.Is(ctx.Err(), context.DeadlineExceeded) || !o.wasGranted || k.keepFor != nil {
+		return
+	}
+	timeout := clock.Now() - k.begun + time.Until(deadline)
+	limit := timeout / 4 * 3
+	if timeout > 0 && o.at-k.begun > limit && (k.longest > limit || k.watches()) {
+		q.deadlineWarning.Do(func() {
+			slog.Warn("calls time out because they wait for a busy key until just before their context's deadline; pass a Wait that leaves time for the work, such as half of the time until the deadline",
+				"lock", k.name, "wait", k.longest, "timeout", timeout.Round(time.Millisecond))
+		})
+	}
+}
