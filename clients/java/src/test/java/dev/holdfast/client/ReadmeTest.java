@@ -32,7 +32,8 @@ class ReadmeTest {
 
             public class Program {
                 interface Bank { void pay(String order, long token); }
-                interface Database { void migrate(); }
+                interface Database { void inTransaction(Runnable work); }
+                interface Prices { void refresh(long token); }
                 interface Reports { void write(long token); }
                 interface Outbox { void sendAll(int shard, int of, long token); }
                 static int written;
@@ -57,10 +58,12 @@ class ReadmeTest {
 
                 public static void main(String[] args) throws Exception {
                     Bank bank = (order, token) -> System.out.println("paid " + order);
-                    Database database = () -> System.out.println("migrated");
+                    Database database = Runnable::run;
+                    Prices prices = token -> System.out.println("refreshed");
+                    java.time.Instant due = java.time.Instant.EPOCH;
                     Reports reports = token -> {
                         System.out.println("report " + ++written);
-                        if (written == 2) throw new IllegalStateException("enough");
+                        if (written == 3) throw new IllegalStateException("enough");
                     };
                     try {
                         first();
@@ -114,10 +117,10 @@ class ReadmeTest {
             assertThat(output.lines())
                     .containsExactly(
                             "paid order-7",
-                            "paid order-8",
-                            "migrated",
+                            "refreshed",
                             "report 1",
                             "report 2",
+                            "report 3",
                             "this process no longer leads reports, because its work has thrown"
                                     + " java.lang.IllegalStateException: enough",
                             "enough",
