@@ -1,11 +1,9 @@
+import concurrent.futures
 import contextlib
-import itertools
 import os
-import pathlib
 import re
 import shutil
 import signal
-import socket
 import subprocess
 import time
 import urllib.error
@@ -13,8 +11,11 @@ import urllib.request
 from typing import NamedTuple
 
 import pytest
+from harness import ROOT, Trial
+from harness.sidecars import sidecars
+from harness.toolchains import Toolchains
 
-ROOT = pathlib.Path(__file__).parents[3]
+CONCURRENT_TRIALS = int(os.environ.get("SAMPLES_AT_ONCE", 12))
 
 
 class Step(NamedTuple):
@@ -28,9 +29,9 @@ class Step(NamedTuple):
 class Pods:
     """Runs programs beside the sidecars of pods 0 and 1, and judges them by what work.py prints."""
 
-    def __init__(self, folder):
+    def __init__(self, folder, urls):
         self.folder = shutil.copytree(ROOT / "examples/recipes", folder, dirs_exist_ok=True)
-        self.urls = os.environ["HOLDFAST_URLS"].split()
+        self.urls = urls
         self.processes = []
 
     def start(self, pod, *command, **variables):
@@ -65,17 +66,6 @@ class Pods:
             time.sleep(0.02)
         return result
 
-    def next_step(self, pod=None):
-        """Returns as soon as a report has begun."""
-        now = time.time()
-        return self.wait_for(lambda: [s for s in self.steps("reports") if s.start > now and pod in (None, s.pod)])[0]
-
-    def assert_one_at_a_time(self, name):
-        steps = self.steps(name)
-        assert len(steps) > 1
-        for earlier, later in itertools.pairwise(steps):
-            assert earlier.stop and earlier.stop <= later.start and earlier.token <= later.token, steps
-
     def post(self, url):
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         with opener.open(url, b"", timeout=30) as response:
@@ -85,21 +75,10 @@ class Pods:
         with contextlib.suppress(urllib.error.HTTPError):  # It does not lead.
             self.post(f"{self.urls[pod]}/v1/locks/reports/resign")
 
-    def wait_for_server(self, port):
-        def is_listening():
-            with socket.socket() as probe:
-                return probe.connect_ex(("127.0.0.1", port)) == 0
-
-        self.wait_for(is_listening)
-
-    def free_port(self):
-        with socket.create_server(("127.0.0.1", 0)) as server:
-            return server.getsockname()[1]
-
 
 @pytest.fixture
-def pods(tmp_path):
-    pods = Pods(tmp_path)
+def pods(tmp_path, urls):
+    pods = Pods(tmp_path, urls)
     yield pods
     for process in pods.processes:
         with contextlib.suppress(ProcessLookupError):
@@ -108,21 +87,50 @@ def pods(tmp_path):
 
 
 @pytest.fixture(scope="session")
-def node_modules(tmp_path_factory):
-    """Has the client as a package, beside Jest and node-cron."""
-    folder = tmp_path_factory.mktemp("node")
-    (folder / "package.json").write_text("{}")
-    client = ROOT / "clients/node"
-    subprocess.run([client / "build"], check=True)
-    packages = [client, client / "node_modules/node-cron", "jest@29.7.0"]
-    options = ["--install-links", "--ignore-scripts", "--no-audit", "--no-fund"]
-    subprocess.run(["npm", "install", *options, *packages], cwd=folder, check=True)
-    return folder / "node_modules"
+def toolchains(tmp_path_factory):
+    return Toolchains(tmp_path_factory.mktemp("toolchains"))
 
 
 @pytest.fixture(scope="session")
-def holdfast_run(tmp_path_factory):
-    binary = tmp_path_factory.mktemp("run") / "holdfast-run"
-    command = ["go", "build", "-C", ROOT / "clients/go/cmd/holdfast-run", "-o", binary]
-    subprocess.run(command, env=os.environ | {"CGO_ENABLED": "0"}, check=True)
-    return binary
+def node_modules(toolchains):
+    return toolchains.node_modules(["jest@29.7.0"])
+
+
+@pytest.fixture(scope="session")
+def trials(request):
+    """A trial for each selected test that has the parameters `row` and `scenario`, by the test's id."""
+    tests = [test for test in request.session.items if "outcome" in test.fixturenames]
+    return {
+        test.nodeid: Trial(test.callspec.params["row"], test.callspec.params["scenario"], number)
+        for number, test in enumerate(tests)
+    }
+
+
+@pytest.fixture(scope="session")
+def urls(tmp_path_factory, trials):
+    """The sidecars of two pods, with the locks of all trials and those of the fixture `pods`."""
+    locks = {"reports": {"mode": "Leader", "leaseDuration": "5s"}, "orders": {"mode": "Mutex", "leaseDuration": "5s"}}
+    for trial in trials.values():
+        locks |= trial.lock_specs()
+    with sidecars(tmp_path_factory.mktemp("sidecars"), locks) as urls:
+        yield urls
+
+
+@pytest.fixture(scope="session")
+def outcomes(tmp_path_factory, trials, urls, toolchains):
+    """Runs the trials concurrently, because they mostly wait."""
+    pool = concurrent.futures.ThreadPoolExecutor(CONCURRENT_TRIALS)
+    yield {
+        test: pool.submit(trial.run, tmp_path_factory.mktemp("trial"), urls, toolchains)
+        for test, trial in trials.items()
+    }
+    pool.shutdown(wait=False, cancel_futures=True)
+    for trial in trials.values():
+        trial.abort()
+    pool.shutdown()
+
+
+@pytest.fixture
+def outcome(request, outcomes):
+    """The future of this test's trial."""
+    return outcomes[request.node.nodeid]
