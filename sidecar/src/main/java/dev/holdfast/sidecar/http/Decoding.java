@@ -63,7 +63,8 @@ final class Decoding {
     }
 
     /**
-     * The fields of a JSON object; none if the body is empty or blank.
+     * The fields of a JSON object; none if the body is empty, blank or {@code null}. A Go client from OpenAPI Generator
+     * sends {@code null} when its caller sets no optional body.
      *
      * @param example a valid body, for the message
      */
@@ -73,7 +74,9 @@ final class Decoding {
         }
         String text = text(body).replace("\uFEFF", "").strip();
         try {
-            return text.isEmpty() ? new JsonObject() : BadRequestException.ifRefused(body::toJsonObject);
+            return text.isEmpty() || text.equals("null")
+                    ? new JsonObject()
+                    : BadRequestException.ifRefused(body::toJsonObject);
         } catch (DecodeException | ClassCastException e) {
             // A shell may have removed the quotes, which the caller sees only here.
             String shown = text.codePointCount(0, text.length()) > SHOWN

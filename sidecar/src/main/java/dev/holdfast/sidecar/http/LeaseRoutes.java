@@ -124,7 +124,10 @@ final class LeaseRoutes {
                 .leaseDuration(LeaseTiming.LONGEST);
         call.when(
                 lease.renew(leaseDuration),
-                renewal -> answer(call, lease, json(lease).put("renewed", renewal instanceof Renewal.Renewed)));
+                renewal -> answer(
+                        call,
+                        lease,
+                        withMaxHold(json(lease), lease).put("renewed", renewal instanceof Renewal.Renewed)));
     }
 
     private static void answer(Call call, Grant lease, JsonObject state) {
@@ -157,6 +160,14 @@ final class LeaseRoutes {
                 yield json.put("fencingTokens", tokens);
             }
         };
+    }
+
+    /** Adds the {@code maxHold} of a single key, so that a client that reacquires the key can keep to that limit. */
+    static JsonObject withMaxHold(JsonObject json, Grant lease) {
+        if (lease instanceof KeyLease key) {
+            key.maxHold().ifPresent(limit -> json.put("maxHoldMs", limit.toMillis()));
+        }
+        return json;
     }
 
     private static JsonObject json(KeyLease lease, Duration validFor) {

@@ -255,6 +255,7 @@ final class MutexRoutes {
         JsonObject json = LeaseRoutes.withTokens(new JsonObject().put("leaseId", lease.id()), lease)
                 .put("validForMs", validFor.toMillis())
                 .put("waitedMs", waited / 1_000_000);
+        LeaseRoutes.withMaxHold(json, lease);
         if (lease instanceof KeyLease key) {
             key.slot().ifPresent(slot -> json.put("slot", slot));
             if (call.isFromSupervisor()) {

@@ -57,6 +57,7 @@ public final class KeyLease implements Grant {
     private final Optional<KeyNote.Group> group;
     private final Lease lease;
     private final Supplier<Duration> longestLease;
+    private volatile Optional<Duration> maxHold;
     private final Instant since;
     private final Environment environment;
     private final Leases leases;
@@ -81,6 +82,7 @@ public final class KeyLease implements Grant {
     /** @param note of a new key, or as an earlier process saved it */
     KeyLease(Lock lock, Supplier<Duration> longestLease, Key key, KeyNote note, Lease lease, Leases leases) {
         this.longestLease = longestLease;
+        this.maxHold = lock.maxHold();
         this.id = note.id();
         this.lock = lock.name();
         this.isOneOfSeveral = lock.holders() > 1;
@@ -166,6 +168,11 @@ public final class KeyLease implements Grant {
         usedAt = environment.now();
         Duration own = untilDeadline();
         return ending == null ? lease.promise(own.compareTo(atMost) < 0 ? own : atMost) : Duration.ZERO;
+    }
+
+    /** The lock's current {@code maxHold}; empty if it has none. */
+    public Optional<Duration> maxHold() {
+        return maxHold;
     }
 
     /** Empty unless the key was acquired together with others. */
@@ -406,6 +413,7 @@ public final class KeyLease implements Grant {
 
     /** Applies the changed settings of the lock. */
     void change(Lock now) {
+        maxHold = now.maxHold();
         lease.limit(now.maxHold());
         if (lease.slot() >= now.holders()) {
             handOver(Ending.FEWER_HOLDERS);

@@ -49,7 +49,9 @@ info:
 
     ## Requests and responses
 
-    In a request, you may also write a boolean as `True`, `TRUE` or `1`, and a whole number as `7.0` or `"7"`.
+    In a request, you may also write a boolean as `True`, `TRUE` or `1`, and a whole number as `7.0` or `"7"`. The body `null` counts as no body.
+    Read every integer into 64 bits, because fencing tokens need more than 32. They are below 2^53, so a double holds them exactly.
+    Ignore fields of a response that you do not know, because a newer sidecar may add some.
 
     A copy of a pod that `kubectl debug` has made takes no lock. Its sidecar responds to each call about a lock, a key or a lease with status 503, and
     the response explains why.
@@ -87,7 +89,9 @@ tags:
 
       Sidecars of 0.0.5 and older respond to these calls with 404. Each worker must then use the calls of its own lock.
   - name: keys
-    description: These calls acquire the keys of a lock of mode Mutex. Each key has one holder at a time.
+    description: |
+      These calls acquire the keys of a lock of mode Mutex. Each key has one holder at a time. Start with [the guide](plain-http.md). It uses
+      `POST /v1/locks/{lock}/acquire`, which takes keys in the body, so they need no URL encoding.
   - name: leases
     description: These calls read, renew and release the keys that you hold. Each lease has the id that `acquire` returned.
   - name: drop-ins
@@ -127,6 +131,7 @@ paths:
       parameters:
         - $ref: "#/components/parameters/Worker"
         - $ref: "#/components/parameters/Tokens"
+        # These parameters have no `default`, because generated clients would send it to locks of every mode.
         - name: until
           in: query
           description: With `held`, the sidecar responds as soon as this pod holds the lock, or when `timeout` has passed. Only for mode Leader. A worker gets its response at once.
@@ -134,19 +139,19 @@ paths:
           example: held
         - name: timeout
           in: query
-          description: From 1ms to 5m. Only with `until`.
-          schema: {$ref: "#/components/schemas/Duration", default: 30s}
+          description: From 1ms to 5m, and 30s by default. Only with `until`.
+          schema: {$ref: "#/components/schemas/Duration"}
           example: 30s
         - name: finished
           in: query
           description: |
-            Only for mode Shards. With true, you say that you are working on no shard at the moment. Shards that must move to another pod are then released at once, so `leaving` is empty. Send
+            Only for mode Shards, and false by default. With true, you say that you are working on no shard at the moment. Shards that must move to another pod are then released at once, so `leaving` is empty. Send
             true only if one loop does all the work of this pod.
-          schema: {type: boolean, default: false}
+          schema: {type: boolean}
         - name: more
           in: query
-          description: Only for mode Shards. With false, this pod gets no further shard, until you poll without this parameter.
-          schema: {type: boolean, default: true}
+          description: Only for mode Shards, and true by default. With false, this pod gets no further shard, until you poll without this parameter.
+          schema: {type: boolean}
       responses:
         "200":
           description: The state at the instant of the response.
@@ -334,10 +339,12 @@ paths:
               properties:
                 shard:
                   type: integer
+                  format: int64
                   description: Only for mode Shards, together with `fencingToken`. The shard to release.
                   minimum: 0
                 fencingToken:
                   type: integer
+                  format: int64
                   description: The token under which this pod has stopped its work.
                   minimum: 1
                   exclusiveMaximum: 9007199254740992
@@ -424,7 +431,7 @@ paths:
                     properties:
                       lock: {type: string}
                       worker: {type: string, pattern: "^[A-Za-z0-9_-]{1,64}$"}
-                      fencingToken: {type: integer}
+                      fencingToken: {type: integer, format: int64}
                       ended: {type: boolean}
             example: {polls: [{lock: payments, worker: a1}]}
       responses:
@@ -536,7 +543,7 @@ paths:
           content:
             application/problem+json:
               schema:
-                oneOf:
+                anyOf:
                   - $ref: "#/components/schemas/KeyHeld"
                   - $ref: "#/components/schemas/Problem"
         "413": {$ref: "#/components/responses/TooLarge"}
@@ -562,6 +569,8 @@ paths:
 
         The data of each event is a Lease as JSON, computed when the event is written. The sidecar writes a comment line at least every 5 seconds. If the
         stream ends without `lost`, you have lost the key all the same.
+
+        Do not use this call with an HTTP client that repeats a GET or buffers a stream, as [those of Ruby and PHP do](plain-http.md#why-not-hold).
       parameters:
         - name: wait
           in: query
@@ -588,7 +597,7 @@ paths:
     post:
       operationId: acquireKeys
       tags: [keys]
-      summary: Acquire several keys, or none
+      summary: Acquire one or several keys, all or none
       description: |
         The sidecar acquires the keys in a fixed order, so two such calls never deadlock. While a call waits for one key, it blocks the keys that it has already acquired.
         The lock must have `holders: 1`.
@@ -647,7 +656,7 @@ paths:
           content:
             application/problem+json:
               schema:
-                oneOf:
+                anyOf:
                   - $ref: "#/components/schemas/KeyHeld"
                   - $ref: "#/components/schemas/Problem"
         "413": {$ref: "#/components/responses/TooLarge"}
@@ -850,7 +859,7 @@ paths:
               properties:
                 resourceId: {type: string}
                 lockOwner: {type: string}
-                expiryInSeconds: {type: integer, minimum: 1, description: At most the lock's `maxHold`.}
+                expiryInSeconds: {type: integer, format: int64, minimum: 1, description: At most the lock's `maxHold`.}
             example: {resourceId: my_file_name, lockOwner: random_id_abc123, expiryInSeconds: 60}
       responses:
         "200":
@@ -859,7 +868,7 @@ paths:
             application/json:
               schema:
                 type: object
-                additionalProperties: false
+                additionalProperties: true
                 required: [success]
                 properties:
                   success: {type: boolean}
@@ -901,10 +910,10 @@ paths:
             application/json:
               schema:
                 type: object
-                additionalProperties: false
+                additionalProperties: true
                 required: [status]
                 properties:
-                  status: {type: integer, enum: [0, 1, 2, 3]}
+                  status: {type: integer, format: int64, enum: [0, 1, 2, 3]}
         "400": {$ref: "#/components/responses/DaprMistake"}
         "403": {$ref: "#/components/responses/ForeignHost"}
         "413": {$ref: "#/components/responses/TooLarge"}
@@ -921,7 +930,7 @@ paths:
             application/json:
               schema:
                 type: object
-                additionalProperties: false
+                additionalProperties: true
                 required: [id, components, extended]
                 properties:
                   id: {type: string, description: The pod.}
@@ -929,14 +938,14 @@ paths:
                     type: array
                     items:
                       type: object
-                      additionalProperties: false
+                      additionalProperties: true
                       required: [name, type, version, capabilities]
                       properties:
                         name: {type: string}
                         type: {type: string}
                         version: {type: string}
                         capabilities: {type: array, items: {type: string}}
-                  extended: {type: object, additionalProperties: false}
+                  extended: {type: object, additionalProperties: true}
         "403": {$ref: "#/components/responses/ForeignHost"}
   /v1.0/healthz/outbound:
     get:
@@ -980,7 +989,8 @@ components:
       in: path
       required: true
       description: |
-        Any text in UTF-8, encoded as in a URL (a slash is %2F). The whole request line must fit into 4096 bytes. The sidecar replaces a key of more than 256 characters
+        Any text in UTF-8, percent-encoded as a path segment (a slash is %2F, and a space is %20). A plus sign stays a plus sign, so form encoding,
+        such as PHP's `urlencode`, names another key. Send a key that comes from data [in the body](plain-http.md) instead. The whole request line must fit into 4096 bytes. The sidecar replaces a key of more than 256 characters
         with `sha256:` and the SHA-256 of the key's bytes in hex. In that count, a space, `%`, `#` and each byte outside printable ASCII count as three characters.
         Keys are compared byte by byte, so
         letter case matters, and `ä` differs from `a` with a combining mark. Avoid the keys `.` and `..`, because HTTP clients remove them from a path.
@@ -1113,7 +1123,7 @@ components:
       examples: [250ms, 1.5s, 10s, 1m30s, PT10S]
     LockState:
       type: object
-      additionalProperties: false
+      additionalProperties: true
       required: [lock, mode, state, held, fencingToken, validForMs, holder, quorum]
       properties:
         lock: {type: string}
@@ -1130,11 +1140,13 @@ components:
           description: Whether this pod holds the lock, or for a worker, whether that worker does. A lock of mode Mutex is never held itself, only its keys are.
         fencingToken:
           type: [integer, "null"]
+          format: int64
           description: Larger than that of any earlier holder. null if this pod does not hold the lock.
           minimum: 1
           exclusiveMaximum: 9007199254740992
         validForMs:
           type: integer
+          format: int64
           description: How long no other pod can hold the lock, or your slot of it, unless you resign or your pod ends first. At most 10000, and 0 if this pod does not hold the lock.
           minimum: 0
         handingOver:
@@ -1149,18 +1161,22 @@ components:
         quorum: {$ref: "#/components/schemas/Quorum"}
         waitedMs:
           type: integer
+          format: int64
           minimum: 0
           description: Only with `until`. How long this call has waited. Your deadline is your clock reading before the call, plus `waitedMs`, plus `validForMs`.
         pollAfterMs:
           type: integer
+          format: int64
           minimum: 0
           description: Only in the response to a worker's poll. When to poll again, at most 3400. A holder is told to poll just after the next renewal.
         leaseDurationMs:
           type: integer
+          format: int64
           minimum: 1
           description: Only in the response to a worker's poll. The lock's `leaseDuration`. Sidecars of 0.0.6 and older leave it out.
         handOverTimeoutMs:
           type: integer
+          format: int64
           minimum: 1
           description: Only in the response to a worker's poll. How long a hand-over waits for work that is still stopping. Sidecars of 0.0.6 and older leave it out, and wait for 30 s.
         unhealthy:
@@ -1168,7 +1184,7 @@ components:
           description: Only for `holdfast-run`. Says that its program has failed `appHealth`, or has not passed it yet.
     Standby:
       type: object
-      additionalProperties: false
+      additionalProperties: true
       required: [hasStandby]
       properties:
         hasStandby:
@@ -1176,7 +1192,7 @@ components:
           description: true if this pod holds the lock, and a pod with the [priority](leader.md#which-standby-takes-over) `works` or `degraded` waits for it.
     Polls:
       type: object
-      additionalProperties: false
+      additionalProperties: true
       required: [polls]
       properties:
         polls:
@@ -1189,21 +1205,21 @@ components:
     Poll:
       type: object
       description: The fields of LockState that a worker needs. Only a worker that leads gets `fencingToken` and `validForMs`.
-      additionalProperties: false
+      additionalProperties: true
       required: [mode, pollAfterMs]
       properties:
         mode: {type: string, enum: [Leader]}
-        pollAfterMs: {type: integer, minimum: 0}
-        leaseDurationMs: {type: integer, minimum: 1}
-        handOverTimeoutMs: {type: integer, minimum: 1}
-        fencingToken: {type: integer, minimum: 1}
-        validForMs: {type: integer, minimum: 0}
+        pollAfterMs: {type: integer, format: int64, minimum: 0}
+        leaseDurationMs: {type: integer, format: int64, minimum: 1}
+        handOverTimeoutMs: {type: integer, format: int64, minimum: 1}
+        fencingToken: {type: integer, format: int64, minimum: 1}
+        validForMs: {type: integer, format: int64, minimum: 0}
         handingOver: {type: boolean}
         slot: {$ref: "#/components/schemas/Slot"}
     ShardState:
       type: object
       description: The state of a lock of mode [Shards](shards.md).
-      additionalProperties: false
+      additionalProperties: true
       required: [lock, mode, state, held, of, validForMs, shards, leaving, quorum]
       properties:
         lock: {type: string}
@@ -1220,10 +1236,12 @@ components:
           description: Always false, so that a program which expects a Leader lock does not take this pod for the leader.
         of:
           type: integer
+          format: int64
           minimum: 2
           description: How many shards the lock has. Divide your work by this number, and not by a constant.
         validForMs:
           type: integer
+          format: int64
           minimum: 0
           description: The least `validForMs` of `shards` and `leaving`, so one deadline is enough. 0 if both are empty.
         shards:
@@ -1237,28 +1255,33 @@ components:
         quorum: {$ref: "#/components/schemas/Quorum"}
         shard:
           type: integer
+          format: int64
           minimum: 0
           description: Only in the event `at-risk`. The shard that is at risk.
         pollAfterMs:
           type: integer
+          format: int64
           minimum: 0
           description: Only in the response to a worker's poll. When to poll again, at most 3400.
     Shard:
       type: object
-      additionalProperties: false
+      additionalProperties: true
       required: [shard, fencingToken, validForMs, shardSelector]
       properties:
         shard:
           type: integer
+          format: int64
           minimum: 0
           description: From 0 to `of` - 1.
         fencingToken:
           type: integer
+          format: int64
           description: Larger than that of any earlier owner of this shard. Tokens of two shards are not comparable.
           minimum: 1
           exclusiveMaximum: 9007199254740992
         validForMs:
           type: integer
+          format: int64
           minimum: 0
           description: How long no other pod can own this shard, unless you give it up or your pod ends first. At most 10000.
         shardSelector:
@@ -1268,7 +1291,7 @@ components:
             all shards cover each object exactly once.
     Here:
       type: object
-      additionalProperties: false
+      additionalProperties: true
       required: [lock, here, holder]
       properties:
         lock: {type: string}
@@ -1285,13 +1308,14 @@ components:
           description: null if no pod holds the lock, or if too few Redis nodes vote.
     Slot:
       type: integer
+      format: int64
       minimum: 0
       description: |
         Which of several holders you are, from 0 to `holders` - 1. Absent if the lock has one holder. Other pods hold other slots at
         the same time. Tokens of two slots are not comparable.
     Holder:
       type: object
-      additionalProperties: false
+      additionalProperties: true
       required: [pod, since]
       properties:
         pod: {type: string}
@@ -1303,15 +1327,15 @@ components:
           format: date-time
     Quorum:
       type: object
-      additionalProperties: false
+      additionalProperties: true
       required: [nodes, reachable, needed]
       properties:
-        nodes: {type: integer, minimum: 1}
-        reachable: {type: integer, minimum: 0}
-        needed: {type: integer, minimum: 1}
+        nodes: {type: integer, format: int64, minimum: 1}
+        reachable: {type: integer, format: int64, minimum: 0}
+        needed: {type: integer, format: int64, minimum: 1}
     AcquiredKey:
       type: object
-      additionalProperties: false
+      additionalProperties: true
       required: [leaseId, fencingToken, validForMs, waitedMs]
       properties:
         leaseId:
@@ -1320,35 +1344,43 @@ components:
           description: The id to renew and release the key. Keep it secret.
         fencingToken:
           type: integer
+          format: int64
           description: Larger than that of any earlier holder of this key.
           minimum: 1
           exclusiveMaximum: 9007199254740992
         validForMs:
           type: integer
+          format: int64
           minimum: 0
           description: How long no other caller can hold the key, or your slot of it. Your deadline is your clock reading before the call, plus `waitedMs`, plus this.
         waitedMs:
           type: integer
+          format: int64
           minimum: 0
           description: How long this call has waited.
         slot: {$ref: "#/components/schemas/Slot"}
+        maxHoldMs:
+          type: integer
+          format: int64
+          description: The lock's `maxHold`. Absent if the lock has none. Sidecars of 0.0.7 and older leave it out.
     AcquiredKeys:
       type: object
-      additionalProperties: false
+      additionalProperties: true
       required: [leaseId, fencingTokens, validForMs, waitedMs]
       properties:
         leaseId: {type: string}
         fencingTokens:
           type: object
-          additionalProperties: {type: integer}
+          additionalProperties: {type: integer, format: int64}
           description: The token of each key. A long key has its `sha256:` name here. Tokens of two keys are not comparable.
         validForMs:
           type: integer
+          format: int64
           description: The shortest validity of all keys.
-        waitedMs: {type: integer}
+        waitedMs: {type: integer, format: int64}
     KeyState:
       type: object
-      additionalProperties: false
+      additionalProperties: true
       required: [lock, key, held, holder, fencingToken, keptForMs]
       properties:
         lock: {type: string}
@@ -1362,11 +1394,13 @@ components:
             - type: "null"
         fencingToken:
           type: [integer, "null"]
+          format: int64
           description: The holder's token. null without a holder, or if the token is not known for certain.
           minimum: 1
           exclusiveMaximum: 9007199254740992
         keptForMs:
           type: integer
+          format: int64
           minimum: 0
           description: How long no pod can acquire the key, because its last holder released it with `keepFor`.
         slots:
@@ -1375,7 +1409,7 @@ components:
           description: Each slot, if several may hold the key. Otherwise absent.
     KeySlot:
       type: object
-      additionalProperties: false
+      additionalProperties: true
       required: [held, holder, fencingToken, keptForMs]
       properties:
         held: {type: boolean}
@@ -1385,12 +1419,13 @@ components:
             - type: "null"
         fencingToken:
           type: [integer, "null"]
+          format: int64
           minimum: 1
           exclusiveMaximum: 9007199254740992
-        keptForMs: {type: integer, minimum: 0}
+        keptForMs: {type: integer, format: int64, minimum: 0}
     Lease:
       type: object
-      additionalProperties: false
+      additionalProperties: true
       required: [leaseId, lock, key, held, fencingToken, validForMs, autoRenew, since]
       properties:
         leaseId: {type: string}
@@ -1399,23 +1434,24 @@ components:
         held: {type: boolean}
         fencingToken:
           type: [integer, "null"]
+          format: int64
           minimum: 1
           exclusiveMaximum: 9007199254740992
-        validForMs: {type: integer, minimum: 0}
+        validForMs: {type: integer, format: int64, minimum: 0}
         autoRenew: {type: boolean}
         since: {type: string, format: date-time}
         slot: {$ref: "#/components/schemas/Slot"}
         reason: {$ref: "#/components/schemas/Ending"}
     LeaseOfKeys:
       type: object
-      additionalProperties: false
+      additionalProperties: true
       required: [leaseId, lock, held, fencingTokens, validForMs, autoRenew, since]
       properties:
         leaseId: {type: string}
         lock: {type: string}
         held: {type: boolean}
-        fencingTokens: {type: object, additionalProperties: {type: integer}}
-        validForMs: {type: integer, minimum: 0}
+        fencingTokens: {type: object, additionalProperties: {type: integer, format: int64}}
+        validForMs: {type: integer, format: int64, minimum: 0}
         autoRenew: {type: boolean}
         since: {type: string, format: date-time}
         renewed:
@@ -1423,7 +1459,7 @@ components:
           description: Only after a renewal.
     HeldKeys:
       type: object
-      additionalProperties: false
+      additionalProperties: true
       required: [leases]
       properties:
         leases:
@@ -1431,32 +1467,38 @@ components:
           items: {$ref: "#/components/schemas/HeldKey"}
     HeldKey:
       type: object
-      additionalProperties: false
+      additionalProperties: true
       required: [lock, key, fencingToken, validForMs, since]
       properties:
         lock: {type: string}
         key: {type: string}
-        fencingToken: {type: integer}
+        fencingToken: {type: integer, format: int64}
         validForMs:
           type: integer
+          format: int64
           minimum: 0
           description: How long the lease lasts without a renewal. A hand-over may end it sooner.
         since: {type: string, format: date-time}
         slot: {$ref: "#/components/schemas/Slot"}
     RenewedLease:
       type: object
-      additionalProperties: false
+      additionalProperties: true
       required: [leaseId, lock, key, held, fencingToken, validForMs, autoRenew, since, renewed]
       properties:
         leaseId: {type: string}
         lock: {type: string}
         key: {type: string}
         held: {type: boolean}
-        fencingToken: {type: integer}
-        validForMs: {type: integer, minimum: 0}
+        fencingToken: {type: integer, format: int64}
+        validForMs: {type: integer, format: int64, minimum: 0}
         autoRenew: {type: boolean}
         since: {type: string, format: date-time}
+        slot: {$ref: "#/components/schemas/Slot"}
         renewed: {type: boolean}
+        maxHoldMs:
+          type: integer
+          format: int64
+          description: The lock's `maxHold`. Absent if the lock has none. Sidecars of 0.0.7 and older leave it out.
     Ending:
       type: string
       enum: [released, expired, lost, max-hold, fewer-holders, abandoned, stopped, restarted]
@@ -1465,7 +1507,7 @@ components:
         `restarted`: the sidecar restarted, and either the key belonged to a stream, or you did not use its `leaseId` in time.
     LeaderName:
       type: object
-      additionalProperties: false
+      additionalProperties: true
       required: [name, last_update]
       properties:
         name:
@@ -1478,12 +1520,12 @@ components:
     Problem:
       type: object
       description: RFC 9457.
-      additionalProperties: false
+      additionalProperties: true
       required: [type, title, status, detail]
       properties:
         type: {type: string}
         title: {type: string}
-        status: {type: integer}
+        status: {type: integer, format: int64}
         detail: {type: string, description: For people. Its words may change.}
         code:
           type: string
@@ -1493,22 +1535,22 @@ components:
             `LockHasShards`: the call is not for locks of mode Shards.
     Gone:
       type: object
-      additionalProperties: false
+      additionalProperties: true
       required: [type, title, status, detail]
       properties:
         type: {type: string}
         title: {type: string}
-        status: {type: integer}
+        status: {type: integer, format: int64}
         detail: {type: string}
         reason: {$ref: "#/components/schemas/Ending"}
     KeyHeld:
       type: object
-      additionalProperties: false
+      additionalProperties: true
       required: [type, title, status, detail, holder, retryAfterMs]
       properties:
         type: {type: string}
         title: {type: string}
-        status: {type: integer}
+        status: {type: integer, format: int64}
         detail: {type: string}
         holder:
           oneOf:
@@ -1519,20 +1561,22 @@ components:
           description: The key that was refused. Present only if the request named several keys.
         retryAfterMs:
           type: integer
+          format: int64
           minimum: 1
           description: How long the key stays held if the holder vanishes now.
         keptForMs:
           type: integer
+          format: int64
           minimum: 0
           description: Only if the last holder released the key with `keepFor`. How long no pod can acquire it.
     DaprProblem:
       type: object
-      additionalProperties: false
+      additionalProperties: true
       required: [type, title, status, detail, errorCode, message]
       properties:
         type: {type: string}
         title: {type: string}
-        status: {type: integer}
+        status: {type: integer, format: int64}
         detail: {type: string}
         errorCode: {type: string, enum: [ERR_LOCK_STORE_NOT_FOUND, ERR_MALFORMED_REQUEST, ERR_TRY_LOCK]}
         message: {type: string}

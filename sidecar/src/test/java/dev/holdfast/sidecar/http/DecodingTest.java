@@ -76,13 +76,13 @@ class DecodingTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"", "\r\n", "\uFEFF"})
-    void blankBodyHasNoFields(String body) {
+    @ValueSource(strings = {"", "\r\n", "\uFEFF", "null\n"})
+    void blankOrNullBodyHasNoFields(String body) {
         assertThat(object(body.getBytes(UTF_8)).getMap()).isEmpty();
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"'{wait:5s}'", "wait=5s", "{\"wait\":\"5s\",}", "{“wait”:“5s”}", "null", "[]", "{}{}"})
+    @ValueSource(strings = {"'{wait:5s}'", "wait=5s", "{\"wait\":\"5s\",}", "{“wait”:“5s”}", "nil", "[]", "{}{}"})
     void errorShowsTheBodyAsItArrived(String body) {
         assertThatThrownBy(() -> object(body.getBytes(UTF_8)))
                 .hasMessage("the body is not a JSON object, but " + body + "; send for example {}");

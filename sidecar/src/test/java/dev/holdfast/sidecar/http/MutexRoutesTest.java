@@ -274,6 +274,21 @@ class MutexRoutesTest extends TwoPods {
     }
 
     @Test
+    void acquisitionAndRenewalReportMaxHold() throws Exception {
+        JsonObject unbounded = pods.take(pods.portOfA, "unlimited", "");
+        assertThat(unbounded.fieldNames()).doesNotContain("maxHoldMs");
+        pods.delete(pods.portOfA, lease(unbounded));
+
+        JsonObject taken = pods.take(pods.portOfA, "bounded", "limited", "");
+        JsonObject renewed = new JsonObject(
+                pods.post(pods.portOfA, lease(taken) + "/renew", "").body());
+        pods.delete(pods.portOfA, lease(taken));
+
+        assertThat(taken.getLong("maxHoldMs")).isEqualTo(ApiFixture.MAX_HOLD.toMillis());
+        assertThat(renewed.getLong("maxHoldMs")).isEqualTo(ApiFixture.MAX_HOLD.toMillis());
+    }
+
+    @Test
     void keyIsReleasedAfterMaxHold() throws Exception {
         JsonObject taken = pods.take(pods.portOfA, "bounded", "hoarded", "{\"autoRenew\":true}");
         JsonObject next = pods.take(pods.portOfB, "bounded", "hoarded", "{\"wait\":\"30s\"}");

@@ -68,6 +68,17 @@ class OpenApiTest {
         assertThat(api.version()).startsWith("3.1");
     }
 
+    /** Without a format, generated clients use 32 bits, which fencing tokens exceed. */
+    @Test
+    void everyIntegerHas64Bits() {
+        assertThat(api.integerFormats())
+                .containsKeys(
+                        "/components/schemas/AcquiredKey/properties/fencingToken",
+                        "/components/schemas/AcquiredKeys/properties/fencingTokens/additionalProperties",
+                        "/components/schemas/LockState/properties/fencingToken")
+                .allSatisfy((where, format) -> assertThat(format).as(where).isEqualTo("int64"));
+    }
+
     @Test
     void realAnswersMatchTheDescription() throws Exception {
         pods.leadByA();
@@ -156,6 +167,7 @@ class OpenApiTest {
         get(404, KEY, "/v1/locks/payments/keys/x", pods.portOfA);
         get(200, LOCK, "/v1/locks/orders", pods.portOfA);
         severalHoldAKey();
+        holdAKeyWithMaxHold();
         acquire(400, "{\"wait\":\"6m\"}");
         hold(400, "?wait=soon");
         acquire(413, "x".repeat(5000));
@@ -199,10 +211,19 @@ class OpenApiTest {
         get(200, KEY, shared, pods.portOfA);
         post(201, KEY + "/acquire", shared + "/acquire", "");
         post(409, KEY + "/acquire", shared + "/acquire", "");
-        get(200, LEASE, "/v1/leases/" + pods.held().orElseThrow().id(), pods.portOfA);
+        String lease = "/v1/leases/" + pods.held().orElseThrow().id();
+        get(200, LEASE, lease, pods.portOfA);
+        post(200, LEASE + "/renew", lease + "/renew", "");
         while (pods.held().isPresent()) {
             pods.delete(pods.portOfA, "/v1/leases/" + pods.held().orElseThrow().id());
         }
+    }
+
+    private void holdAKeyWithMaxHold() throws Exception {
+        post(201, KEY + "/acquire", "/v1/locks/bounded/keys/x/acquire", "");
+        String id = pods.held().orElseThrow().id();
+        post(200, LEASE + "/renew", "/v1/leases/" + id + "/renew", "");
+        delete(204, id);
     }
 
     private void acquireAll(int status, String body) throws Exception {

@@ -204,8 +204,9 @@ final class HttpApiPage {
             String name = nameOf(schema);
             return "[" + name + "](#" + name.toLowerCase(Locale.ROOT) + ")";
         }
-        if (schema.containsKey("oneOf")) {
-            return objects(schema.getJsonArray("oneOf")).stream()
+        JsonArray alternatives = schema.getJsonArray("oneOf", schema.getJsonArray("anyOf"));
+        if (alternatives != null) {
+            return objects(alternatives).stream()
                     .map(HttpApiPage::type)
                     .reduce((one, other) -> one + " or " + other)
                     .orElseThrow();

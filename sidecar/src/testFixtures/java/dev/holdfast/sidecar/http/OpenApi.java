@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
 import org.yaml.snakeyaml.Yaml;
@@ -25,6 +26,7 @@ final class OpenApi {
     private static final Set<String> KNOWN = Set.of(
             "$ref",
             "additionalProperties",
+            "anyOf",
             "description",
             "enum",
             "examples",
@@ -72,6 +74,27 @@ final class OpenApi {
         return answers;
     }
 
+    /** The format of each integer anywhere in the description, by its path. It is empty if the schema has none. */
+    Map<String, String> integerFormats() {
+        Map<String, String> formats = new TreeMap<>();
+        collectIntegerFormats(document, "", formats);
+        return formats;
+    }
+
+    private static void collectIntegerFormats(Object node, String where, Map<String, String> formats) {
+        if (node instanceof JsonObject object) {
+            Object type = object.getValue("type");
+            if ("integer".equals(type) || (type instanceof JsonArray several && several.contains("integer"))) {
+                formats.put(where, object.getString("format", ""));
+            }
+            object.forEach(field -> collectIntegerFormats(field.getValue(), where + "/" + field.getKey(), formats));
+        } else if (node instanceof JsonArray array) {
+            for (int i = 0; i < array.size(); i++) {
+                collectIntegerFormats(array.getValue(i), where + "/" + i, formats);
+            }
+        }
+    }
+
     private JsonObject operation(String call) {
         String method = call.substring(0, call.indexOf(' '));
         return document.getJsonObject("paths")
@@ -117,15 +140,16 @@ final class OpenApi {
     private void check(Object value, JsonObject reference, String where, List<String> mistakes) {
         JsonObject schema = resolve(reference);
         assertThat(KNOWN).as(where).containsAll(schema.fieldNames());
-        if (schema.containsKey("oneOf")) {
-            long fitting = schema.getJsonArray("oneOf").stream()
+        JsonArray alternatives = schema.getJsonArray("oneOf", schema.getJsonArray("anyOf"));
+        if (alternatives != null) {
+            long fitting = alternatives.stream()
                     .filter(each -> {
                         List<String> found = new ArrayList<>();
                         check(value, (JsonObject) each, where, found);
                         return found.isEmpty();
                     })
                     .count();
-            require(fitting == 1, where + " fits " + fitting + " of oneOf", mistakes);
+            require(fitting == 1, where + " fits " + fitting + " alternatives", mistakes);
             return;
         }
         Object type = schema.getValue("type");
@@ -164,7 +188,9 @@ final class OpenApi {
             return;
         }
         JsonObject properties = schema.getJsonObject("properties");
-        assertThat(schema.getBoolean("additionalProperties")).as(where).isFalse();
+        assertThat(schema.getBoolean("additionalProperties"))
+                .as("%s allows further fields, or else generated clients refuse those of a newer sidecar", where)
+                .isTrue();
         Set<String> required = new TreeSet<>();
         schema.getJsonArray("required", new JsonArray()).forEach(name -> required.add((String) name));
         require(object.fieldNames().containsAll(required), where + " lacks one of " + required, mistakes);
