@@ -53,7 +53,7 @@ func (e elector) campaign(process, ctx context.Context, t *term, stopRunnables f
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	defer withdraw()
-	watching.Go(func() {
+	spawn(&watching, func() {
 		e.api.awaitOutage(ctx, t.leading.begun)
 		withdraw()
 	})
@@ -110,4 +110,13 @@ func stopsInTime(stopped <-chan struct{}, lease holdfast.Lease) bool {
 		}
 	}
 	return false
+}
+
+// spawn runs f in a goroutine of the group. It replaces WaitGroup.Go, which Go 1.24 lacks.
+func spawn(group *sync.WaitGroup, f func()) {
+	group.Add(1)
+	go func() {
+		defer group.Done()
+		f()
+	}()
 }

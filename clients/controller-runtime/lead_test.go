@@ -77,6 +77,8 @@ func replicaOf(t *testing.T, locks *holdfasttest.Locks) *replica {
 	r.api = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		if r.isCutOff.Load() && request.URL.Path != "/version" {
 			w.WriteHeader(r.failure)
+		} else if strings.Contains(request.URL.Path, "/leases/") {
+			w.WriteHeader(http.StatusNotFound)
 		}
 	}))
 	t.Cleanup(r.api.Close)
@@ -201,10 +203,6 @@ func token(ctx context.Context) int64 {
 	return lease.FencingToken()
 }
 
-type defaulter struct{}
-
-func (defaulter) Default(context.Context, *core.ConfigMap) error { return nil }
-
 type everywhere struct{ manager.RunnableFunc }
 
 func (everywhere) NeedLeaderElection() bool { return false }
@@ -216,7 +214,7 @@ func TestEachTermRepeatsASetupWithAnIndexAndAWebhook(t *testing.T) {
 		byName := func(it client.Object) []string { return []string{it.GetName()} }
 		return errors.Join(
 			mgr.GetFieldIndexer().IndexField(context.Background(), &core.ConfigMap{}, "name", byName),
-			ctrl.NewWebhookManagedBy(mgr, &core.ConfigMap{}).WithDefaulter(defaulter{}).Complete(),
+			addWebhook(mgr),
 			r.controller(mgr, func(string) {}, func(ctx context.Context) {
 				var found core.ConfigMapList
 				if err := mgr.GetClient().List(ctx, &found, client.MatchingFields{"name": "first"}); err != nil || len(found.Items) != 1 {
@@ -249,7 +247,7 @@ func TestStandbyFillsItsCacheAndServesButQueuesNothing(t *testing.T) {
 			leader <- "elected"
 		}()
 		return errors.Join(
-			ctrl.NewWebhookManagedBy(mgr, &core.ConfigMap{}).WithDefaulter(defaulter{}).Complete(),
+			addWebhook(mgr),
 			mgr.Add(everywhere{func(context.Context) error { standby <- "runnable"; return nil }}),
 			mgr.Add(manager.RunnableFunc(func(context.Context) error { leader <- "runnable"; return nil })),
 			r.controller(mgr, func(string) { leader <- "event" }, func(context.Context) { leader <- "reconciled" }))

@@ -15,6 +15,7 @@ import (
 	"github.com/go-logr/logr"
 	holdfast "github.com/holdfast-dev/holdfast/clients/go"
 	"k8s.io/client-go/rest"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 )
 
@@ -43,7 +44,7 @@ func newManager(config *rest.Config, client *holdfast.Client, lock string, optio
 	options.LeaderElection, options.LeaderElectionReleaseOnCancel = true, false
 	options.LeaderElectionResourceLockInterface = resourceLock{lock, sync.OnceFunc(func() { close(m.wanted) }), m.elected}
 	// Only the validity ends a term, so client-go's timers must not.
-	options.RetryPeriod, options.RenewDeadline, options.LeaseDuration = new(time.Minute), new(24*time.Hour), new(48*time.Hour)
+	options.RetryPeriod, options.RenewDeadline, options.LeaseDuration = ptr.To(time.Minute), ptr.To(24*time.Hour), ptr.To(48*time.Hour)
 	base := options.BaseContext
 	if base == nil {
 		base = context.Background
@@ -117,7 +118,7 @@ func (m *singleTerm) campaign(ctx context.Context, onEnd func(term context.Conte
 		m.api.awaitUsable(ctx)
 		attempt, withdraw := context.WithCancelCause(ctx)
 		var watching sync.WaitGroup
-		watching.Go(func() {
+		spawn(&watching, func() {
 			m.api.awaitOutage(attempt, m.elected)
 			withdraw(errCutOff)
 		})

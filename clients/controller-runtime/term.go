@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/config"
@@ -66,7 +67,7 @@ func (t *term) Add(runnable manager.Runnable) error {
 	if t.ended.Err() != nil {
 		return errEnded
 	}
-	t.running.Go(func() {
+	spawn(&t.running, func() {
 		if err := t.start(runnable); err != nil {
 			t.end(err)
 		}
@@ -119,7 +120,7 @@ func (t *term) Elected() <-chan struct{} {
 
 func (t *term) GetControllerOptions() config.Controller {
 	options := t.Manager.GetControllerOptions()
-	options.SkipNameValidation = new(true) // The first setup has registered the names.
+	options.SkipNameValidation = ptr.To(true) // The first setup has registered the names.
 	return options
 }
 

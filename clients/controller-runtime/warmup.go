@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	toolscache "k8s.io/client-go/tools/cache"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/config"
@@ -47,7 +48,7 @@ func (w *warmUp) run(ctx context.Context) error {
 		go func() { _ = each.Start(ctx) }()
 	}
 	for _, each := range w.controllers {
-		warming.Go(func() { _ = each.Warmup(ctx) })
+		spawn(&warming, func() { _ = each.Warmup(ctx) })
 	}
 	w.mu.Unlock()
 	warming.Wait()
@@ -58,7 +59,7 @@ func (*warmUp) Elected() <-chan struct{} { return nil }
 
 func (w *warmUp) GetControllerOptions() config.Controller {
 	options := w.Manager.GetControllerOptions()
-	options.EnableWarmup = cmp.Or(options.EnableWarmup, new(true))
+	options.EnableWarmup = cmp.Or(options.EnableWarmup, ptr.To(true))
 	return options
 }
 
