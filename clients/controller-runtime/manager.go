@@ -10,6 +10,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -31,8 +32,10 @@ var errCutOff = errors.New("this pod cannot use the API server")
 // process must then exit, because nothing else stops its goroutines, and it keeps the lock until then. If it still runs at
 // the end of its validity, it exits with code 1. Start returns [holdfast.ErrRefused] if the pod has no such lock.
 //
-// A pod campaigns only while it can read the Lease options.LeaderElectionID, which need not exist. The options for the
-// timings and the release of a Lease have no effect.
+// A pod campaigns only while it can read the Lease options.LeaderElectionID, which need not exist. If it exists, the
+// leader holds it too, so that a rolling update from or to a version that elects with that Lease has one leader. For an
+// hour after such a version last held the Lease, 10 s without a renewal ends the term. The options for the timings and
+// the release of a Lease have no effect.
 func NewManager(config *rest.Config, lock string, options manager.Options) (manager.Manager, error) {
 	return newManager(config, holdfast.New(), lock, options, time.Second, os.Exit)
 }
@@ -40,6 +43,7 @@ func NewManager(config *rest.Config, lock string, options manager.Options) (mana
 // newManager lets tests shorten a second, and survive an exit.
 func newManager(config *rest.Config, client *holdfast.Client, lock string, options manager.Options, second time.Duration, exit func(int)) (manager.Manager, error) {
 	m := &singleTerm{client: client, lock: lock, exit: exit, wanted: make(chan struct{}), elected: make(chan struct{})}
+	namesLease, hasCustomLock := options.LeaderElectionID != "", options.LeaderElectionResourceLockInterface != nil
 	options.LeaderElectionID = cmp.Or(options.LeaderElectionID, lock)
 	options.LeaderElection, options.LeaderElectionReleaseOnCancel = true, false
 	options.LeaderElectionResourceLockInterface = resourceLock{lock, sync.OnceFunc(func() { close(m.wanted) }), m.elected}
@@ -66,7 +70,18 @@ func newManager(config *rest.Config, client *holdfast.Client, lock string, optio
 		return nil, err
 	}
 	namespace := cmp.Or(options.LeaderElectionNamespace, ownNamespace())
-	m.api.addProbe(m.api.server.JoinPath("apis/coordination.k8s.io/v1/namespaces", namespace, "leases", options.LeaderElectionID).String())
+	leaseURL := m.api.server.JoinPath("apis/coordination.k8s.io/v1/namespaces", namespace, "leases", options.LeaderElectionID)
+	if namesLease {
+		m.api.composite = &compositeLock{
+			leases: leaseClient{m.api.http, leaseURL}, identity: "holdfast.dev/" + ownNamespace() + "/" + lock,
+			log: m.log.WithValues("lease", namespace+"/"+options.LeaderElectionID), second: second,
+		}
+	} else {
+		m.api.addProbe(leaseURL.String()) // A Lease that only happens to have the lock's name belongs to another program.
+	}
+	if hasCustomLock {
+		m.log.Error(nil, "LeaderElectionResourceLockInterface has no effect; remove it, and name its Lease in LeaderElectionID and LeaderElectionNamespace, or a rolling update from that Lease has two leaders")
+	}
 	return m, nil
 }
 
@@ -84,10 +99,11 @@ type singleTerm struct {
 	log    logr.Logger
 	exit   func(code int)
 
-	wanted  chan struct{} // closed when the manager is ready to lead
-	elected chan struct{}
-	lease   holdfast.Lease // set before elected is closed
-	start   sync.Once
+	wanted    chan struct{} // closed when the manager is ready to lead
+	elected   chan struct{}
+	lease     holdfast.Lease // set before elected is closed
+	leaseLost atomic.Bool    // whether the process has lost the Kubernetes Lease
+	start     sync.Once
 }
 
 func (m *singleTerm) Start(process context.Context) error {
@@ -123,6 +139,9 @@ func (m *singleTerm) campaign(ctx context.Context, onEnd func(term context.Conte
 			withdraw(errCutOff)
 		})
 		err := m.client.Lead(attempt, m.lock, func(term context.Context, lease holdfast.Lease) error {
+			if err := m.acquireLease(term, lease, withdraw); err != nil {
+				return err
+			}
 			m.log.Info("Started leading", "fencingToken", lease.FencingToken())
 			m.lease = lease
 			close(m.elected)
@@ -140,15 +159,44 @@ func (m *singleTerm) campaign(ctx context.Context, onEnd func(term context.Conte
 	return nil
 }
 
+// acquireLease waits until the Kubernetes Lease lets the term begin. It fails if the Holdfast lock is lost first.
+func (m *singleTerm) acquireLease(term context.Context, lease holdfast.Lease, endTerm context.CancelCauseFunc) error {
+	composite := m.api.composite
+	if composite == nil {
+		return nil
+	}
+	for !composite.tryAcquire(term) && m.api.sleep(term) {
+	}
+	if err := cmp.Or(context.Cause(term), lease.Check()); err != nil {
+		return err
+	}
+	composite.beginTerm(func(cause error) {
+		m.log.Error(cause, "A pod without Holdfast may lead now, so this process does not wait for its runnables")
+		m.leaseLost.Store(true)
+		endTerm(cause)
+	})
+	return nil
+}
+
 // exitInTime ends the process before another pod can lead. If the manager has stopped for a reason of its own, the sidecar
 // still extends the validity, and a process that lingers would keep the lock for ever.
 func (m *singleTerm) exitInTime(process context.Context, cause error) {
+	if m.api.composite != nil {
+		// The polls of the campaign have stopped, but the Kubernetes Lease must not expire during a slow shutdown.
+		renewing, stopRenewing := context.WithCancel(context.Background())
+		defer stopRenewing()
+		go func() {
+			for ok := true; ok; ok = m.api.sleep(renewing) {
+				_ = m.api.probe(renewing) // A failure only lets the renewal deadline pass.
+			}
+		}()
+	}
 	isLimited := process.Err() == nil && m.lease.Check() == nil
 	limit := time.Now().Add(renewDeadline * m.api.second)
 	if errors.Is(cause, errCutOff) {
 		limit = time.Now().Add(m.api.second) // Its reconciliations cannot finish, and a Lease would not wait for them either.
 	}
-	for m.lease.ValidFor() > timeToExit && (!isLimited || time.Now().Before(limit)) {
+	for m.lease.ValidFor() > timeToExit && !m.leaseLost.Load() && (!isLimited || time.Now().Before(limit)) {
 		time.Sleep(validityPeriod)
 	}
 	m.log.Error(nil, "Exiting, because the term is over, and the goroutines of this process would work beside the next leader")

@@ -16,7 +16,9 @@ import (
 )
 
 func (r *replica) manager(name string) ctrl.Manager {
-	mgr, err := holdfastctrl.NewManagerInTest(&rest.Config{Host: r.api.URL}, r.pod(), name, r.options(), second, func(code int) { r.exits <- code })
+	options := r.options()
+	options.LeaderElectionID = "never-created"
+	mgr, err := holdfastctrl.NewManagerInTest(&rest.Config{Host: r.api.URL}, r.pod(), name, options, second, func(code int) { r.exits <- code })
 	r.check(err)
 	return mgr
 }

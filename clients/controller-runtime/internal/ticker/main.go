@@ -1,5 +1,6 @@
-// Command ticker is the controller of ControllerE2eTest. It reconciles a ConfigMap ten times a second, and appends a
-// line of "MILLISECONDS POD TERM" to a log each time. It leads by a Lease as a Kubebuilder project does, or by Holdfast.
+// Command ticker is the controller of ControllerE2eTest and MigrationE2eTest. It reconciles a ConfigMap ten times a second,
+// and appends a line of "MILLISECONDS POD TERM" to a log each time.
+// It leads by a Lease as a Kubebuilder project does, or by Holdfast.
 package main
 
 import (
@@ -87,7 +88,8 @@ func webhookServer() webhook.Server {
 }
 
 func main() {
-	elector := flag.String("elector", "lease", "lease, manager or lead; the last two use the lock of that name")
+	elector := flag.String("elector", "lease", "lease, manager or lead")
+	lock := flag.String("lock", "", "the name of the Holdfast lock and of the Lease")
 	namespace := flag.String("namespace", "", "the namespace to watch")
 	path := flag.String("log", "", "the file of the log")
 	flag.Parse()
@@ -104,17 +106,17 @@ func main() {
 		HealthProbeBindAddress: ":8081",
 		WebhookServer:          webhookServer(),
 		LeaderElection:         *elector != "lead",
-		LeaderElectionID:       "ticker",
+		LeaderElectionID:       *lock,
 	}
 	var mgr ctrl.Manager
 	if *elector == "manager" {
-		mgr, err = holdfastctrl.NewManager(ctrl.GetConfigOrDie(), "manager", options)
+		mgr, err = holdfastctrl.NewManager(ctrl.GetConfigOrDie(), *lock, options)
 	} else {
 		mgr, err = ctrl.NewManager(ctrl.GetConfigOrDie(), options)
 	}
 	check(err)
 	if *elector == "lead" {
-		check(holdfastctrl.Lead(mgr, holdfast.New(), "lead", func(mgr ctrl.Manager) error {
+		check(holdfastctrl.Lead(mgr, holdfast.New(), *lock, func(mgr ctrl.Manager) error {
 			return setup(mgr, func(ctx context.Context) {
 				lease, _ := holdfastctrl.Lease(ctx)
 				step(lease.FencingToken())

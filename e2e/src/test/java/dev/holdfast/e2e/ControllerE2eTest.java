@@ -225,7 +225,7 @@ class ControllerE2eTest extends EachInItsNamespace {
                         - name: manager
                           image: %4$s
                           imagePullPolicy: IfNotPresent
-                          command: [/shared/ticker, --namespace=%5$s, --log=/shared/%1$s, --elector=%1$s]
+                          command: [/shared/ticker, --namespace=%5$s, --log=/shared/%1$s, --elector=%1$s, --lock=%1$s]
                           livenessProbe: {httpGet: {path: /healthz, port: 8081}, periodSeconds: 5}
                           readinessProbe: {httpGet: {path: /readyz, port: 8081}, periodSeconds: 2}
                           volumeMounts: [{name: shared, mountPath: /shared}]
