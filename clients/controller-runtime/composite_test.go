@@ -26,6 +26,7 @@ const (
 )
 
 func TestRollingUpdateFromALeaseAndBackHasOneLeader(t *testing.T) {
+	t.Parallel()
 	for _, releases := range []bool{false, true} {
 		t.Run(fmt.Sprint("ReleaseOnCancel=", releases), func(t *testing.T) {
 			c := newCluster(t)
@@ -81,6 +82,7 @@ func TestFailoverBetweenPodsOfOneLockDoesNotWaitForTheLease(t *testing.T) {
 }
 
 func TestOutageEndsTheTermOnlyWithinAnHourOfAForeignHolder(t *testing.T) {
+	t.Parallel()
 	ago := func(age time.Duration) map[string]string {
 		return map[string]string{seenAt: time.Now().Add(-age).Format(time.RFC3339)}
 	}
@@ -125,6 +127,7 @@ func TestOutageEndsTheTermOnlyWithinAnHourOfAForeignHolder(t *testing.T) {
 }
 
 func TestLiveForeignHolderEndsTheTermOutsideTheHour(t *testing.T) {
+	t.Parallel()
 	for _, exists := range []bool{false, true} {
 		t.Run(fmt.Sprint("the Lease exists: ", exists), func(t *testing.T) {
 			c := newCluster(t)

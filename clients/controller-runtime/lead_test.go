@@ -366,6 +366,7 @@ func TestProcessExitsAfterATermIfItHasWaitedForElected(t *testing.T) {
 }
 
 func TestManagerThatStopsKeepsTheLockIfItHasWaitedForElected(t *testing.T) {
+	t.Parallel()
 	for _, hasFailed := range []bool{false, true} {
 		t.Run(strconv.FormatBool(hasFailed), func(t *testing.T) {
 			r := newReplica(t)

@@ -58,6 +58,7 @@ func TestRunnablesAndElectedWaitForTheLock(t *testing.T) {
 }
 
 func TestProcessKeepsTheLockUntilItExits(t *testing.T) {
+	t.Parallel()
 	for _, isHandOver := range []bool{false, true} {
 		t.Run(strconv.FormatBool(isHandOver), func(t *testing.T) {
 			r := newReplica(t)
@@ -135,6 +136,7 @@ func TestLockOfAnotherModeEndsTheManager(t *testing.T) {
 }
 
 func TestLeaderWithoutTheAPIServerExitsOnlyForAStandbyThatCanUseIt(t *testing.T) {
+	t.Parallel()
 	for _, failure := range []int{http.StatusUnauthorized, http.StatusForbidden, http.StatusTooManyRequests, http.StatusGatewayTimeout} {
 		t.Run(strconv.Itoa(failure), func(t *testing.T) {
 			leader := newReplica(t)
