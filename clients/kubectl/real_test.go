@@ -31,8 +31,8 @@ func (s *apiServer) compareWithReleases(t *testing.T) {
 	for i, name := range []string{"Mutex", sharded, ranked, passive, "all slots are held", "the image of the holder cannot be pulled", "the history wins over Events"} {
 		s.createExample(t, fmt.Sprint("team", i), name)
 	}
-	// Each release needs a build, so eaf571bc runs only in the slice format-4 of CI, which sets the variable.
-	for _, commit := range []string{"538a5c76", "fe749976", cmp.Or(os.Getenv("HOLDFAST_TEST_RELEASED_PLUGIN"), "bfff8980")} {
+	// Each release needs a build, so eaf571bc and bfff8980 run only in the slices format-4 and format-5 of CI, which set the variable.
+	for _, commit := range []string{"538a5c76", "fe749976", cmp.Or(os.Getenv("HOLDFAST_TEST_RELEASED_PLUGIN"), "822b3278")} {
 		t.Run(commit, func(t *testing.T) { s.compareWithRelease(t, commit) })
 	}
 }

@@ -21,7 +21,7 @@ record Http(String name, Contestants all, List<Contestant> contestants) implemen
 
     /** Ratios to a peer differ between processors, so only this row shows whether a version has become slower. */
     static Http withReleases(Contestants all, Path home) {
-        var released = Stream.of("6b8e1d52", "fe749976", "eaf571bc", "bfff8980")
+        var released = Stream.of("6b8e1d52", "fe749976", "eaf571bc", "bfff8980", "822b3278")
                 .map(commit -> new ReleasedSidecar(commit, home));
         return new Http(
                 "releases",

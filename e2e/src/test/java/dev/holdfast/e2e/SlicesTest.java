@@ -46,7 +46,7 @@ class SlicesTest {
     void touchedSlicesThatDoNotFitAreNamed() {
         assertThat(slice("--choose", "0").input("contract/pom.xml").run().output())
                 .containsPattern(
-                        "also run HOLDFAST_CI_SLICE=format-4,last-release,older-formats,sidecar .*\nformat-3\n");
+                        "also run HOLDFAST_CI_SLICE=format-4,format-5,last-release,older-formats,sidecar .*\nformat-3\n");
     }
 
     @Test

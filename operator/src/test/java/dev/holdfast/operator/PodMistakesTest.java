@@ -23,6 +23,7 @@ import java.util.Locale;
 import java.util.Objects;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -285,11 +286,17 @@ class PodMistakesTest {
 
     @ParameterizedTest
     @MethodSource("dev.holdfast.operator.Released#versions")
-    void podsAndRedisNodesOfAReleasedVersionCauseNoWarning(Released version) {
+    void podsOfAReleasedVersionCauseNoWarning(Released version) {
         assertThat(version.list(Pod.class))
                 .isNotEmpty()
                 .allSatisfy(pod -> assertThat(warnings(send(pod))).isEmpty());
-        assertThat(version.list(StatefulSet.class)).isNotEmpty().allSatisfy(node -> {
+    }
+
+    @Test
+    void redisNodesOfReleasedVersionsCauseNoWarning() {
+        Stream<StatefulSet> nodes = Released.versions().flatMap(version -> version.list(StatefulSet.class).stream());
+
+        assertThat(nodes).isNotEmpty().allSatisfy(node -> {
             node.getSpec().getTemplate().getMetadata().getAnnotations().put("holdfast.dev/of-a-newer-operator", "a");
             Pod pod = new PodBuilder()
                     .withMetadata(node.getSpec().getTemplate().getMetadata())

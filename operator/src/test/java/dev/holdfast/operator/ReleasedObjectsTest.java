@@ -88,7 +88,8 @@ class ReleasedObjectsTest {
         "538a5c76, jobs nightly orders parts payments reports solo workers",
         "fe749976, jobs nightly orders parts payments reports solo workers",
         "eaf571bc, jobs nightly orders parts payments reports solo tickets workers",
-        "bfff8980, web"
+        "bfff8980, web",
+        "822b3278, payments reports web"
     })
     void aSidecarReadsTheLockFilesOfAReleasedVersion(String commit, String names, @TempDir Path mounted)
             throws Exception {

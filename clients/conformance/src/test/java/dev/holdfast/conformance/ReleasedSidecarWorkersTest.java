@@ -4,12 +4,12 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 
-/** Today's workers use the sidecar of bfff8980 in pod a. One slice of CI starts this test by its name. */
+/** Today's workers use the sidecar of 822b3278 in pod a. One slice of CI starts this test by its name. */
 @Tag("alone")
 class ReleasedSidecarWorkersTest extends WorkersContract {
     @Override
     List<String> sidecarOptions(Path scratch) throws Exception {
-        return Released.sidecar("bfff8980", scratch);
+        return Released.sidecar("822b3278", scratch);
     }
 
     @Override

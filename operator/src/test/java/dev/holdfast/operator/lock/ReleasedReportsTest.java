@@ -37,6 +37,13 @@ class ReleasedReportsTest {
     }
 
     @Test
+    void statusListsTheDegradedPods() {
+        DistributedLock withoutGates = Released.version("822b3278").object(DistributedLock.class, "web");
+
+        assertThat(withoutGates.getStatus().degradedPods()).containsExactly("web-1", "web-2");
+    }
+
+    @Test
     void podWithoutAQuorumSaysWhatItHasSeen() {
         assertThat(LockHolders.message("solo", pod("without-quorum")).connectionFailure())
                 .hasValue(ConnectionFailure.CONNECTION_REFUSED);

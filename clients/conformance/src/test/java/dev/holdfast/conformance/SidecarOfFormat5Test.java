@@ -1,0 +1,14 @@
+package dev.holdfast.conformance;
+
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+
+/** Pod a runs the sidecar from the image of bfff8980. One slice of CI starts this test by its name. */
+@Tag("alone")
+class SidecarOfFormat5Test extends RollbackContract {
+    @Override
+    List<String> sidecarOptions(Path scratch) throws Exception {
+        return Released.sidecar("bfff8980", scratch);
+    }
+}

@@ -1,0 +1,17 @@
+package dev.holdfast.conformance;
+
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+
+/** Today's workers use the sidecar of bfff8980 in pod a. One slice of CI starts this test by its name. */
+@Tag("alone")
+class SidecarOfFormat5WorkersTest extends WorkersContract {
+    @Override
+    List<String> sidecarOptions(Path scratch) throws Exception {
+        return Released.sidecar("bfff8980", scratch);
+    }
+
+    @Override
+    void disturb() {}
+}
