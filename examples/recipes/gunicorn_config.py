@@ -1,6 +1,7 @@
 import atexit
-import contextlib
+import logging
 import threading
+import time
 
 from work import write_report
 
@@ -16,8 +17,14 @@ def write_reports(lease: holdfast.Lease) -> None:
 
 
 def lead() -> None:
-    with contextlib.suppress(holdfast.ClosedError):
-        client.lead("reports", write_reports)
+    while True:
+        try:
+            client.lead("reports", write_reports)
+        except holdfast.ClosedError:
+            return
+        except Exception:  # gunicorn keeps running, so nothing else would restart this thread.
+            logging.exception("the reports have failed")
+            time.sleep(1)
 
 
 def post_worker_init(worker: object) -> None:

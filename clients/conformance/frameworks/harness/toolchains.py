@@ -50,6 +50,8 @@ class Toolchains:
             class_path = f"{self._java_client()}:{folder}"
             self._javac(class_path, folder, [*folder.rglob("*.java")])
             environment |= {"CLASSPATH": class_path, "JDK_JAVA_OPTIONS": " ".join(QUICK_JVM)}
+        if ".csproj" in suffixes:
+            (folder / "app").symlink_to(self._dotnet_build(folder, files))
         return environment | {"PATH": ":".join(path)}
 
     def node_modules(self, packages: Sequence[str]) -> pathlib.Path:
@@ -76,6 +78,14 @@ class Toolchains:
             if not binary.exists():
                 self._run(["go", "build", "-o", binary], ROOT / "clients/go/cmd/holdfast-run")
         return binary
+
+    def _dotnet_build(self, folder: pathlib.Path, files: Mapping[str, str]) -> pathlib.Path:
+        """Builds each set of files only once, because that takes several seconds."""
+        output = self._folder / f"dotnet-{hash(frozenset(files.items()))}"
+        with self._lock:
+            if not output.exists():
+                self._run(["dotnet", "build", "--disable-build-servers", "-p:RunAnalyzers=false", "-o", output], folder)
+        return output
 
     def _java_client(self) -> pathlib.Path:
         classes = self._folder / "java-client"

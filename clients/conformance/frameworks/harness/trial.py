@@ -50,7 +50,7 @@ class Process:
         """Kills all processes, and waits for the exit."""
         self.is_signalled = True
         if self.status is None:
-            self._kill_session()
+            self._kill_all()
         self._reaper.join()
 
     def wait(self, seconds: float = WAIT_TIMEOUT_SECONDS) -> int:
@@ -61,17 +61,22 @@ class Process:
 
     def _reap(self) -> None:
         status = self._popen.wait()
-        self._kill_session()
+        self._kill_all()
         self.status = status
 
-    def _kill_session(self) -> None:
-        with contextlib.suppress(ProcessLookupError):
-            os.killpg(self._popen.pid, signal.SIGKILL)
-        # holdfast-run and shells with job control start process groups of their own.
-        for pid in [int(entry.name) for entry in pathlib.Path("/proc").glob("[0-9]*")]:
+    def _kill_all(self) -> None:
+        """Kills the first process's session, and its descendants in other sessions, as holdfast-run starts them."""
+        parents_and_sessions = {}
+        for stat in pathlib.Path("/proc").glob("[0-9]*/stat"):
+            with contextlib.suppress(OSError):
+                _, parent, _, session = stat.read_text().rpartition(")")[2].split()[:4]
+                parents_and_sessions[int(stat.parent.name)] = int(parent), int(session)
+        own: set[int] = set()
+        while found := {pid for pid, ids in parents_and_sessions.items() if {self._popen.pid, *own} & {*ids}} - own:
+            own |= found
+        for pid in sorted(own, key=lambda pid: pid != self._popen.pid):
             with contextlib.suppress(ProcessLookupError):
-                if os.getsid(pid) == self._popen.pid:
-                    os.kill(pid, signal.SIGKILL)
+                os.killpg(os.getpgid(pid), signal.SIGKILL)
 
 
 class Trial:

@@ -22,12 +22,13 @@ class Workers(Row):
     """Whether the sample promises to finish its step in a hand-over and after SIGTERM."""
     limits_step: bool = False
     """Whether the sample promises to cancel a step that outlasts the validity with which it began."""
+    sends_worker_id: bool = True
+    """Without an id, the sidecar does not notice the program's exit, and hands over only because its pod ends."""
 
     def contention(self, trial: Trial) -> None:
         self._start(trial)
         step = trial.started(trial.work.plan(1.5))
-        for lock in trial.locks.values():
-            trial.request(f"{trial.urls[step.pod]}/v1/locks/{lock}/resign", body=b'{"standDown":"5m"}')
+        self._hand_over(trial, step.pod, stand_down="5m")
         self._await_work(trial, pod=1 - step.pod)
         self._assert_finished(step)
 
@@ -40,9 +41,16 @@ class Workers(Row):
         assert self.failure_message in trial.log(), "hidden failure: no log has the error"
         assert all(process.status != 0 for process in trial.processes), "hidden failure: a process exited with 0"
 
+        # A sample that retries must still stop if its last step fails.
+        process = trial.processes[trial.started(trial.work.plan(1, fails=True)).process]
+        process.terminate()
+        process.wait(GRACE_PERIOD_SECONDS)
+
     def slow(self, trial: Trial) -> None:
         self._start(trial)
         step = trial.ended(trial.work.plan(SLOW_SECONDS))
+        if len(self.names) > 1 and step.outcome == "interrupted":  # Shards move once, to the pod that came second.
+            step = trial.ended(trial.work.plan(SLOW_SECONDS))
         assert step.outcome == ("interrupted" if self.limits_step else "done"), f"lost work: {step}"
         self._await_work(trial)
 
@@ -52,17 +60,26 @@ class Workers(Row):
         trial.processes[step.process].terminate()
         trial.processes[step.process].wait(GRACE_PERIOD_SECONDS)
         self._assert_finished(step)
-        self._await_work(trial, pod=1 - step.pod)
+        self._await_successor(trial, step.pod)
 
         trial.start(step.pod)
         step = trial.started(trial.work.plan(SLOW_SECONDS))
         trial.processes[step.process].kill()
-        self._await_work(trial, pod=1 - step.pod)
+        self._await_successor(trial, step.pod)
 
     def _start(self, trial: Trial) -> None:
         trial.start(0)
         trial.start(1)
         self._await_work(trial)
+
+    def _hand_over(self, trial: Trial, pod: int, stand_down: str) -> None:
+        for lock in trial.locks.values():
+            trial.request(f"{trial.urls[pod]}/v1/locks/{lock}/resign", body=f'{{"standDown":"{stand_down}"}}'.encode())
+
+    def _await_successor(self, trial: Trial, ended_pod: int) -> None:
+        if not self.sends_worker_id:
+            self._hand_over(trial, ended_pod, stand_down="3s")
+        self._await_work(trial, pod=1 - ended_pod)
 
     def _await_work(self, trial: Trial, pod: int | None = None) -> None:
         """Waits until a new step of each name is done."""

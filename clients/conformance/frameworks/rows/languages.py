@@ -1,0 +1,85 @@
+"""The programs of examples/from-your-language. Each does a step of work before it prints its line."""
+
+from harness import LEADER, MUTEX, Command, Workers, edit, source
+
+FOLDER = "examples/from-your-language"
+
+CSHARP_STEP = """
+static class Step
+{
+    static readonly HttpClient Http = new(new SocketsHttpHandler { UseProxy = false });
+
+    public static Task Run(string name, long token, CancellationToken cancellation) =>
+        Http.GetStringAsync($"{Environment.GetEnvironmentVariable("WORK_URL")}/{name}?token={token}", cancellation);
+}
+"""
+
+
+def with_step(file: str, output: str, step: str) -> str:
+    return edit(source(f"{FOLDER}/{file}"), output, step + output)
+
+
+def python(file: str) -> dict[str, str]:
+    return {file: "import work\n" + with_step(file, "print(", "work.step(lease.fence, lease.fencing_token); ")}
+
+
+def node(file: str, name: str) -> dict[str, str]:
+    program = with_step(file, "console.log(", f"await step({name}, fencingToken, signal);\n")
+    return {file: program + 'import { step } from "./work.mjs";\n'}
+
+
+def go(file: str) -> dict[str, str]:
+    step = "if err := step(ctx, lease.Fence(), lease.FencingToken()); err != nil { return err }\n"
+    return {file: edit(with_step(file, "fmt.Println(", step), "//go:build ignore", "")}
+
+
+def java(file: str) -> dict[str, str]:
+    return {file: with_step(file, "System.out.", "Work.step(lease.fence(), lease.fencingToken());\n")}
+
+
+def csharp() -> dict[str, str]:
+    """The lock's name comes from the environment, so that all trials share one build."""
+    files = {name: source(f"{FOLDER}/dotnet/{name}") for name in ("Example.csproj", "Locks.cs", "Sidecar.cs")}
+    for name, lock in [("Program.cs", '"orders"'), ("Reports.cs", '"reports"')]:
+        program = with_step(
+            f"dotnet/{name}", "Console.WriteLine(", 'await Step.Run("csharp", fencingToken, cancellation);'
+        )
+        files[name] = edit(program, lock, 'Environment.GetEnvironmentVariable("LOCK")!')
+    return files | {"Step.cs": CSHARP_STEP}
+
+
+def worker(language: str, files: dict[str, str], command: str) -> Workers:
+    return Workers(name=f"worker-{language}", files=files, command=command, locks={"reports": LEADER})
+
+
+def keyed(language: str, files: dict[str, str], command: str) -> Command:
+    return Command(name=f"keyed-{language}", files=files, command=f"{command} order-7", locks={"orders": MUTEX})
+
+
+ROWS = [
+    worker("python", python("worker.py"), "python worker.py"),
+    worker("node", node("worker.mjs", '"reports"'), "node worker.mjs"),
+    worker("go", go("worker.go"), "./app"),
+    worker("java", java("Worker.java"), "java Worker"),
+    Workers(
+        name="worker-csharp",
+        files=csharp(),
+        command='env LOCK="reports" dotnet app/Example.dll',
+        locks={"reports": LEADER},
+        names=["csharp"],
+    ),
+    Workers(
+        name="worker-shell",
+        files={"worker.sh": source(f"{FOLDER}/worker.sh")},
+        command="env RESOURCE_URL=$WORK_URL/reports ./worker.sh",
+        locks={"reports": LEADER},
+        failure_message="error: 500",
+        limits_step=True,
+        sends_worker_id=False,
+    ),
+    keyed("python", python("keyed.py"), "python keyed.py"),
+    keyed("node", node("keyed.mjs", "fence"), "node keyed.mjs"),
+    keyed("go", go("keyed.go"), "./app"),
+    keyed("java", java("Keyed.java"), "java Keyed"),
+    keyed("csharp", csharp(), 'env LOCK="orders" dotnet app/Example.dll'),
+]
