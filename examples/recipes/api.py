@@ -1,5 +1,6 @@
 import asyncio
 import contextlib
+import logging
 import uuid
 from collections.abc import AsyncIterator
 
@@ -16,9 +17,18 @@ async def write_reports(lease: holdfast.Lease) -> None:
         await lease.to_thread(write_report, lease.fencing_token)
 
 
+async def lead() -> None:
+    while True:
+        try:
+            await client.lead("reports", write_reports)
+        except Exception:  # The server keeps running, so nothing else would restart this task.
+            logging.exception("the reports have failed")
+            await asyncio.sleep(1)
+
+
 @contextlib.asynccontextmanager
 async def lifespan(app: fastapi.FastAPI) -> AsyncIterator[None]:
-    leader = asyncio.create_task(client.lead("reports", write_reports))
+    leader = asyncio.create_task(lead())
     yield
     leader.cancel()
     await asyncio.wait([leader])  # Another pod leads as soon as the work has ended.

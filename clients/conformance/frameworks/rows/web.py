@@ -67,7 +67,7 @@ def start_postgres(trial: Trial) -> int:
         shutil.chown(data, user)
 
     def run(program: str, *arguments: str) -> None:
-        command = [pathlib.Path(initdb).resolve().with_name(program), "--pgdata", data, *arguments]
+        command = [str(pathlib.Path(initdb).resolve().with_name(program)), "--pgdata", data, *arguments]
         result = subprocess.run(command, user=user, cwd=data, capture_output=True, text=True)
         assert result.returncode == 0, result.stdout + result.stderr
 
