@@ -24,7 +24,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: work
-          # Any image with bash and curl works.
+          # Any image with bash, curl and GNU coreutils works.
           image: docker.io/library/buildpack-deps:bookworm-curl
           imagePullPolicy: IfNotPresent
           command:
@@ -32,20 +32,33 @@ spec:
             - -c
             - |
               set -u
-              trap 'exit 0' TERM
-              sidecar() { curl -sf --noproxy '*' --max-time 5 -X "$@"; }
-              field() { [[ $1 =~ \"$2\":\"?([A-Za-z0-9_-]+) ]] && echo "${BASH_REMATCH[1]}"; }
+              trap 'stopping=1' TERM # Lets the current order finish.
+              post() { curl -sf --noproxy '*' --max-time 5 -d "${2:-}" "$HOLDFAST_URL$1"; }
+              field() { [[ $2 =~ \"$1\":\"?([A-Za-z0-9_-]+) ]] && echo "${BASH_REMATCH[1]}"; }
+              now_ms() { read -r uptime _ </proc/uptime && echo $((10#${uptime/./}0)); }
+              # Renews the lease, and runs a command. The command is killed before the validity ends.
+              step() {
+                asked=$(now_ms)
+                renewed=$(post "$lease/renew") || return
+                left=$((asked + $(field validForMs "${renewed/"$tokens"/}") - $(now_ms) - 200))
+                ((left > 0)) && timeout -s KILL "${left}e-3" "$@"
+              }
+              tokens_pattern='"fencingTokens":\{"([^"\\]|\\.)*":([0-9]+)'
               while sleep 0.2; do
                 for order in order-1 order-2 order-3; do
-                  taken=$(sidecar POST -d '{"wait":"2s"}' "$HOLDFAST_URL/v1/locks/orders/keys/$order/acquire") || continue
-                  lease=$HOLDFAST_URL/v1/leases/$(field "$taken" leaseId)
-                  token=$(field "$taken" fencingToken)
+                  [[ ! -v stopping ]] || exit 0
+                  key=${order//\\/\\\\} # JSON escapes backslashes and quotes.
+                  acquired=$(post /v1/locks/orders/acquire '{"keys":["'"${key//\"/\\\"}"'"],"wait":"2s"}') || continue
+                  [[ $acquired =~ $tokens_pattern ]] && tokens=${BASH_REMATCH[0]} token=${BASH_REMATCH[2]}
+                  lease=/v1/leases/$(field leaseId "${acquired/"$tokens"/}")
                   echo "$order begun by $HOSTNAME with token $token"
-                  # Replace this with your work, and send the token with each write. Renew the lease before each
-                  # important step.
-                  sleep 0.2
-                  sidecar POST "$lease/renew" >/dev/null && echo "$order done by $HOSTNAME with token $token"
-                  sidecar DELETE "$lease"
+                  # Replace the sleep with your work, and send the token with each write. Split longer work into steps.
+                  if step sleep 0.2; then
+                    echo "$order done by $HOSTNAME with token $token"
+                  else
+                    echo "error: $order failed with status $?" >&2
+                  fi
+                  post "$lease/release"
                 done
               done
           resources:

@@ -35,7 +35,9 @@ spec:
               while true; do
                 perl /app/print.pl 2>&1 &
                 wait $!
-                (($? != 137)) || echo "$(date -u +%FT%T.%3N) $HOSTNAME was killed"
+                status=$?
+                ((status == 137)) && outcome='was killed' || outcome="failed with status $status"
+                echo "$(date -u +%FT%T.%3N) $HOSTNAME $outcome"
                 # Leaves the printer to the other pod.
                 sleep 1 & wait $!
               done 2>/dev/null
@@ -68,19 +70,37 @@ data:
     use warnings;
     use IO::Socket::INET;
 
+    sub get {
+        my ($sidecar) = $ENV{HOLDFAST_URL} =~ m{^http://([^/]+)};
+        my $socket = IO::Socket::INET->new(PeerAddr => $sidecar) or die "no sidecar\n";
+        print $socket "GET $_[0] HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
+        return $socket;
+    }
+
+    # Sets an alarm that kills this process before the validity ends. An open stream alone guarantees nothing, because
+    # the sidecar can lose the key. In longer work, call this before each step.
+    sub set_deadline {
+        my $asked = time;
+        my $socket = get("/v1/leases/$_[0]");
+        my ($valid_ms) = join('', <$socket>) =~ /"validForMs":(\d+)/ or die "the key is lost\n";
+        my $seconds = int($valid_ms / 1000) - (time - $asked) - 1;
+        $seconds > 0 or die "too little of the lease is left\n";
+        alarm $seconds;
+    }
+
     # This program holds the stream itself. If a child process held it, that process could survive and keep the printer.
-    my ($sidecar) = $ENV{HOLDFAST_URL} =~ m{^http://([^/]+)};
-    my $socket = IO::Socket::INET->new(PeerAddr => $sidecar) or die "no sidecar\n";
-    print $socket "GET /v1/locks/printers/keys/printer-1/hold?wait=50s HTTP/1.1\r\nHost: localhost\r\n\r\n";
+    my $stream = get('/v1/locks/printers/keys/printer-1/hold?wait=50s');
     my $event = '';
-    while (defined(my $line = <$socket>)) {
+    while (defined(my $line = <$stream>)) {
         $event = $1 if $line =~ /^event: (\S+)/;
         next unless $line =~ /^data: /;
         last if $event ne 'acquired';
         my ($token) = $line =~ /"fencingToken":(\d+)/;
+        set_deadline($line =~ /"leaseId":"([\w-]+)"/);
         chomp(my $now = `date -u +%FT%T.%3N`);
         $| = 1;
         print "$now $ENV{HOSTNAME} prints with token $token\n";
         sleep 3;
         kill KILL => $$;
     }
+    die "did not get the printer\n";

@@ -110,7 +110,12 @@ class KeyedMutexE2eTest {
                     .withName(pod)
                     .inContainer("work")
                     .getLog();
-            return log == null ? List.of() : log.lines().map(Line::of).toList();
+            return log == null
+                    ? List.of()
+                    : log.lines()
+                            .filter(line -> !line.startsWith("error: "))
+                            .map(Line::of)
+                            .toList();
         } catch (KubernetesClientException _) {
             return List.of(); // The container has not started.
         }
