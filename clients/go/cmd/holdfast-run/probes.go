@@ -32,12 +32,17 @@ func awaitState(o options) (*state, error) {
 	return nil, fmt.Errorf("no holdfast-run of this pod uses %s; give the probe the lock and the --key of the program", o.lock)
 }
 
+// markProbed silences warnUnlessProbed, and protects the state file from removeOldJobStates.
+func markProbed(o options) {
+	_ = os.Mkdir(o.statePath()+probedSuffix, 0o755)
+}
+
 func probeReadiness(o options) (int, error) {
 	s, err := awaitState(o)
 	if err != nil {
 		return 1, err
 	}
-	_ = os.Mkdir(o.statePath()+probedSuffix, 0o755) // It only silences a warning.
+	markProbed(o)
 	if s.IsLate {
 		return 1, errors.New("the program has not passed the lock's appHealth yet")
 	}
@@ -51,6 +56,9 @@ func probeLiveness(o options, check string) (int, error) {
 	s, err := awaitState(o)
 	if err != nil {
 		return 1, err
+	}
+	if s.IsJob {
+		markProbed(o)
 	}
 	if s.StartedAt == 0 || clock.Now()-s.StartedAt < *o.liveAfter {
 		return 0, nil

@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -21,15 +23,21 @@ type state struct {
 	IsLate     bool          // it has run for that period, and has not passed appHealth yet
 	HasFailed  bool          // from a failed start until a start succeeds
 	WasKilled  bool          // the last run has ended with SIGKILL
+	IsJob      bool          // the supervisor has --keep-for, so removeOldJobStates may delete the file
 
 	lock *os.File // stays open until the process ends
 	file *os.File
 }
 
+const (
+	statePrefix = "/dev/shm/.holdfast_run-"
+	jobStateTTL = 25 * time.Hour // A daily job with a fixed key keeps its file.
+)
+
 // statePath includes the host name and the sidecar, because pods with hostIPC and ./holdfast local share /dev/shm.
 func statePath(url, lock, key string) string {
 	host, _ := os.Hostname()
-	return fmt.Sprintf("/dev/shm/.holdfast_run-%.12x", sha256.Sum256(fmt.Appendf(nil, "%q", []string{host, url, lock, key})))
+	return fmt.Sprintf("%s%.12x", statePrefix, sha256.Sum256(fmt.Appendf(nil, "%q", []string{host, url, lock, key})))
 }
 
 func (o options) statePath() string {
@@ -85,6 +93,7 @@ func claimState(o options) (*state, error) {
 	if s.StartedAt != 0 { // The last supervisor was killed with its program.
 		*s = state{Token: s.Token, HasFailed: s.IsStarting, WasKilled: true}
 	}
+	s.IsJob = o.keepFor != nil
 	if s.lock, s.file = lock, lock; isReadOnly {
 		path += sharedSuffix
 		s.file, err = openOrCreate(path, 0o666)
@@ -96,6 +105,21 @@ func claimState(o options) (*state, error) {
 		return nil, explain(path, err)
 	}
 	return s, nil
+}
+
+// removeOldJobStates deletes the state files of earlier runs with --keep-for. A scheduled job has a new key for each
+// run, so its files would fill /dev/shm. A file stays if its program still runs, or if a probe reads it.
+func removeOldJobStates() {
+	paths, _ := filepath.Glob(statePrefix + "*")
+	for _, path := range paths {
+		if info, err := os.Lstat(path); err != nil || time.Since(info.ModTime()) < jobStateTTL {
+			continue
+		}
+		s, _, err := readStateFile(path)
+		if _, notProbed := os.Lstat(strings.TrimSuffix(path, sharedSuffix) + probedSuffix); err == nil && s.IsJob && s.StartedAt == 0 && notProbed != nil {
+			_ = os.Remove(path) // The file of another user stays.
+		}
+	}
 }
 
 // openExisting follows no link and waits for no pipe, because each user can create files in /dev/shm.

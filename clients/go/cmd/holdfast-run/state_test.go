@@ -8,6 +8,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 )
 
 const root, alice, bob = 0, 1001, 1002
@@ -103,5 +104,44 @@ func TestUnreadableStateIsBlamedOnItsOwner(t *testing.T) {
 	p.expectExit(p.as(alice, "--ready beat"), 1)
 	if strings.Count(p.log(), "belongs to user 0 and has the mode 0600, and this is user 1001") != 2 {
 		t.Errorf("want the cause twice:\n%s", p.log())
+	}
+}
+
+func TestJobRemovesOnlyOldStatesThatNothingUses(t *testing.T) {
+	const job = "--key k --keep-for 1h beat -- true"
+	for name, c := range map[string]struct {
+		commands  []string
+		isRunning bool
+		age       time.Duration
+		isRemoved bool
+	}{
+		"old job":         {commands: []string{job}, age: 26 * time.Hour, isRemoved: true},
+		"yesterday's job": {commands: []string{job}, age: 24 * time.Hour},
+		"running job":     {isRunning: true, age: 26 * time.Hour},
+		"no job":          {commands: []string{"--key k beat -- true"}, age: 26 * time.Hour},
+		"readiness probe": {commands: []string{job, "--key k --ready beat"}, age: 26 * time.Hour},
+		"liveness probe":  {commands: []string{job, "--key k --live-after 1s beat -- true"}, age: 26 * time.Hour},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPod(t)
+			p.validForMs.Store(9000)
+			for _, command := range c.commands {
+				p.expectExit(p.command(strings.Fields(command)...), 0)
+			}
+			if c.isRunning {
+				p.start(p.script("work", "--key", "k", "--keep-for", "1h"), "working")
+			}
+			path, savedAt := statePath(p.url, "beat", "k"), time.Now().Add(-c.age)
+			if err := os.Chtimes(path, savedAt, savedAt); err != nil {
+				t.Fatal(err)
+			}
+
+			next := newPod(struct{ testing.TB }{t}) // The wrapper avoids a second t.Parallel.
+			next.expectExit(next.command(strings.Fields("--grace 0s "+job)...), 0)
+
+			if _, err := os.Stat(path); os.IsNotExist(err) != c.isRemoved {
+				t.Errorf("the state file: %v, want removed: %t", err, c.isRemoved)
+			}
+		})
 	}
 }

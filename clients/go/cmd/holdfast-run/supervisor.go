@@ -64,6 +64,9 @@ func supervise(o options, path string, abort func(int, error)) (int, error) {
 	} else if err != nil {
 		return exitOwnFailure, err
 	}
+	if o.keepFor != nil {
+		removeOldJobStates()
+	}
 	if os.Getpid() != 1 {
 		log.Print("this is not process 1; if it is killed, the program's children may go on")
 	}
