@@ -1,0 +1,7 @@
+module example.com/scheduled-jobs
+
+go 1.22
+
+require github.com/holdfast-dev/holdfast/clients/go v0.0.0
+
+replace github.com/holdfast-dev/holdfast/clients/go => ../../clients/go
