@@ -6,14 +6,15 @@ updates:
       - /
     schedule: {interval: monthly}
     groups: {maven: {patterns: ["*"], update-types: [minor, patch]}}
+  # /clients/controller-runtime is left out, because its go.mod names the oldest versions that work.
   - package-ecosystem: gomod
     directories:
       - /benchmarks/elector
       - /benchmarks/go
-      - /clients/controller-runtime
       - /clients/go
       - /clients/kubectl
       - /examples/from-your-language
+      - /examples/migrate
     schedule: {interval: monthly}
     groups: {gomod: {patterns: ["*"], update-types: [minor, patch]}}
   - package-ecosystem: npm

@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** The example in C# has no client, so it must keep the protocol itself. {@link InstallTest} runs it like the others. */
-@Tag("slice-clients")
+@Tag("slice-client-installs")
 @Timeout(120)
 class DotnetExampleTest {
     private static final Duration LEASE = Duration.ofSeconds(4);

@@ -26,7 +26,7 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** Installs each client outside the checkout, and runs its programs of examples/from-your-language on a real sidecar. */
-@Tag("slice-clients")
+@Tag("slice-client-installs")
 @Timeout(300)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class InstallTest {
