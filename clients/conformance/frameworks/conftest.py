@@ -76,6 +76,16 @@ class Pods:
             self.post(f"{self.urls[pod]}/v1/locks/reports/resign")
 
 
+def pytest_configure():
+    """Treats SIGTERM like Ctrl-C, so that the fixtures stop their processes after a timeout."""
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+
+
+def pytest_collection_modifyitems(items):
+    """Moves the tests that patch this process's clock to the front, because trials later run in the background."""
+    items.sort(key=lambda test: "patched" not in test.fixturenames)
+
+
 @pytest.fixture
 def pods(tmp_path, urls):
     pods = Pods(tmp_path, urls)

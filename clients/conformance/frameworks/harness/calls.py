@@ -143,4 +143,5 @@ class Server(Calls):
         process = [process for process in trial.processes if process.pod == pod][-1]
         trial.wait_for("the server to listen", lambda: process.status is not None or is_listening(process.port))
         assert process.status is None, f"lost work: the server of pod {pod} has exited"
+        trial.wait_until_ready(process)
         return process

@@ -32,6 +32,8 @@ class Row(abc.ABC):
     npm: Sequence[str] = ()
     """Packages beside the Node client, such as `express@5.1.0`."""
     environment: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    ready_log: str = ""
+    """A regular expression that the log matches after the startup, during which gunicorn can miss a signal."""
 
     def prepare(self, trial: Trial) -> None:  # noqa: B027
         """Runs after the build and before each scenario, for example to create a database."""

@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import pathlib
+import signal
 import subprocess
 import time
 from collections.abc import Iterator, Mapping
@@ -35,7 +36,10 @@ def sidecars(folder: pathlib.Path, locks: Mapping[str, Mapping[str, object]]) ->
         while not (is_listening(port) and is_listening(port + 10)):
             assert local.poll() is None and time.monotonic() < deadline, log.read_text()
             time.sleep(0.1)
+        # The launcher's live table polls each of hundreds of locks, which would take a sixth of the tests' CPU time.
+        local.send_signal(signal.SIGSTOP)
         yield [f"http://127.0.0.1:{port}", f"http://127.0.0.1:{port + 10}"]
     finally:
         local.terminate()
+        local.send_signal(signal.SIGCONT)
         local.wait()

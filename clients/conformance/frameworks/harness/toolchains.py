@@ -26,32 +26,19 @@ class Toolchains:
         self._lock = threading.RLock()
         self._node_modules: dict[tuple[str, ...], pathlib.Path] = {}
 
-    def build(self, folder: pathlib.Path, files: Mapping[str, str], row: Row) -> dict[str, str]:
+    def build(self, folder: pathlib.Path, files: Mapping[str, str], row: Row, lock_suffix: str) -> dict[str, str]:
         """Writes and builds the files, and returns the environment variables that they need."""
-        suffixes = {pathlib.Path(name).suffix for name in files}
-        for stand_in in STAND_INS.iterdir():
-            if stand_in.suffix in {"", ".py", ".mjs", *suffixes}:
-                shutil.copy(stand_in, folder)
-        for name, text in files.items():
-            (folder / name).parent.mkdir(parents=True, exist_ok=True)
-            (folder / name).write_text(text)
-            (folder / name).chmod(0o755)
+        suffixes = _write(folder, files)
         path = [str(folder), str(JDK / "bin"), os.environ["PATH"]]
         environment = {"TMPDIR": str(folder), "NO_PROXY": "127.0.0.1", "no_proxy": "127.0.0.1"}
         if any("holdfast-run" in text for text in [row.command, *files.values()]):
             path.insert(1, str(self.holdfast_run().parent))
         if suffixes & {".js", ".mjs", ".cjs"}:
             (folder / "node_modules").symlink_to(self.node_modules(row.npm))
-        if ".go" in suffixes:
-            go_mod = re.sub(rf"({GO_CLIENT} =>) \S+", rf"\1 {ROOT}/clients/go", files.get("go.mod", GO_MOD))
-            (folder / "go.mod").write_text(go_mod)
-            self._run(["go", "build", "-mod=mod", "-buildvcs=false", "-ldflags=-s -w", "-o", "app", "."], folder)
+        if suffixes & {".go", ".java", ".cs"}:
+            self._copy_compiled(folder, files, lock_suffix)
         if ".java" in suffixes:
-            class_path = f"{self._java_client()}:{folder}"
-            self._javac(class_path, folder, [*folder.rglob("*.java")])
-            environment |= {"CLASSPATH": class_path, "JDK_JAVA_OPTIONS": " ".join(QUICK_JVM)}
-        if ".csproj" in suffixes:
-            (folder / "app").symlink_to(self._dotnet_build(folder, files))
+            environment |= {"CLASSPATH": f"{self._java_client()}:{folder}", "JDK_JAVA_OPTIONS": " ".join(QUICK_JVM)}
         return environment | {"PATH": ":".join(path)}
 
     def node_modules(self, packages: Sequence[str]) -> pathlib.Path:
@@ -79,13 +66,38 @@ class Toolchains:
                 self._run(["go", "build", "-o", binary], ROOT / "clients/go/cmd/holdfast-run")
         return binary
 
-    def _dotnet_build(self, folder: pathlib.Path, files: Mapping[str, str]) -> pathlib.Path:
-        """Builds each set of files only once, because that takes several seconds."""
-        output = self._folder / f"dotnet-{hash(frozenset(files.items()))}"
+    def _copy_compiled(self, folder: pathlib.Path, files: Mapping[str, str], lock_suffix: str) -> None:
+        """Shares one build among trials whose files differ only in the suffix of their locks.
+
+        The build has a placeholder of the same length, which is replaced in each copy. .NET stores strings as UTF-16.
+        """
+        placeholder = re.sub(r"\d", "X", lock_suffix)
+        output = self._compile(
+            frozenset((name, text.replace(lock_suffix, placeholder)) for name, text in files.items())
+        )
+        for file in output.iterdir():
+            content = file.read_bytes()
+            for encoding in ("utf-8", "utf-16-le"):
+                content = content.replace(placeholder.encode(encoding), lock_suffix.encode(encoding))
+            (folder / file.name).write_bytes(content)
+            (folder / file.name).chmod(0o755)
+
+    def _compile(self, files: frozenset[tuple[str, str]]) -> pathlib.Path:
+        folder = self._folder / f"sources-{hash(files)}"
+        output = self._folder / f"compiled-{hash(files)}"
         with self._lock:
-            if not output.exists():
-                self._run(["dotnet", "build", "--disable-build-servers", "-p:RunAnalyzers=false", "-o", output], folder)
-        return output
+            if output.exists():
+                return output
+            suffixes = _write(folder, dict(files))
+            if ".go" in suffixes:
+                go_mod = dict(files).get("go.mod", GO_MOD)
+                (folder / "go.mod").write_text(re.sub(rf"({GO_CLIENT} =>) \S+", rf"\1 {ROOT}/clients/go", go_mod))
+                self._run(["go", "build", "-mod=mod", "-buildvcs=false", "-ldflags=-s -w", "-o", "bin/app"], folder)
+            elif ".java" in suffixes:
+                self._javac(str(self._java_client()), folder / "bin", [*folder.rglob("*.java")])
+            else:
+                self._run(["dotnet", "build", "--disable-build-servers", "-p:RunAnalyzers=false", "-o", "bin"], folder)
+            return (folder / "bin").rename(output)
 
     def _java_client(self) -> pathlib.Path:
         classes = self._folder / "java-client"
@@ -106,3 +118,17 @@ class Toolchains:
             result = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True)
         if result.returncode:
             raise RuntimeError(f"{command[0]} failed in {folder}:\n{result.stdout}{result.stderr}")
+
+
+def _write(folder: pathlib.Path, files: Mapping[str, str]) -> set[str]:
+    """Writes the files and the stand-ins for their languages, and returns the files' suffixes."""
+    suffixes = {pathlib.Path(name).suffix for name in files}
+    folder.mkdir(exist_ok=True)
+    for stand_in in STAND_INS.iterdir():
+        if stand_in.is_file() and stand_in.suffix in {"", ".py", ".mjs", *suffixes}:
+            shutil.copy(stand_in, folder)
+    for name, text in files.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(text)
+        (folder / name).chmod(0o755)
+    return suffixes

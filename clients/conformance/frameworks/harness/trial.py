@@ -89,7 +89,8 @@ class Trial:
     def __init__(self, row: Row, scenario: str, number: int) -> None:
         self.row = row
         self.scenario = scenario
-        self.locks = {name: f"{name}-t{number}" for name in row.locks}
+        self._suffix = f"-t{number:04}"
+        self.locks = {name: name + self._suffix for name in row.locks}
         """The real name of each lock. Trials share the sidecars, so each has locks of its own."""
         self.environment = dict(row.environment)
         """Variables for the processes that start from now on."""
@@ -98,7 +99,6 @@ class Trial:
         """Whether each finished call reported success."""
         self.cleanup = contextlib.ExitStack()
         """Is closed after the judgement, when all processes have exited."""
-        self._suffix = f"-t{number}"
         self._lock = threading.Lock()
         self._is_over = False
 
@@ -114,7 +114,7 @@ class Trial:
             self.cleanup.callback(self.work.close)
             try:
                 files = {name: self.rename_locks(text) for name, text in self.row.files.items()}
-                self.environment = toolchains.build(folder, files, self.row) | self.environment
+                self.environment = toolchains.build(folder, files, self.row, self._suffix) | self.environment
                 self.row.prepare(self)
                 getattr(self.row, self.scenario)(self)
                 self.row.judge(self)
@@ -167,6 +167,9 @@ class Trial:
             assert time.monotonic() < deadline, f"lost work: waited {seconds} s for {what}"
             time.sleep(0.05)
         return result
+
+    def wait_until_ready(self, process: Process) -> None:
+        self.wait_for("the program to start", lambda: re.search(self.row.ready_log, process.log(), re.DOTALL))
 
     def started(self, plan: Plan) -> Step:
         """Waits until the planned step has started."""

@@ -68,8 +68,8 @@ class Workers(Row):
         self._await_successor(trial, step.pod)
 
     def _start(self, trial: Trial) -> None:
-        trial.start(0)
-        trial.start(1)
+        for process in [trial.start(0), trial.start(1)]:
+            trial.wait_until_ready(process)
         self._await_work(trial)
 
     def _hand_over(self, trial: Trial, pod: int, stand_down: str) -> None:

@@ -38,13 +38,9 @@ def java(file: str) -> dict[str, str]:
 
 
 def csharp() -> dict[str, str]:
-    """The lock's name comes from the environment, so that all trials share one build."""
     files = {name: source(f"{FOLDER}/dotnet/{name}") for name in ("Example.csproj", "Locks.cs", "Sidecar.cs")}
-    for name, lock in [("Program.cs", '"orders"'), ("Reports.cs", '"reports"')]:
-        program = with_step(
-            f"dotnet/{name}", "Console.WriteLine(", 'await Step.Run("csharp", fencingToken, cancellation);'
-        )
-        files[name] = edit(program, lock, 'Environment.GetEnvironmentVariable("LOCK")!')
+    step = 'await Step.Run("csharp", fencingToken, cancellation);'
+    files |= {name: with_step(f"dotnet/{name}", "Console.WriteLine(", step) for name in ("Program.cs", "Reports.cs")}
     return files | {"Step.cs": CSHARP_STEP}
 
 
@@ -64,7 +60,7 @@ ROWS = [
     Workers(
         name="worker-csharp",
         files=csharp(),
-        command='env LOCK="reports" dotnet app/Example.dll',
+        command="dotnet Example.dll",
         locks={"reports": LEADER},
         names=["csharp"],
     ),
@@ -81,5 +77,5 @@ ROWS = [
     keyed("node", node("keyed.mjs", "fence"), "node keyed.mjs"),
     keyed("go", go("keyed.go"), "./app"),
     keyed("java", java("Keyed.java"), "java Keyed"),
-    keyed("csharp", csharp(), 'env LOCK="orders" dotnet app/Example.dll'),
+    keyed("csharp", csharp(), "dotnet Example.dll"),
 ]

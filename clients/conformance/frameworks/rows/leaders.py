@@ -26,6 +26,8 @@ asyncio.run(main())
 """
 
 WSGI = """
+print("loaded", flush=True)
+
 def app(environ, respond):
     respond("200 OK", [])
     return []
@@ -136,6 +138,7 @@ def gunicorn(name: str, options: str, workers: int) -> Workers:
         files={"gunicorn_config.py": source("examples/recipes/gunicorn_config.py"), "web.py": WSGI},
         command=f"gunicorn -c gunicorn_config.py --no-control-socket -b 127.0.0.1:$PORT -w {workers} {options} web:app",
         locks=REPORTS,
+        ready_log="loaded.*" * workers,
         failures=2 * workers,
         finishes_step=True,
     )

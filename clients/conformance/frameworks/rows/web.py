@@ -212,7 +212,8 @@ ROWS = [
     ),
     Handler(
         name="gevent",
-        files={"web.py": GEVENT},
+        files={"web.py": GEVENT, "gunicorn.conf.py": 'def post_worker_init(worker): worker.log.info("initialized")'},
+        ready_log="initialized.*initialized",
         command="gunicorn --no-control-socket --workers=2 --worker-class=gevent --preload --bind=127.0.0.1:$PORT web",
         path="/",
         locks={"orders": MUTEX},

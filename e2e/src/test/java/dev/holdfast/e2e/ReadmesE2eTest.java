@@ -119,7 +119,7 @@ class ReadmesE2eTest {
 
         JsonNode lease = Kube.json(output);
         assertThat(lease.path("leaseId").asText()).as(output).isNotEmpty();
-        assertThat(lease.path("fencingToken").asLong()).isPositive();
+        assertThat(lease.at("/fencingTokens/order-7").asLong()).isPositive();
         assertThat(lease.path("validForMs").asLong()).isPositive();
     }
 
