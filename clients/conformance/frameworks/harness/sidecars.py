@@ -10,7 +10,7 @@ import time
 from collections.abc import Iterator, Mapping
 
 from .manual import ROOT
-from .ports import free_port, is_listening
+from .ports import free_port
 
 # FrameworksTest sets this, because the launcher would start a second Maven build inside the first.
 CLASS_PATH = os.environ.get("HOLDFAST_CLASS_PATH")
@@ -33,7 +33,8 @@ def sidecars(folder: pathlib.Path, locks: Mapping[str, Mapping[str, object]]) ->
         local = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
     try:
         deadline = time.monotonic() + START_TIMEOUT_SECONDS
-        while not (is_listening(port) and is_listening(port + 10)):
+        # A sidecar listens seconds before it responds, and a request that waits that long uses up most of its lease.
+        while "Ctrl-C stops everything" not in log.read_text():
             assert local.poll() is None and time.monotonic() < deadline, log.read_text()
             time.sleep(0.1)
         # The launcher's live table polls each of hundreds of locks, which would take a sixth of the tests' CPU time.
