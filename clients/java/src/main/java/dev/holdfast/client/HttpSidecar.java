@@ -2,6 +2,7 @@ package dev.holdfast.client;
 
 import dev.holdfast.client.JsonReader.Value;
 import dev.holdfast.client.Sidecar.Answer;
+import dev.holdfast.client.Sidecar.Answer.Ended;
 import dev.holdfast.client.Sidecar.Answer.Held;
 import dev.holdfast.client.Sidecar.Answer.NotHeld;
 import dev.holdfast.client.Sidecar.Answer.Part;
@@ -233,6 +234,15 @@ final class HttpSidecar implements Sidecar {
     }
 
     @Override
+    public CompletableFuture<Answer> inspect(Held held) {
+        return call(request("/v1/leases/" + held.leaseId()).timeout(TIMEOUT), (status, body) -> switch (status) {
+            case 200 -> held(body);
+            case 404, 410 -> ended(body);
+            default -> null;
+        });
+    }
+
+    @Override
     public CompletableFuture<Answer> release(String lock, Held held, Duration keepFor) {
         HttpRequest.Builder request;
         if (held.leaseId().isEmpty()) {
@@ -450,7 +460,17 @@ final class HttpSidecar implements Sidecar {
                 Duration.ofMillis(json.number("validForMs")),
                 json.text("handingOver").equals("true"),
                 json.has("slot"),
-                tokens.fields().keySet().stream().collect(Collectors.toMap(key -> key, tokens::number)));
+                tokens.fields().keySet().stream().collect(Collectors.toMap(key -> key, tokens::number)),
+                Duration.ofMillis(json.number("maxHoldMs")));
+    }
+
+    private static Ended ended(Value json) {
+        return new Ended(
+                switch (json.text("reason")) {
+                    case "max-hold" -> Ended.Reason.MAX_HOLD;
+                    case "" -> Ended.Reason.UNKNOWN;
+                    default -> Ended.Reason.OTHER;
+                });
     }
 
     private static NotHeld notHeld(Value json) {

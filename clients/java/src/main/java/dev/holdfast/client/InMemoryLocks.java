@@ -124,7 +124,7 @@ public final class InMemoryLocks {
                 CompletableFuture<Answer> all) {
             Duration waited = Duration.ofNanos(System.nanoTime() - begun);
             if (tokens.size() == keys.size()) {
-                all.complete(new Held(wait.requestId(), 0, 0, waited, PROMISE, false, false, tokens));
+                all.complete(new Held(wait.requestId(), 0, 0, waited, PROMISE, false, false, tokens, Duration.ZERO));
                 return;
             }
             String key = keys.get(tokens.size());

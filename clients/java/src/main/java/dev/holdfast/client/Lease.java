@@ -1,6 +1,7 @@
 package dev.holdfast.client;
 
 import dev.holdfast.client.Sidecar.Answer;
+import dev.holdfast.client.Sidecar.Answer.Ended;
 import dev.holdfast.client.Sidecar.Answer.Held;
 import dev.holdfast.client.Sidecar.Answer.NotHeld;
 import java.io.IOException;
@@ -9,11 +10,13 @@ import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -31,6 +34,9 @@ import org.jspecify.annotations.Nullable;
 public final class Lease implements AutoCloseable {
 
     private static final Logger LOG = System.getLogger(Lease.class.getName());
+
+    /** How often to repeat the query for a lease that has ended without a reason, because the sidecar's timer may be late. */
+    private static final int MAX_REASON_RETRIES = 5;
 
     /** Who had set the interrupt flag of the work's thread when the work had to stop. */
     private enum Interrupter {
@@ -55,6 +61,13 @@ public final class Lease implements AutoCloseable {
     private final AtomicBoolean isClosed = new AtomicBoolean();
     private final CompletableFuture<Boolean> closed = new CompletableFuture<>();
     private volatile Runnable stopListening = () -> {};
+
+    /** Queries the state of a key's lease. Null for a leadership, a shard, and one of several keys. */
+    private volatile @Nullable Supplier<CompletableFuture<Answer>> inspector;
+
+    /** As the sidecar has last reported it, or zero. */
+    private volatile Duration maxHold;
+
     private volatile @Nullable Future<?> nextRenewal;
     private volatile @Nullable Future<?> nextCheck;
 
@@ -109,6 +122,7 @@ public final class Lease implements AutoCloseable {
         this.timer = timer;
         this.open = open;
         open.add(this);
+        maxHold = answer.maxHold();
         promise = answer.validFor();
         deadline = asked + answer.waited().plus(promise).toNanos();
         scheduleCheck();
@@ -150,6 +164,7 @@ public final class Lease implements AutoCloseable {
     /** Starts to renew the lease of a key. */
     void renewAt(Sidecar sidecar, String lock) {
         Supplier<CompletableFuture<Answer>> request = () -> sidecar.renew(lock, first);
+        inspector = () -> sidecar.inspect(first);
         stopListening = sidecar.listen(lock, first, () -> renew(request));
         nextRenewal = after(period(), () -> keepRenewing(request));
     }
@@ -238,6 +253,55 @@ public final class Lease implements AutoCloseable {
     public CompletionStage<String> lost() {
         // Runs callbacks on their own thread, because they may block, and the common pool may be busy.
         return lost.thenApplyAsync(reason -> reason, next -> new Thread(next, "holdfast-lost").start());
+    }
+
+    /**
+     * Returns the {@code maxHold} of a key's lock, as of the last renewal. Empty if the lock has none, if this is not the
+     * lease of a single key, or if the sidecar is too old to report it.
+     *
+     * @hidden Only for Holdfast's provider for ShedLock.
+     */
+    public Optional<Duration> maxHold() {
+        return Optional.of(maxHold).filter(limit -> !limit.isZero());
+    }
+
+    /**
+     * Returns whether {@code maxHold} is the reason why this key was lost. Work stops shortly before its lease ends, and
+     * the sidecar reports the reason only afterwards, so this can block for half a lease. Call it before {@link #close}.
+     *
+     * @throws HoldfastException if the sidecar does not respond
+     * @hidden Only for Holdfast's provider for ShedLock.
+     */
+    public boolean wasEndedByMaxHold() throws InterruptedException {
+        Supplier<CompletableFuture<Answer>> query = inspector;
+        int retries = 0;
+        while (query != null) {
+            long asked = System.nanoTime();
+            Answer answer = await(query.get());
+            if (answer instanceof Held held) {
+                extend(asked, held.validFor()); // Otherwise close would not release it.
+                if (held.validFor().compareTo(promise.dividedBy(2)) > 0) {
+                    return false; // A late renewal has reached the sidecar.
+                }
+                Thread.sleep(held.validFor().plus(Holdfast.RETRY).toMillis());
+            } else if (answer.equals(new Ended(Ended.Reason.UNKNOWN)) && retries++ < MAX_REASON_RETRIES) {
+                Thread.sleep(Holdfast.RETRY.toMillis());
+            } else {
+                return answer.equals(new Ended(Ended.Reason.MAX_HOLD));
+            }
+        }
+        return false;
+    }
+
+    private static Answer await(CompletableFuture<Answer> call) throws InterruptedException {
+        try {
+            return call.get();
+        } catch (ExecutionException e) {
+            Throwable cause = Objects.requireNonNull(e.getCause());
+            throw new HoldfastException(String.valueOf(cause.getMessage()), cause);
+        } finally {
+            call.cancel(true);
+        }
     }
 
     /**
@@ -386,6 +450,9 @@ public final class Lease implements AutoCloseable {
         long asked = System.nanoTime();
         return request.get().whenComplete((answer, failure) -> {
             if (failure == null) {
+                if (answer instanceof Held held) {
+                    maxHold = held.maxHold();
+                }
                 accept(answer, asked);
             } else if (failure instanceof HoldfastException refused) {
                 lose(String.valueOf(refused.getMessage()));

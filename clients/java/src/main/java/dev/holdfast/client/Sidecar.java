@@ -41,6 +41,11 @@ interface Sidecar {
     /** Returns whether this pod still holds the lock, and for how long. */
     CompletableFuture<Answer> renew(String lock, Held held);
 
+    /** Returns the state of a key's lease without renewing it. Locks in memory, which have no {@code maxHold}, report no reason. */
+    default CompletableFuture<Answer> inspect(Held held) {
+        return CompletableFuture.completedFuture(new Answer.Ended(Answer.Ended.Reason.OTHER));
+    }
+
     /**
      * Completes when another pod can acquire the lock. With a positive {@code keepFor}, no pod can acquire it during
      * that time.
@@ -138,6 +143,7 @@ interface Sidecar {
          * @param isHandingOver whether later answers will not extend {@code validFor}
          * @param hasSlots whether the lock allows several holders
          * @param fencingTokens by key, if several were acquired at once; otherwise empty
+         * @param maxHold the lock's limit for a key; zero if it has none, or if an older sidecar does not report it
          */
         record Held(
                 String leaseId,
@@ -147,7 +153,8 @@ interface Sidecar {
                 Duration validFor,
                 boolean isHandingOver,
                 boolean hasSlots,
-                Map<String, Long> fencingTokens)
+                Map<String, Long> fencingTokens,
+                Duration maxHold)
                 implements Answer {
 
             Held(
@@ -157,7 +164,18 @@ interface Sidecar {
                     Duration waited,
                     Duration validFor,
                     boolean isHandingOver) {
-                this(leaseId, fencingToken, slot, waited, validFor, isHandingOver, false, Map.of());
+                this(leaseId, fencingToken, slot, waited, validFor, isHandingOver, false, Map.of(), Duration.ZERO);
+            }
+        }
+
+        /** The lease that {@link Sidecar#inspect} has named is over. */
+        record Ended(Reason reason) implements Answer {
+
+            enum Reason {
+                MAX_HOLD,
+                OTHER,
+                /** The sidecar has restarted, or has not recorded the reason yet. */
+                UNKNOWN
             }
         }
 

@@ -18,16 +18,16 @@ import net.javacrumbs.shedlock.support.LockException;
  * Stores the locks of ShedLock as keys of a DistributedLock of mode Mutex. Thread-safe.
  *
  * <p>A task that runs in another pod is skipped at once. If a pod dies, its locks are free after the {@code leaseDuration} of the DistributedLock, not only after
- * {@code lockAtMostFor}.
+ * {@code lockAtMostFor}. A running task that loses its lock reacquires it, but not beyond {@code lockAtMostFor} or the lock's {@code maxHold}.
  */
 public final class HoldfastLockProvider implements ExtensibleLockProvider {
 
     private static final Logger LOG = System.getLogger(HoldfastLockProvider.class.getName());
 
-    /** The sidecar cannot keep a key for a shorter time, so this provider waits itself. */
-    private static final Duration SHORTEST_KEPT = Duration.ofSeconds(1);
+    private static final Duration MAX_KEEP_FOR = Duration.ofHours(24);
 
-    private static final Duration LONGEST_KEPT = Duration.ofHours(24);
+    /** How long an extension waits for a lost key that is being reacquired. */
+    private static final Duration EXTEND_TIMEOUT = Duration.ofSeconds(10);
 
     private final Holdfast holdfast;
     private final String lock;
@@ -81,24 +81,14 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
         protected void doUnlock() {
             isOver.complete(null);
             Duration rest = lockConfiguration.getLockAtLeastFor().minus(held());
-            if (rest.compareTo(LONGEST_KEPT) > 0) {
+            if (rest.compareTo(MAX_KEEP_FOR) > 0) {
                 LOG.log(
                         Level.WARNING,
                         "{0} stays locked for 24 more hours, which is the limit, and not for its lockAtLeastFor of {1}",
                         lockConfiguration.getName(),
                         lockConfiguration.getLockAtLeastFor());
             }
-            if (rest.compareTo(SHORTEST_KEPT) >= 0) {
-                // The Redis nodes keep the key, even if this pod ends.
-                if (!key.release(rest.compareTo(LONGEST_KEPT) < 0 ? rest : LONGEST_KEPT)) {
-                    LOG.log(Level.WARNING, "{0} could not be kept for lockAtLeastFor", lockConfiguration.getName());
-                }
-            } else if (rest.isNegative()) {
-                key.close();
-            } else {
-                CompletableFuture.delayedExecutor(rest.toNanos(), TimeUnit.NANOSECONDS)
-                        .execute(key::close);
-            }
+            key.closeAfter(rest.compareTo(MAX_KEEP_FOR) < 0 ? rest : MAX_KEEP_FOR);
         }
 
         private Duration held() {
@@ -108,9 +98,16 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
         @Override
         protected Optional<SimpleLock> doExtend(LockConfiguration terms) {
             // The timer may be late, so the clock decides.
-            boolean isInTime = held().compareTo(lockConfiguration.getLockAtMostFor()) < 0 && isOver.complete(null);
+            boolean isExtended = key.awaitHeld(EXTEND_TIMEOUT)
+                    && held().compareTo(lockConfiguration.getLockAtMostFor()) < 0
+                    && isOver.complete(null);
+            if (isExtended) {
+                return Optional.of(new Held(key, terms));
+            }
+            // ShedLock refuses to unlock after extend, so nothing else would end the reacquisition.
+            doUnlock();
             end.join();
-            return isInTime && key.isHeld() ? Optional.of(new Held(key, terms)) : Optional.empty();
+            return Optional.empty();
         }
     }
 }

@@ -3,32 +3,42 @@ package dev.holdfast.shedlock;
 import dev.holdfast.client.Holdfast;
 import dev.holdfast.client.HoldfastException;
 import dev.holdfast.client.Lease;
-import java.io.IOException;
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
- * The key of one run of a task. ShedLock cannot stop the task, and its other providers keep their locks through an outage.
- * So a key that an outage has cost is acquired again, before the next run is due in another pod. Thread-safe.
+ * The key of one run of a task, which is reacquired after every loss until it is closed. Thread-safe.
+ *
+ * <p>ShedLock cannot stop a task, and its other providers keep their locks through an outage or a pause. A reacquisition
+ * is an ordinary wait for the key, so it displaces neither another pod's run nor that run's {@code lockAtLeastFor}.
+ *
+ * <p>The sidecar counts {@code maxHold} for each lease, so this class counts it from the first one. An older sidecar does
+ * not report the limit, but only that it has ended a lease. With such a sidecar, each reacquisition restarts the count.
  */
 final class TaskKey {
 
     private static final Logger LOG = System.getLogger(HoldfastLockProvider.class.getName());
 
-    /** Of one request, so that the end of the task ends the requests soon. */
-    private static final Duration WAIT = Duration.ofSeconds(10);
+    private static final Duration ACQUIRE_TIMEOUT = Duration.ofSeconds(10);
+    private static final Duration RETRY_DELAY = Duration.ofMillis(500);
 
-    private static final Duration POLL = Duration.ofMillis(100);
+    /** The sidecar refuses a shorter {@code keepFor}. */
+    private static final Duration MIN_KEEP_FOR = Duration.ofSeconds(1);
 
     private final Holdfast holdfast;
     private final String lock;
     private final String key;
+    private final long acquiredNanos = System.nanoTime();
+    private final CompletableFuture<Void> closed = new CompletableFuture<>();
 
     // Guarded by this.
     private Lease lease;
-    private boolean isReleased;
+    private @Nullable Thread reacquirer;
 
     private TaskKey(Holdfast holdfast, String lock, String key, Lease lease) {
         this.holdfast = holdfast;
@@ -39,89 +49,150 @@ final class TaskKey {
 
     static TaskKey of(Holdfast holdfast, String lock, String key, Lease lease) {
         TaskKey held = new TaskKey(holdfast, lock, key, lease);
-        held.keep(lease);
+        held.adopt(lease);
         return held;
     }
 
-    synchronized boolean isHeld() {
-        return lease.isHeld();
-    }
-
-    /** See {@link Lease#release}. */
-    boolean release(Duration keepFor) {
-        Lease last;
-        synchronized (this) {
-            isReleased = true;
-            last = lease;
-        }
-        return last.release(keepFor);
-    }
-
-    void close() {
-        release(Duration.ZERO);
-    }
-
-    /** Returns false if the task has ended. */
-    private synchronized boolean keep(Lease next) {
-        if (!isReleased) {
-            lease = next;
-            next.onClientClose(() -> {}); // The task's scheduler may wait for it.
-            next.lost().thenAccept(reason -> onLost(next, reason));
-        }
-        return !isReleased;
-    }
-
-    private synchronized boolean isWanted() {
-        return !isReleased;
-    }
-
-    /** Runs on a thread of its own. A key that {@code maxHold} has ended stays free. */
-    private void onLost(Lease lost, String reason) {
-        LOG.log(Level.WARNING, "the lock of {0} was lost, so another pod may run it now: {1}", key, reason);
+    /** Returns whether the key is held, after waiting for a pending reacquisition. */
+    synchronized boolean awaitHeld(Duration timeout) {
+        long deadline = System.nanoTime() + timeout.toNanos();
         try {
-            if (isOutage()) {
-                lost.close();
-                acquireAgain();
+            while (!closed.isDone() && !lease.isHeld() && deadline - System.nanoTime() > 0) {
+                TimeUnit.NANOSECONDS.timedWait(this, deadline - System.nanoTime());
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
+        return !closed.isDone() && lease.isHeld();
     }
 
-    /** The sidecar may need some seconds more to report Redis nodes that are frozen. */
-    private boolean isOutage() throws InterruptedException {
-        long end = System.nanoTime() + WAIT.toNanos();
-        try {
-            while (isWanted() && System.nanoTime() - end < 0) {
-                if ("NoQuorum".equals(holdfast.states().get(lock))) {
-                    return true;
-                }
-                Thread.sleep(POLL.toMillis());
+    /**
+     * Keeps other pods from acquiring the key for at most 24 more hours. The Redis nodes do that, even if this pod exits.
+     * If the delay is too short for them, or the lease is lost, this process holds or reacquires the key instead.
+     */
+    void closeAfter(Duration delay) {
+        long deadline = System.nanoTime() + delay.toNanos();
+        Lease last = lease();
+        boolean isForRedis = delay.compareTo(MIN_KEEP_FOR) >= 0;
+        if (delay.isNegative() || delay.isZero() || (isForRedis && last.release(delay))) {
+            close();
+            return;
+        }
+        if (isForRedis) {
+            LOG.log(Level.WARNING, "{0} could not be kept for lockAtLeastFor, so another pod may run it again", key);
+            startReacquiring(last);
+        }
+        unlessClosedWithin(deadline - System.nanoTime(), this::close);
+    }
+
+    /** Releases the key, and cancels a pending reacquisition, which could otherwise make all pods skip the next run. */
+    void close() {
+        Lease last;
+        synchronized (this) {
+            closed.complete(null);
+            if (reacquirer != null) {
+                reacquirer.interrupt();
             }
+            notifyAll();
+            last = lease;
+        }
+        last.close();
+    }
+
+    private synchronized Lease lease() {
+        return lease;
+    }
+
+    /** Makes a lease the current one. Returns false if the key is already closed. */
+    private synchronized boolean adopt(Lease next) {
+        if (closed.isDone()) {
             return false;
-        } catch (HoldfastException e) {
-            return true;
+        }
+        lease = next;
+        reacquirer = null;
+        notifyAll();
+        next.onClientClose(() -> {}); // The task's scheduler may wait for it.
+        next.lost().thenAccept(reason -> {
+            LOG.log(Level.WARNING, "the lock of {0} was lost, so another pod may run it now: {1}", key, reason);
+            startReacquiring(next);
+        });
+        return true;
+    }
+
+    private synchronized void startReacquiring(Lease lost) {
+        if (!closed.isDone() && reacquirer == null && lease.equals(lost)) {
+            Thread thread = new Thread(() -> reacquire(lost), "holdfast-shedlock");
+            thread.setDaemon(true);
+            reacquirer = thread;
+            thread.start();
         }
     }
 
-    private void acquireAgain() throws InterruptedException {
-        while (isWanted()) {
+    private void reacquire(Lease lost) {
+        enforceMaxHold();
+        try {
+            if (retry(() -> Optional.of(lost.wasEndedByMaxHold()))) {
+                closeAtMaxHold();
+                return;
+            }
+            lost.close();
+            Lease next = retry(() -> holdfast.acquire(lock, key, ACQUIRE_TIMEOUT));
+            if (adopt(next)) {
+                LOG.log(Level.INFO, "the lock of {0} is held again", key);
+                enforceMaxHold();
+            } else {
+                next.close();
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt(); // The key was closed.
+        }
+    }
+
+    private interface Attempt<T> {
+        Optional<T> run() throws InterruptedException;
+    }
+
+    /** Repeats an attempt until it has a result, or until {@link #close} interrupts this thread. */
+    private <T> T retry(Attempt<T> attempt) throws InterruptedException {
+        Level level = Level.WARNING;
+        while (!closed.isDone()) {
             try {
-                Optional<Lease> acquired = holdfast.acquire(lock, key, WAIT);
-                if (acquired.isPresent()) {
-                    if (keep(acquired.get())) {
-                        LOG.log(Level.INFO, "the lock of {0} is held again", key);
-                    } else {
-                        acquired.get().close();
-                    }
-                    return;
+                Optional<T> result = attempt.run();
+                if (result.isPresent()) {
+                    return result.get();
                 }
             } catch (HoldfastException e) {
-                if (!(e.getCause() instanceof IOException)) {
-                    LOG.log(Level.WARNING, "the lock of {0} cannot be acquired again: {1}", key, e.getMessage());
-                    return;
-                }
+                LOG.log(level, "the lock of {0} cannot be acquired again yet: {1}", key, e.getMessage());
+                level = Level.DEBUG;
+                Thread.sleep(RETRY_DELAY.toMillis());
             }
         }
+        throw new InterruptedException();
+    }
+
+    /** Closes the key when {@code maxHold} has passed since the first acquisition. The limit may change until then. */
+    private void enforceMaxHold() {
+        lease().maxHold().ifPresent(limit -> {
+            long leftNanos = TimeUnit.NANOSECONDS.convert(limit) - (System.nanoTime() - acquiredNanos);
+            if (leftNanos > 0) {
+                unlessClosedWithin(leftNanos, this::enforceMaxHold);
+            } else {
+                closeAtMaxHold();
+            }
+        });
+    }
+
+    private void closeAtMaxHold() {
+        LOG.log(Level.WARNING, "{0} stays unlocked, because the maxHold of {1} has passed", key, lock);
+        close();
+    }
+
+    /** Runs the action after a delay. Closing the key cancels the timer. */
+    private void unlessClosedWithin(long delayNanos, Runnable action) {
+        closed.copy().completeOnTimeout(null, delayNanos, TimeUnit.NANOSECONDS).thenRunAsync(() -> {
+            if (!closed.isDone()) {
+                action.run();
+            }
+        });
     }
 }

@@ -2,30 +2,44 @@ package dev.holdfast.shedlock;
 
 import dev.holdfast.client.Holdfast;
 import dev.holdfast.kit.HttpCalls;
+import dev.holdfast.kit.TemporaryFolders;
 import dev.holdfast.redlock.redis.RedisCluster;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
 /**
- * Two pods with real sidecars and Redis nodes. The nodes allow leases of up to a minute, like the cluster's default
- * node set.
+ * Pods with real sidecars and Redis nodes. The nodes allow leases of up to a minute, like the cluster's default
+ * node set. The Mutex lock {@code orders} has no {@code maxHold}, and {@code brief} and {@code limited} have one.
  */
 final class Pods implements AutoCloseable {
 
     static final Duration LEASE = Duration.ofSeconds(3);
+    static final Duration BRIEF_MAX_HOLD = Duration.ofSeconds(4);
 
     final RedisCluster cluster = new RedisCluster(3, Duration.ofMinutes(1));
-    final List<SidecarProcess> sidecars;
+    final List<SidecarProcess> sidecars = new ArrayList<>();
     private final List<Holdfast> clients;
+    private final Path configuration = Files.createTempDirectory("holdfast-shedlock");
     private int last;
 
     Pods() throws Exception {
-        sidecars = List.of(sidecar("pod-a"), sidecar("pod-b"));
+        this(2, List.of());
+    }
+
+    /** @param options of each sidecar's JVM */
+    Pods(int count, List<String> options) throws Exception {
+        for (int pod = 0; pod < count; pod++) {
+            sidecars.add(sidecar("pod-" + pod, options));
+        }
         for (SidecarProcess sidecar : sidecars) {
             awaitNodes(sidecar);
         }
@@ -46,13 +60,38 @@ final class Pods implements AutoCloseable {
         }
     }
 
-    private SidecarProcess sidecar(String pod) throws IOException {
+    private SidecarProcess sidecar(String pod, List<String> options) throws IOException {
+        Path folder = configuration.resolve(pod);
+        Path locks = Files.createDirectories(folder.resolve("locks"));
+        for (var lock : Map.of("brief", BRIEF_MAX_HOLD.toSeconds() + "s", "limited", "18s")
+                .entrySet()) {
+            Files.writeString(
+                    locks.resolve(lock.getKey() + ".json"),
+                    SidecarProcess.config(
+                                    lock.getKey(),
+                                    "Mutex",
+                                    LEASE,
+                                    cluster.set(),
+                                    cluster.set().nodes())
+                            .put("maxHold", lock.getValue())
+                            .encode());
+        }
         return new SidecarProcess(
-                pod, "reports", LEASE, cluster.set(), cluster.set().nodes(), Map.of(), List.of());
+                pod,
+                "reports",
+                LEASE,
+                cluster.set(),
+                cluster.set().nodes(),
+                Map.of("HOLDFAST_CONFIG", folder.toString()),
+                options);
     }
 
     HoldfastLockProvider provider(int pod) {
-        return new HoldfastLockProvider(clients.get(pod), "orders");
+        return provider(pod, "orders");
+    }
+
+    HoldfastLockProvider provider(int pod, String lock) {
+        return new HoldfastLockProvider(clients.get(pod), lock);
     }
 
     /** Alternates between the pods. */
@@ -67,7 +106,12 @@ final class Pods implements AutoCloseable {
 
     /** As JSON, with the holder's fencing token. */
     String state(String name) {
-        return HttpCalls.get(sidecars.get(0).base() + "/v1/locks/orders/keys/" + name)
+        return state("orders", name);
+    }
+
+    /** Asks the last sidecar, which no test stops. */
+    String state(String lock, String name) {
+        return HttpCalls.get(sidecars.getLast().base() + "/v1/locks/" + lock + "/keys/" + name)
                 .body();
     }
 
@@ -81,5 +125,10 @@ final class Pods implements AutoCloseable {
         clients.forEach(Holdfast::close);
         sidecars.forEach(SidecarProcess::close);
         cluster.close();
+        try {
+            TemporaryFolders.delete(configuration);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 }
