@@ -104,6 +104,18 @@ public class HoldfastAutoConfiguration {
         }
     }
 
+    /** Adds Holdfast's lock to the application's providers if {@code holdfast.shedlock-migration} names a DistributedLock of mode Mutex. */
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(LockProvider.class)
+    @ConditionalOnSettings({StarterProperties.URL, StarterProperties.SHEDLOCK_MIGRATION})
+    static class ShedLockMigrationBeans {
+
+        @Bean
+        static ShedLockMigration holdfastShedLockMigration(ApplicationContext application) {
+            return new ShedLockMigration(application);
+        }
+    }
+
     /** Creates a LockRegistry if {@code holdfast.lock} names a DistributedLock of mode Mutex. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(LockRegistry.class)

@@ -71,10 +71,9 @@ final class LockCheck implements SmartInitializingSingleton {
     }
 
     private List<String> mutexes() {
-        return withProperty(
-                withProperty(guards.mutexes(), StarterProperties.LOCK, OptionalLibrary.INTEGRATION),
-                StarterProperties.SHEDLOCK,
-                OptionalLibrary.SHEDLOCK);
+        List<String> locks = withProperty(guards.mutexes(), StarterProperties.LOCK, OptionalLibrary.INTEGRATION);
+        locks = withProperty(locks, StarterProperties.SHEDLOCK, OptionalLibrary.SHEDLOCK);
+        return withProperty(locks, StarterProperties.SHEDLOCK_MIGRATION, OptionalLibrary.SHEDLOCK);
     }
 
     /** Without its library, the application may read the property itself, and mean something else. */

@@ -33,10 +33,15 @@ final class MissingBeans implements SmartInitializingSingleton {
         for (String name : StarterProperties.unknown(application.getEnvironment())) {
             LOG.log(
                     Level.WARNING,
-                    "the starter ignores {0}; it knows holdfast.url, holdfast.leader, holdfast.lock and holdfast.shedlock",
+                    "the starter ignores {0}; it knows holdfast.url, holdfast.leader, holdfast.lock,"
+                            + " holdfast.shedlock and holdfast.shedlock-migration",
                     name);
         }
-        List<String> named = Stream.of(StarterProperties.LEADER, StarterProperties.LOCK, StarterProperties.SHEDLOCK)
+        List<String> named = Stream.of(
+                        StarterProperties.LEADER,
+                        StarterProperties.LOCK,
+                        StarterProperties.SHEDLOCK,
+                        StarterProperties.SHEDLOCK_MIGRATION)
                 .filter(this::isSet)
                 .toList();
         if (named.isEmpty() || StarterProperties.isSwitchedOff(application.getEnvironment())) {
@@ -60,10 +65,18 @@ final class MissingBeans implements SmartInitializingSingleton {
                     "holdfast.leader and holdfast.lock give no events and no LockRegistry;"
                             + " add spring-boot-starter-integration");
         }
-        if (isSet(StarterProperties.SHEDLOCK) && !application.containsBean("holdfastLockProvider")) {
+        if (isSet(StarterProperties.SHEDLOCK_MIGRATION)) {
+            if (!application.containsBean("holdfastShedLockMigration")) {
+                LOG.log(
+                        Level.WARNING,
+                        "the starter ignores {0}; add shedlock-spring",
+                        StarterProperties.SHEDLOCK_MIGRATION);
+            }
+        } else if (isSet(StarterProperties.SHEDLOCK) && !application.containsBean("holdfastLockProvider")) {
             LOG.log(
                     Level.WARNING,
-                    "the starter ignores {0}; add shedlock-spring, and remove any other LockProvider bean",
+                    "the starter ignores {0}; add shedlock-spring, and remove any other LockProvider bean. To switch"
+                            + " from that bean in a rolling update, first set holdfast.shedlock-migration instead",
                     StarterProperties.SHEDLOCK);
         }
     }

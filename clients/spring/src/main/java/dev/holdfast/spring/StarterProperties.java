@@ -16,6 +16,7 @@ final class StarterProperties {
     static final String LEADER = "holdfast.leader";
     static final String LOCK = "holdfast.lock";
     static final String SHEDLOCK = "holdfast.shedlock";
+    static final String SHEDLOCK_MIGRATION = "holdfast.shedlock-migration";
 
     private StarterProperties() {}
 
@@ -29,7 +30,8 @@ final class StarterProperties {
                         ? Stream.of(listed.getPropertyNames())
                         : Stream.empty())
                 .filter(name -> name.startsWith("holdfast.")
-                        && !List.of(URL, LEADER, LOCK, SHEDLOCK).contains(name))
+                        && !List.of(URL, LEADER, LOCK, SHEDLOCK, SHEDLOCK_MIGRATION)
+                                .contains(name))
                 .distinct()
                 .toList();
     }

@@ -1,0 +1,144 @@
+package dev.holdfast.shedlock;
+
+import java.time.Duration;
+import java.util.Optional;
+import net.javacrumbs.shedlock.core.AbstractSimpleLock;
+import net.javacrumbs.shedlock.core.ClockProvider;
+import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
+import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.LockProvider;
+import net.javacrumbs.shedlock.core.SimpleLock;
+import net.javacrumbs.shedlock.support.KeepAliveLockProvider;
+import net.javacrumbs.shedlock.support.LockException;
+
+/**
+ * Runs a task only while it has both Holdfast's lock and that of the application's previous provider. Roll it out
+ * between the previous provider and {@link HoldfastLockProvider}, in either direction, so that any two pods that run at
+ * the same time share a lock. Thread-safe if the previous provider is.
+ *
+ * <p>Every pod takes Holdfast's lock first, so two pods never take one lock each. That lock gets its {@code lockAtLeastFor}
+ * only when both are held, so it is free at once if the previous provider refuses or throws.
+ */
+public final class MigratingLockProvider implements ExtensibleLockProvider {
+
+    /** How long the previous provider may take, if {@code lockAtMostFor} is shorter. Pools commonly wait 30 s for a connection. */
+    private static final Duration PREVIOUS_LOCK_TIMEOUT = Duration.ofMinutes(1);
+
+    private static final Duration UNLIMITED = Duration.ofDays(36_500);
+
+    private final HoldfastLockProvider holdfast;
+    private final LockProvider previous;
+
+    /**
+     * Creates a provider that takes both locks.
+     *
+     * @param previous the provider that the application has used so far. It must not itself take Holdfast's lock. Locks
+     *     can be extended only if its locks can.
+     * @throws IllegalArgumentException if {@code previous} is one of Holdfast's providers
+     */
+    public MigratingLockProvider(HoldfastLockProvider holdfast, LockProvider previous) {
+        if (previous instanceof HoldfastLockProvider || previous instanceof MigratingLockProvider) {
+            throw new IllegalArgumentException(
+                    "the previous provider already uses Holdfast; pass the provider that Holdfast replaces");
+        }
+        this.holdfast = holdfast;
+        this.previous = previous;
+    }
+
+    /**
+     * Returns both locks as one, or empty if either is held elsewhere.
+     *
+     * @throws LockException if the sidecar is unavailable. Exceptions of the previous provider pass through. In both cases,
+     *     neither lock stays held.
+     */
+    @Override
+    public Optional<SimpleLock> lock(LockConfiguration terms) {
+        Duration atMost = holdfastLimit(terms);
+        Optional<SimpleLock> provisional = holdfast.lock(new LockConfiguration(
+                ClockProvider.now(),
+                terms.getName(),
+                atMost.compareTo(PREVIOUS_LOCK_TIMEOUT) > 0 ? atMost : PREVIOUS_LOCK_TIMEOUT,
+                Duration.ZERO));
+        if (provisional.isEmpty()) {
+            return Optional.empty();
+        }
+        Optional<SimpleLock> old = Optional.empty();
+        try {
+            old = previous.lock(terms);
+        } finally {
+            if (old.isEmpty()) {
+                provisional.get().unlock();
+            }
+        }
+        if (old.isEmpty()) {
+            return Optional.empty();
+        }
+        // Both durations now count from after the previous lock's start, so Holdfast's lock is the last to become free.
+        Optional<SimpleLock> ours = provisional.get().extend(atMost, terms.getLockAtLeastFor());
+        if (ours.isEmpty()) {
+            LockException lost = new LockException("cannot lock " + terms.getName()
+                    + ": Holdfast's lock was lost while the previous provider took its own; see the earlier warning");
+            try {
+                releaseUnused(old.get(), terms);
+            } catch (RuntimeException e) {
+                lost.addSuppressed(e);
+            }
+            throw lost;
+        }
+        return Optional.of(new BothLocks(ours.get(), old.get(), terms));
+    }
+
+    /** A {@link KeepAliveLockProvider} holds its lock beyond {@code lockAtMostFor}, so Holdfast's lock must not expire either. */
+    private Duration holdfastLimit(LockConfiguration terms) {
+        return previous instanceof KeepAliveLockProvider ? UNLIMITED : terms.getLockAtMostFor();
+    }
+
+    /** Unlocks the previous provider's lock without its {@code lockAtLeastFor}, which only an extension can remove. */
+    private static void releaseUnused(SimpleLock old, LockConfiguration terms) {
+        Optional<SimpleLock> extended;
+        try {
+            extended = old.extend(terms.getLockAtMostFor(), Duration.ZERO);
+        } catch (UnsupportedOperationException e) {
+            extended = Optional.of(old);
+        }
+        extended.ifPresent(SimpleLock::unlock);
+    }
+
+    private static final class BothLocks extends AbstractSimpleLock {
+
+        private final SimpleLock ours;
+        private final SimpleLock old;
+
+        BothLocks(SimpleLock ours, SimpleLock old, LockConfiguration terms) {
+            super(terms);
+            this.ours = ours;
+            this.old = old;
+        }
+
+        /** Unlocks in reverse order, so that a pod that gets Holdfast's lock also finds the other one free. */
+        @Override
+        protected void doUnlock() {
+            try {
+                old.unlock();
+            } finally {
+                ours.unlock();
+            }
+        }
+
+        /** If the previous provider throws, both locks stay as they were. If either refuses, the other is unlocked. */
+        @Override
+        protected Optional<SimpleLock> doExtend(LockConfiguration terms) {
+            Optional<SimpleLock> nextOld = old.extend(terms.getLockAtMostFor(), terms.getLockAtLeastFor());
+            if (nextOld.isEmpty()) {
+                ours.unlock();
+                return Optional.empty();
+            }
+            Optional<SimpleLock> nextOurs = ours.extend(terms.getLockAtMostFor(), terms.getLockAtLeastFor());
+            if (nextOurs.isEmpty()) {
+                nextOld.get().unlock();
+                return Optional.empty();
+            }
+            return Optional.of(new BothLocks(nextOurs.get(), nextOld.get(), terms));
+        }
+    }
+}

@@ -1,0 +1,169 @@
+package dev.holdfast.shedlock;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import dev.holdfast.client.Holdfast;
+import dev.holdfast.client.InMemoryLocks;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import net.javacrumbs.shedlock.core.ClockProvider;
+import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.LockProvider;
+import net.javacrumbs.shedlock.core.SimpleLock;
+import net.javacrumbs.shedlock.support.KeepAliveLockProvider;
+import net.javacrumbs.shedlock.support.LockException;
+import org.junit.jupiter.api.Test;
+
+/** Tests that a task has both locks or neither, whichever provider refuses or fails. */
+class MigratingLockProviderTest {
+
+    private static final Duration HOUR = Duration.ofHours(1);
+    private static final RuntimeException DATABASE_DOWN = new IllegalStateException("the database is down");
+
+    private final InMemoryLocks locks = new InMemoryLocks();
+    private final Holdfast client = locks.pod();
+    private final HoldfastLockProvider ours = new HoldfastLockProvider(client, "jobs");
+    private final LockProvider otherPod = new HoldfastLockProvider(locks.pod(), "jobs");
+    private final LockProvider old = new HoldfastLockProvider(new InMemoryLocks().pod(), "table")::lock;
+    private final LockProvider both = new MigratingLockProvider(ours, old);
+
+    @Test
+    void lockAtLeastForKeepsBothLocks() {
+        both.lock(terms(HOUR)).orElseThrow().unlock();
+
+        assertThat(isFree(old)).isFalse();
+        assertThat(isFree(otherPod)).isFalse();
+    }
+
+    @Test
+    void refusalByHoldfastLeavesTheOldLockFree() {
+        otherPod.lock(terms(Duration.ZERO)).orElseThrow();
+
+        assertThat(both.lock(terms(HOUR))).isEmpty();
+        assertThat(isFree(old)).isTrue();
+    }
+
+    @Test
+    void failureOfHoldfastLeavesTheOldLockFree() {
+        client.close();
+
+        assertThatThrownBy(() -> both.lock(terms(HOUR))).isInstanceOf(LockException.class);
+        assertThat(isFree(old)).isTrue();
+    }
+
+    @Test
+    void refusalByTheOldProviderFreesHoldfastsLockDespiteLockAtLeastFor() {
+        old.lock(terms(Duration.ZERO)).orElseThrow();
+
+        assertThat(both.lock(terms(HOUR))).isEmpty();
+        assertThat(isFree(otherPod)).isTrue();
+    }
+
+    @Test
+    void failureOfTheOldProviderFreesHoldfastsLockDespiteLockAtLeastFor() {
+        LockProvider failing = new MigratingLockProvider(ours, _ -> {
+            throw DATABASE_DOWN;
+        });
+
+        assertThatThrownBy(() -> failing.lock(terms(HOUR))).isSameAs(DATABASE_DOWN);
+        assertThat(isFree(otherPod)).isTrue();
+    }
+
+    @Test
+    void taskDoesNotBeginIfHoldfastsLockIsLostWhileTheOldProviderIsSlow() {
+        try (ProviderLog log = new ProviderLog()) {
+            LockProvider slow = new MigratingLockProvider(ours, terms -> {
+                Optional<SimpleLock> lock = old.lock(terms);
+                client.close(); // Prevents the reacquisition.
+                locks.handOver("jobs");
+                log.awaitMessage("cannot be acquired again");
+                Thread.currentThread().interrupt(); // Ends the wait for it.
+                return lock;
+            });
+
+            assertThatThrownBy(() -> slow.lock(terms(HOUR))).hasMessageContaining("was lost");
+            assertThat(Thread.interrupted()).isTrue();
+            assertThat(isFree(old)).isTrue();
+            assertThat(isFree(otherPod)).isTrue();
+        }
+    }
+
+    @Test
+    void failedExtensionKeepsBothLocksAndFailedUnlockStillFreesHoldfasts() {
+        SimpleLock running = new MigratingLockProvider(
+                        ours,
+                        _ -> Optional.of(() -> {
+                            throw DATABASE_DOWN;
+                        }))
+                .lock(terms(Duration.ZERO))
+                .orElseThrow();
+
+        assertThatThrownBy(() -> running.extend(HOUR, HOUR)).isInstanceOf(UnsupportedOperationException.class);
+        assertThat(isFree(otherPod)).isFalse();
+        assertThatThrownBy(running::unlock).isSameAs(DATABASE_DOWN);
+        assertThat(isFree(otherPod)).isTrue();
+    }
+
+    @Test
+    void extensionThatTheOldProviderRefusesFreesHoldfastsLock() {
+        LockProvider expiring = new MigratingLockProvider(ours, _ -> old.lock(terms(Duration.ZERO, Duration.ZERO)));
+
+        assertThat(expiring.lock(terms(Duration.ZERO)).orElseThrow().extend(HOUR, HOUR))
+                .isEmpty();
+        assertThat(isFree(otherPod)).isTrue();
+    }
+
+    @Test
+    void extensionThatHoldfastRefusesFreesTheOldLock() {
+        SimpleLock running = new MigratingLockProvider(ours, _ -> old.lock(terms(Duration.ZERO)))
+                .lock(terms(Duration.ZERO, Duration.ZERO))
+                .orElseThrow();
+
+        assertThat(running.extend(HOUR, Duration.ZERO)).isEmpty();
+        assertThat(isFree(old)).isTrue();
+    }
+
+    @Test
+    void holdfastsLockOutlastsLockAtMostForIfTheOldOneIsKeptAlive() {
+        try (ScheduledExecutorService extender = Executors.newSingleThreadScheduledExecutor()) {
+            // ShedLock's class refuses less than 30 s.
+            LockProvider keptAlive = new KeepAliveLockProvider(old::lock, extender) {
+                @Override
+                public Optional<SimpleLock> lock(LockConfiguration ignored) {
+                    return super.lock(terms(Duration.ZERO));
+                }
+            };
+            SimpleLock running = new MigratingLockProvider(ours, keptAlive)
+                    .lock(terms(Duration.ZERO, Duration.ZERO))
+                    .orElseThrow();
+
+            await().during(Duration.ofMillis(300)).until(() -> !isFree(otherPod));
+            running.unlock();
+            assertThat(isFree(otherPod)).isTrue();
+        }
+    }
+
+    @Test
+    void providerThatWouldWaitForItselfIsRefused() {
+        assertThatThrownBy(() -> new MigratingLockProvider(ours, ours)).hasMessageContaining("already uses Holdfast");
+        assertThatThrownBy(() -> new MigratingLockProvider(ours, both)).hasMessageContaining("already uses Holdfast");
+    }
+
+    private static LockConfiguration terms(Duration atLeast) {
+        return terms(HOUR, atLeast);
+    }
+
+    private static LockConfiguration terms(Duration atMost, Duration atLeast) {
+        return new LockConfiguration(ClockProvider.now(), "nightly", atMost, atLeast);
+    }
+
+    private static boolean isFree(LockProvider provider) {
+        Optional<SimpleLock> lock = provider.lock(terms(Duration.ZERO));
+        lock.ifPresent(SimpleLock::unlock);
+        return lock.isPresent();
+    }
+}
