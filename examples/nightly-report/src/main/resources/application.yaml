@@ -1,7 +1,10 @@
 report:
-  # The report runs at two each night. The period is the time between two reports.
+  # The report is due at two each night, in UTC.
   cron: "0 0 2 * * *"
-  period: 24h
+  # How long after its due time a report may still begin.
+  window: 12h
+  # No report is due before this time. Set it to a time after the last report of your previous system.
+  start: "2026-01-01T00:00:00Z"
 
 spring:
   sql:

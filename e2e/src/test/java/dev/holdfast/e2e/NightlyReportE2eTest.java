@@ -23,8 +23,8 @@ class NightlyReportE2eTest extends EachInItsNamespace {
                     env:
                       - name: REPORT_CRON
                         value: "5/10 * * * * *"
-                      - name: REPORT_PERIOD
-                        value: 10s
+                      - name: REPORT_WINDOW
+                        value: 1m
                       - name: SPRING\
           """;
 
@@ -40,7 +40,7 @@ class NightlyReportE2eTest extends EachInItsNamespace {
         installation.load(Project.imageTar("examples/nightly-report"));
         Example.named("nightly-report")
                 .applyTo(kube, yaml -> yaml.replace("          env:\n            - name: SPRING", NIGHTS));
-        List<Report> first = awaitReports(3);
+        List<Report> first = awaitReports(7); // The first six catch up on the window.
         kube.deleteAtOnce(first.getLast().pod());
         List<Report> reports = awaitReports(first.size() + 4);
 
@@ -60,7 +60,7 @@ class NightlyReportE2eTest extends EachInItsNamespace {
 
     private List<Report> reports() {
         String psql =
-                "psql -XAtq -U \"$POSTGRES_USER\" -d \"$POSTGRES_DB\" -c 'SELECT period, pod FROM report ORDER BY period'";
+                "psql -XAtq -U \"$POSTGRES_USER\" -d \"$POSTGRES_DB\" -c 'SELECT extract(epoch FROM due)::bigint / 10, pod FROM report ORDER BY due'";
         return kube.exec("reports-database-0", "postgres", "sh", "-c", psql)
                 .lines()
                 .map(row -> row.split("\\|"))
