@@ -23,6 +23,7 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.jdbc.core.simple.JdbcClient;
 import org.springframework.test.context.DynamicPropertyRegistrar;
 import org.springframework.test.util.TestSocketUtils;
+import org.springframework.transaction.support.TransactionTemplate;
 
 /** Runs the application without a sidecar. Its locks are in memory. */
 @PostgresServer.Required
@@ -70,6 +71,35 @@ class OrdersTest {
                 .hasSize(50)
                 .containsOnly(1L);
         assertThat(numbers("SELECT token FROM fence WHERE lock LIKE 'orders%'")).hasSizeGreaterThanOrEqualTo(50);
+    }
+
+    /** The constraint fails only when JPA flushes the order, at the commit. */
+    @Test
+    void paymentThatFailsLeavesNothingAndFreesItsOrder() {
+        sql.sql("ALTER TABLE purchase_order ADD CONSTRAINT broken CHECK (id <> 2 OR paid = 0)")
+                .update();
+        assertThat(payAtOnce(LongStream.of(2, 2))).containsOnly(500);
+        sql.sql("ALTER TABLE purchase_order DROP CONSTRAINT broken").update();
+
+        assertThat(payAtOnce(LongStream.of(2))).containsOnly(200);
+
+        assertThat(numbers("SELECT paid FROM purchase_order WHERE id = 2")).containsExactly(1L);
+        assertThat(numbers("SELECT amount FROM payment WHERE order_id = 2")).containsExactly(1L);
+    }
+
+    @Test
+    void paymentBehindASlowOneIsRefused(@Autowired TransactionTemplate transactions) {
+        CompletableFuture<List<Integer>> slow = transactions.execute(_ -> {
+            sql.sql("LOCK TABLE payment").update();
+            var stalled = CompletableFuture.supplyAsync(() -> payAtOnce(LongStream.of(3)));
+            await().until(() ->
+                    !numbers("SELECT pid FROM pg_locks WHERE NOT granted").isEmpty());
+            assertThat(payAtOnce(LongStream.of(3))).containsOnly(409);
+            return stalled;
+        });
+
+        assertThat(slow.join()).containsOnly(200);
+        assertThat(numbers("SELECT paid FROM purchase_order WHERE id = 3")).containsExactly(1L);
     }
 
     @Test

@@ -113,6 +113,25 @@ class LeaderOnlyTest {
     }
 
     @Test
+    void failureOfARunReachesTheSchedulerAndBlocksNeitherTheNextRunNorAHandOver() {
+        Applications.with(locks).withBean(Reports.class).run(context -> {
+            await().until(context.getBean(LeaderStatus.class)::isLeader);
+            RuntimeException failure = new IllegalStateException("the database is down");
+
+            assertThatThrownBy(() -> context.getBean(Reports.class).write(() -> {
+                        throw failure;
+                    }))
+                    .isSameAs(failure);
+
+            mayEnd.countDown();
+            beginRun(context).get();
+            CompletableFuture<Lease> next = lead(locks.pod());
+            locks.handOver("reports");
+            next.get(20, TimeUnit.SECONDS); // A run that still counted would delay it for 30 s.
+        });
+    }
+
+    @Test
     void shutdownWaitsForARun() {
         Applications.with(locks).withBean(Reports.class).run(context -> {
             Future<?> run = beginRun(context);
