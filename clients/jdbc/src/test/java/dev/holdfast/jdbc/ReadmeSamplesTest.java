@@ -81,8 +81,8 @@ class ReadmeSamplesTest {
     }
 
     /** Wraps a sample in a class, with stand-ins for the work that it calls. */
-private static String program(String name, String sample) {
-return """
+    private static String program(String name, String sample) {
+        return """
             import dev.holdfast.client.*;
             import dev.holdfast.jdbc.*;
             import java.time.*;
@@ -104,7 +104,7 @@ return """
                 }
             }
             """.formatted(name, sample);
-}
+    }
 
     @BeforeEach
     void createTables() {

@@ -22,14 +22,23 @@ import org.junit.jupiter.api.Test;
 class MigratingLockProviderTest {
 
     private static final Duration HOUR = Duration.ofHours(1);
-    private static final RuntimeException DATABASE_DOWN = new IllegalStateException("the database is down");
+
+    private final RuntimeException databaseDown = new IllegalStateException("the database is down");
 
     private final InMemoryLocks locks = new InMemoryLocks();
     private final Holdfast client = locks.pod();
     private final HoldfastLockProvider ours = new HoldfastLockProvider(client, "jobs");
     private final LockProvider otherPod = new HoldfastLockProvider(locks.pod(), "jobs");
-    private final LockProvider old = new HoldfastLockProvider(new InMemoryLocks().pod(), "table")::lock;
+    private final LockProvider old = new OldProvider(new HoldfastLockProvider(new InMemoryLocks().pod(), "table"));
     private final LockProvider both = new MigratingLockProvider(ours, old);
+
+    /** Hides the type of a second set of locks in memory. */
+    private record OldProvider(LockProvider locks) implements LockProvider {
+        @Override
+        public Optional<SimpleLock> lock(LockConfiguration terms) {
+            return locks.lock(terms);
+        }
+    }
 
     @Test
     void lockAtLeastForKeepsBothLocks() {
@@ -41,7 +50,7 @@ class MigratingLockProviderTest {
 
     @Test
     void refusalByHoldfastLeavesTheOldLockFree() {
-        otherPod.lock(terms(Duration.ZERO)).orElseThrow();
+        assertThat(otherPod.lock(terms(Duration.ZERO))).isPresent();
 
         assertThat(both.lock(terms(HOUR))).isEmpty();
         assertThat(isFree(old)).isTrue();
@@ -57,7 +66,7 @@ class MigratingLockProviderTest {
 
     @Test
     void refusalByTheOldProviderFreesHoldfastsLockDespiteLockAtLeastFor() {
-        old.lock(terms(Duration.ZERO)).orElseThrow();
+        assertThat(old.lock(terms(Duration.ZERO))).isPresent();
 
         assertThat(both.lock(terms(HOUR))).isEmpty();
         assertThat(isFree(otherPod)).isTrue();
@@ -66,10 +75,10 @@ class MigratingLockProviderTest {
     @Test
     void failureOfTheOldProviderFreesHoldfastsLockDespiteLockAtLeastFor() {
         LockProvider failing = new MigratingLockProvider(ours, _ -> {
-            throw DATABASE_DOWN;
+            throw databaseDown;
         });
 
-        assertThatThrownBy(() -> failing.lock(terms(HOUR))).isSameAs(DATABASE_DOWN);
+        assertThatThrownBy(() -> failing.lock(terms(HOUR))).isSameAs(databaseDown);
         assertThat(isFree(otherPod)).isTrue();
     }
 
@@ -97,14 +106,14 @@ class MigratingLockProviderTest {
         SimpleLock running = new MigratingLockProvider(
                         ours,
                         _ -> Optional.of(() -> {
-                            throw DATABASE_DOWN;
+                            throw databaseDown;
                         }))
                 .lock(terms(Duration.ZERO))
                 .orElseThrow();
 
         assertThatThrownBy(() -> running.extend(HOUR, HOUR)).isInstanceOf(UnsupportedOperationException.class);
         assertThat(isFree(otherPod)).isFalse();
-        assertThatThrownBy(running::unlock).isSameAs(DATABASE_DOWN);
+        assertThatThrownBy(running::unlock).isSameAs(databaseDown);
         assertThat(isFree(otherPod)).isTrue();
     }
 

@@ -49,9 +49,9 @@ abstract class ReacquisitionContract {
     @Test
     void taskGetsItsLockBackAfterAFreezeOfTheSidecarUnlessLockAtMostForHasPassed() throws Exception {
         SimpleLock running = lock(0, "orders", "nightly").orElseThrow();
-        pods.provider(0)
-                .lock(new LockConfiguration(ClockProvider.now(), "overdue", Pods.LEASE, Duration.ZERO))
-                .orElseThrow();
+        assertThat(pods.provider(0)
+                        .lock(new LockConfiguration(ClockProvider.now(), "overdue", Pods.LEASE, Duration.ZERO)))
+                .isPresent();
 
         pods.sidecars.get(0).signal("STOP");
         try {

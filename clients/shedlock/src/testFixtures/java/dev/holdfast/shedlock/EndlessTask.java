@@ -14,7 +14,7 @@ final class EndlessTask {
     static void main(String[] locks) throws IOException {
         Holdfast holdfast = Holdfast.connect();
         for (String lock : locks) {
-            new HoldfastLockProvider(holdfast, lock)
+            var _ = new HoldfastLockProvider(holdfast, lock)
                     .lock(new LockConfiguration(ClockProvider.now(), "endless", Duration.ofHours(1), Duration.ZERO))
                     .orElseThrow();
         }
