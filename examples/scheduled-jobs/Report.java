@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.format.DateTimeParseException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
 /** Writes a report once for each due time, in one of all pods. */
@@ -15,6 +16,7 @@ public class Report {
     static final Duration WINDOW = Duration.ofHours(3); // A run may start this long after its due time.
     static final Duration KEEP_FOR = Duration.ofHours(24);
     static final Duration RETRY_DELAY = Duration.ofMinutes(1);
+    static final Duration RUN_TIMEOUT = Duration.ofMinutes(60); // Only an exit of the process stops a run that hangs.
 
     private final Holdfast holdfast = Holdfast.connect();
     private volatile boolean isStopping;
@@ -23,6 +25,20 @@ public class Report {
     void writeReport(Instant due, Lease lease) throws Exception {
         System.out.println("report of " + due + " with token " + lease.fencingToken());
         Thread.sleep(1000); // Your work.
+    }
+
+    void writeReportOrExit(Instant due, Lease lease) throws Exception {
+        CompletableFuture<Void> ended = new CompletableFuture<>();
+        ended.orTimeout(RUN_TIMEOUT.toSeconds(), TimeUnit.SECONDS).exceptionally(timeout -> {
+            System.err.println("exiting, because " + JOB + " of " + due + " hangs");
+            Runtime.getRuntime().halt(1); // The shutdown hook would wait for the run.
+            return null;
+        });
+        try {
+            writeReport(due, lease);
+        } finally {
+            ended.complete(null);
+        }
     }
 
     static Instant nextDue(Instant after) {
@@ -37,7 +53,7 @@ public class Report {
             if (Instant.now().isAfter(due.plus(WINDOW))) {
                 throw new TimeoutException("the run's window is over");
             }
-            if (!holdfast.withKey(LOCK, JOB, WINDOW, lease -> writeReport(due, lease))) {
+            if (!holdfast.withKey(LOCK, JOB, WINDOW, lease -> writeReportOrExit(due, lease))) {
                 throw new TimeoutException("another run still holds the job's key");
             }
         });
@@ -60,7 +76,7 @@ public class Report {
             } catch (Exception e) {
                 System.err.println(JOB + " of " + due + " has not finished:");
                 e.printStackTrace();
-                if (!Instant.now().isAfter(due.plus(WINDOW))) {
+                if (isStopping || !Instant.now().isAfter(due.plus(WINDOW))) {
                     retryAt = System.currentTimeMillis() + RETRY_DELAY.toMillis();
                     continue;
                 }

@@ -22,6 +22,7 @@ const (
 	window     = 3 * time.Hour // A run may start this long after its due time.
 	keepFor    = 24 * time.Hour
 	retryDelay = time.Minute
+	runTimeout = 60 * time.Minute // Only an exit of the process stops a run that hangs.
 	utcFormat  = "2006-01-02T15:04:05Z"
 )
 
@@ -51,6 +52,8 @@ func run(ctx context.Context, due time.Time) error {
 			return errors.New("the run's window is over")
 		}
 		return client.WithKey(ctx, lock, job, func(ctx context.Context, lease holdfast.Lease) error {
+			watchdog := time.AfterFunc(runTimeout, func() { log.Fatalf("exiting, because %s of %s hangs", job, name) })
+			defer watchdog.Stop()
 			return writeReport(ctx, name, lease)
 		}, holdfast.Wait(window))
 	})
@@ -80,7 +83,7 @@ func main() {
 		}
 		if err := run(ctx, due); err != nil {
 			log.Printf("%s of %s has not finished: %v", job, due.Format(utcFormat), err)
-			if time.Since(due) <= window {
+			if ctx.Err() != nil || time.Since(due) <= window {
 				retryAt = time.Now().Add(retryDelay)
 				continue
 			}

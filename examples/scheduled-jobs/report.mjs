@@ -10,6 +10,7 @@ const OFFSET_MS = 0;
 const WINDOW_MS = 3 * 3_600_000; // A run may start this long after its due time.
 const KEEP_FOR_MS = 24 * 3_600_000;
 const RETRY_DELAY_MS = 60_000;
+const RUN_TIMEOUT_MS = 3_600_000; // Only an exit of the process stops a run that hangs.
 
 const holdfast = new Holdfast();
 const stopping = new AbortController();
@@ -37,7 +38,13 @@ const utc = (time) => new Date(time).toISOString().replace(".000", "");
 async function run(due) {
   await holdfast.once(LOCK, `${JOB}-${utc(due)}`, { keepForMs: KEEP_FOR_MS, signal: stopping.signal }, async ({ signal }) => {
     if (Date.now() > due + WINDOW_MS) throw new Error("the run's window is over");
-    await holdfast.withKey(LOCK, JOB, { waitMs: WINDOW_MS, signal }, (lease) => writeReport(utc(due), lease));
+    await holdfast.withKey(LOCK, JOB, { waitMs: WINDOW_MS, signal }, async (lease) => {
+      const watchdog = globalThis.setTimeout(() => {
+        console.error(`exiting, because ${JOB} of ${utc(due)} hangs`);
+        process.exit(1);
+      }, RUN_TIMEOUT_MS);
+      await writeReport(utc(due), lease).finally(() => clearTimeout(watchdog));
+    });
   });
 }
 
@@ -60,7 +67,7 @@ while (!stopping.signal.aborted) {
     await run(due);
   } catch (error) {
     console.error(`${JOB} of ${utc(due)} has not finished:`, error);
-    if (Date.now() <= due + WINDOW_MS) {
+    if (stopping.signal.aborted || Date.now() <= due + WINDOW_MS) {
       retryAt = Date.now() + RETRY_DELAY_MS;
       continue;
     }

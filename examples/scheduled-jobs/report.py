@@ -6,6 +6,7 @@ import logging
 import os
 import signal
 import sys
+import threading
 import time
 
 import holdfast
@@ -17,6 +18,7 @@ OFFSET = 0
 WINDOW = 3 * 3600  # A run may start this long after its due time.
 KEEP_FOR = 24 * 3600
 RETRY_DELAY = 60
+RUN_TIMEOUT = 3600  # Only an exit of the process stops a run that hangs.
 UTC_FORMAT = "%Y-%m-%dT%H:%M:%SZ"
 
 client = holdfast.Client()
@@ -40,12 +42,21 @@ def utc(seconds: int) -> str:
 def run(due: int) -> None:
     """Returns when this pod or another one has finished the run."""
 
+    def exit_process() -> None:
+        logging.error("exiting, because %s of %s hangs", JOB, utc(due))
+        os._exit(1)
+
     def work(due_lease: holdfast.Lease) -> None:
         if time.time() > due + WINDOW:
             raise TimeoutError("the run's window is over")
         with client.key(LOCK, JOB, wait=WINDOW) as lease:
             due_lease.check()  # It may have been lost during the wait.
-            write_report(utc(due), lease)
+            watchdog = threading.Timer(RUN_TIMEOUT, exit_process)
+            watchdog.start()
+            try:
+                write_report(utc(due), lease)
+            finally:
+                watchdog.cancel()
 
     client.once(LOCK, f"{JOB}-{utc(due)}", work, keep_for=KEEP_FOR)
 
@@ -74,7 +85,7 @@ while not is_stopping:
         run(due)
     except Exception:
         logging.exception("%s of %s has not finished", JOB, utc(due))
-        if time.time() <= due + WINDOW:
+        if is_stopping or time.time() <= due + WINDOW:
             retry_at = time.time() + RETRY_DELAY
             continue
         logging.error("giving up on %s of %s", JOB, utc(due))

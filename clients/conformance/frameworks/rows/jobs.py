@@ -53,13 +53,14 @@ class Schedule(Row):
     """Starts the program once, if `command` starts it repeatedly."""
 
     def contention(self, trial: Trial) -> None:
+        self._configure(trial, next_due())
         for variables, message in [
             ({"JOB_START": ""}, "set JOB_START"),
             ({"JOB_START": "2027-01-31T00:00:00"}, "set JOB_START"),
             ({"JOB_START": "2027-02-30T00:00:00Z"}, "set JOB_START"),
             ({"JOB_START": utc(next_due()), "WINDOW": str(24 * 3600)}, "shorter than keepFor"),
         ]:
-            refused = trial.start(0, self.single_command or None, **{"WINDOW": str(LONG_WINDOW), **variables})
+            refused = trial.start(0, self.single_command or None, **variables)
             assert refused.wait() != 0 and message in refused.log(), f"hidden failure: {variables} was accepted"
 
         first = self._configure(trial, next_due() + PERIOD)
@@ -68,6 +69,27 @@ class Schedule(Row):
         self._await_runs(trial, first, first + 2 * PERIOD)
         url = f"{trial.urls[0]}/v1/locks/{trial.locks['jobs']}/keys/report-{utc(first)}/acquire"
         assert trial.request(url, body=b"{}") == 409, "repeated work: the run's key is not the one in the manual"
+        self.hang(trial)
+
+    def hang(self, trial: Trial) -> None:
+        """A run ignores its cancellation. Its process must exit, so that later runs are done."""
+        for process in trial.processes:
+            process.terminate()
+            process.wait()
+        self._configure(trial, next_due(), SHORT_WINDOW)
+        plan = trial.work.plan(UNTIL_RELEASED)
+        pods = [trial.start(pod, RUN_TIMEOUT=str(SHORT_WINDOW + 3)) for pod in (0, 1)]
+        step = trial.started(plan)
+        hung, waiting = pods[step.pod], pods[1 - step.pod]
+
+        trial.wait_for("the end of the window", lambda: time.time() > due_of(step) + SHORT_WINDOW + 0.5)
+        waiting.terminate()
+        waiting.wait()
+        assert "giving up" not in waiting.log(), "false alarm: a pod that only stopped waiting reported a missed run"
+
+        assert hung.wait() != 0 and f"{utc(due_of(step))} hangs" in hung.log(), "hidden failure: the run still hangs"
+        trial.start(step.pod, WINDOW=str(LONG_WINDOW), JOB_START=utc(next_due()))
+        trial.wait_for("a later run", lambda: max(finished(trial)) > due_of(step))
 
     def failing(self, trial: Trial) -> None:
         first = self._configure(trial, next_due())
@@ -146,7 +168,7 @@ class Schedule(Row):
         trial.processes[step.process].wait()
 
     def _configure(self, trial: Trial, first: int, window: int = LONG_WINDOW) -> int:
-        trial.environment |= {"JOB_START": utc(first), "WINDOW": str(window)}
+        trial.environment |= {"JOB_START": utc(first), "WINDOW": str(window), "RUN_TIMEOUT": str(UNTIL_RELEASED)}
         return first
 
     def _await_runs(self, trial: Trial, first: int, last: int) -> None:
@@ -160,6 +182,9 @@ class Schedule(Row):
 @dataclasses.dataclass(kw_only=True, eq=False)
 class Script(Schedule):
     """A script that exits when nothing more is due. CRON starts it again and again, and logs each result."""
+
+    def hang(self, trial: Trial) -> None:
+        """The script leaves a run that hangs to holdfast-run and maxHold."""
 
     def stop_both_pods(self, trial: Trial, step: Step, plan: Plan) -> None:
         """The script lets its run continue after SIGTERM, so only the end of the grace period interrupts it."""
@@ -193,6 +218,7 @@ import (
 )
 
 var window, _ = time.ParseDuration(os.Getenv("WINDOW") + "s")
+var runTimeout, _ = time.ParseDuration(os.Getenv("RUN_TIMEOUT") + "s")
 """
 
 # Work.step would end at an interrupt, so it runs on another thread.
@@ -224,6 +250,7 @@ ROWS = [
                     "period     = time.Hour": f"period = {PERIOD} * time.Second",
                     "0 * time.Hour": f"{OFFSET} * time.Second",
                     "window     = 3 * time.Hour": "",
+                    "runTimeout = 60 * time.Minute": "",
                     "time.Minute": "time.Second",
                     "select {": 'if err := step(context.Background(), "prepare-"+due, lease.FencingToken()); err != nil'
                     " { return err }\nselect {",
@@ -247,6 +274,7 @@ ROWS = [
                     "OFFSET = 0": f"OFFSET = {OFFSET}",
                     "WINDOW = 3 * 3600": 'WINDOW = int(os.environ["WINDOW"])',
                     "RETRY_DELAY = 60": "RETRY_DELAY = 1",
+                    "RUN_TIMEOUT = 3600": 'RUN_TIMEOUT = int(os.environ["RUN_TIMEOUT"])',
                     "lease.sleep(1)": 'user.step(f"prepare-{due}", lease.fencing_token); lease.sleep(0.05); '
                     'user.step(f"commit-{due}", lease.fencing_token)',
                 },
@@ -265,6 +293,7 @@ ROWS = [
                     "OFFSET_MS = 0": f"OFFSET_MS = {OFFSET * 1000}",
                     "WINDOW_MS = 3 * 3_600_000": "WINDOW_MS = process.env.WINDOW * 1000",
                     "RETRY_DELAY_MS = 60_000": "RETRY_DELAY_MS = 1000",
+                    "RUN_TIMEOUT_MS = 3_600_000": "RUN_TIMEOUT_MS = process.env.RUN_TIMEOUT * 1000",
                     "await setTimeout(1000,": "await step(`prepare-${due}`, lease.fencingToken); await setTimeout(50,",
                     "// Your work.": "await step(`commit-${due}`, lease.fencingToken);",
                 },
@@ -282,6 +311,7 @@ ROWS = [
                     "Duration.ZERO": f"Duration.ofSeconds({OFFSET})",
                     "Duration.ofHours(3)": 'Duration.ofSeconds(Long.parseLong(System.getenv("WINDOW")))',
                     "Duration.ofMinutes(1)": "Duration.ofSeconds(1)",
+                    "Duration.ofMinutes(60)": 'Duration.ofSeconds(Long.parseLong(System.getenv("RUN_TIMEOUT")))',
                     "Thread.sleep(1000);": f"{JAVA_STEP.format('prepare')} Thread.sleep(50);",
                     "// Your work.": JAVA_STEP.format("commit"),
                 },
