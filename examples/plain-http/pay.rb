@@ -35,13 +35,13 @@ class Lease
     @token = token
   end
 
-  # Renews the lease, and yields the fencing token. Raises an error in the block before the validity ends.
+  # Renews the lease, and yields the fencing token. Interrupts the block before the validity ends.
   def step
     deadline = now + (Lease.post("#{@path}/renew")['validForMs'] / 1000.0)
     seconds = deadline - now - 0.5
     raise Error, 'too little of the lease is left' unless seconds.positive?
 
-    result = Timeout.timeout(seconds, Error) { yield @token }
+    result = Timeout.timeout(seconds) { yield @token } # Without an error class, no rescue in the block catches it.
     raise Error, 'the step outlasted the lease' if now > deadline
 
     result

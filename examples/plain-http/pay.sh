@@ -18,12 +18,18 @@ step() {
     renewed=$(post 5 "$lease/renew" '')
     seconds=$(((asked + $(field validForMs "$renewed") - $(now_ms) - 500) / 1000))
     [ "$seconds" -gt 0 ] || { echo "too little of the lease is left" >&2; exit 1; }
-    # The command gets its own process group, with a watchdog that kills the group even if this script has died.
-    setsid sh -c "(sleep $seconds && kill -9 0) & exec \"\$@\"" step "$@" &
+    # The command gets its own session, with a watchdog that kills the session even if this script has died.
+    # Descriptor 3 passes the standard input on, which a background command would lose.
+    # shellcheck disable=SC2016
+    { setsid sh -c '(sleep "$1" && sh -c "$2" $$) & shift 2; exec "$@"' step "$seconds" "$kill_session" "$@" <&3 & } 3<&0
     wait $!
     end_step
 }
-end_step() { [ -z "${!:-}" ] || kill -9 "-$!" 2>/dev/null || true; }
+end_step() { [ -z "${!:-}" ] || sh -c "$kill_session" "$!" || true; }
+# Kills each process group of the session $0. The session's first group comes last, because the watchdog is in it.
+# shellcheck disable=SC2016
+kill_session='exec 2>/dev/null
+    kill -9 $(cat /proc/[0-9]*/stat | sed -nE "/\) . [0-9]+ $0 /d; s/.*\) . [0-9]+ ([0-9]+) $0 .*/-\1/p") "-$0"'
 
 acquired=$(post 15 /v1/locks/orders/acquire "{\"keys\":[$(quote "$order")],\"wait\":\"10s\"}")
 lease=/v1/leases/$(field leaseId "$acquired")

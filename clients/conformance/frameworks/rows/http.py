@@ -20,11 +20,17 @@ with contextlib.ExitStack() as stack:
         time.sleep(0.05)
 """
 
-# The step runs in a child process, which the sample has to stop too.
-SHELL_WORK = '#!/bin/sh\n./step "${NAME:-order}" "$2" || exit\n'
+# The step runs in a child process, which the sample has to stop too. GNU timeout moves it to another process group.
+SHELL_WORK = """#!/bin/sh
+read -r input && [ "$input" = details ] || exit
+/usr/bin/timeout 60 ./step "${NAME:-order}" "$2" || exit
+"""
+# The work handles the errors that it does not know, which must not include the end of its validity.
 RUBY_WORK = """
 def charge(_order, token)
   Net::HTTP.get_response(URI("#{ENV['WORK_URL']}/#{ENV.fetch('NAME', 'order')}?token=#{token}")).value
+rescue StandardError => e
+  e.is_a?(Net::HTTPExceptions) ? raise : retry
 end
 alias ship charge
 """
@@ -97,7 +103,7 @@ class Pay(Command):
 class PayWithBusyBox(Pay):
     def prepare(self, trial: Trial) -> None:
         super().prepare(trial)
-        for applet in ("sed", "setsid", "sh", "sleep", "timeout", "wget"):
+        for applet in ("cat", "sed", "setsid", "sh", "sleep", "timeout", "wget"):
             (trial.folder / applet).symlink_to(shutil.which("busybox") or "busybox")
 
 
@@ -118,8 +124,13 @@ def literal(example: str, after: str) -> str:
 ROWS = [
     PayWithBusyBox(
         name="busybox",
-        files={"pay.sh": source("examples/plain-http/pay.sh"), "charge": SHELL_WORK, "ship": SHELL_WORK},
-        command='sh pay.sh "$ORDER"',
+        files={
+            "pay.sh": source("examples/plain-http/pay.sh"),
+            "charge": SHELL_WORK,
+            "ship": SHELL_WORK,
+            "input": "details\n" * 2,
+        },
+        command='sh pay.sh "$ORDER" <input',
         locks={"orders": MUTEX},
         finishes_step=True,
     ),
