@@ -85,7 +85,7 @@ func claimState(o options) (*state, error) {
 		return nil, explain(path, err)
 	}
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); errors.Is(err, syscall.EWOULDBLOCK) {
-		return nil, fmt.Errorf("%w uses %s; give each program its own lock or key", errSecondSupervisor, o.lock)
+		return nil, fmt.Errorf("%w uses %s; wait until it has ended, or give each program its own lock or key", errSecondSupervisor, o.lock)
 	} else if err != nil {
 		return nil, fmt.Errorf("cannot lock %s: %w", path, err)
 	}

@@ -326,7 +326,7 @@ final class MutexRoutes {
             case Outcome.Refused(Acquisition.HeldByAnother(var holder, var retryAfter)) ->
                 conflict(
                         "the key is held in pod " + inWords(holder, isShared)
-                                + "; try again later, or say how long to wait",
+                                + "; try again later, or wait longer",
                         Optional.of(LockState.holder(holder, isShared)),
                         retryAfter);
             case Outcome.Refused(Acquisition.Contended(var retryAfter)) ->
