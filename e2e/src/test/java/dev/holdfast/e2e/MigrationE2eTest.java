@@ -49,6 +49,14 @@ class MigrationE2eTest extends EachInItsNamespace {
         in("migration");
         UserShell shell = UserShell.in(folder, installation, kube);
         kube.apply(Images.into(RESOURCES));
+        for (String lock : List.of("controller", "reports", "single", "unguarded")) {
+            kube.apply("""
+                    apiVersion: holdfast.dev/v1alpha1
+                    kind: DistributedLock
+                    metadata: {name: %s}
+                    spec: {}
+                    """.formatted(lock));
+        }
 
         List<Callable<App>> paths =
                 List.of(this::fromControllerRuntime, this::fromClientGo, this::fromRedsync, () -> fromNoLock(shell));
@@ -211,15 +219,10 @@ class MigrationE2eTest extends EachInItsNamespace {
     }
 
     private static final String RESOURCES = """
-            {apiVersion: holdfast.dev/v1alpha1, kind: DistributedLock, metadata: {name: controller}, spec: {}}
-            ---
-            {apiVersion: holdfast.dev/v1alpha1, kind: DistributedLock, metadata: {name: reports}, spec: {}}
-            ---
-            {apiVersion: holdfast.dev/v1alpha1, kind: DistributedLock, metadata: {name: single}, spec: {}}
-            ---
-            {apiVersion: holdfast.dev/v1alpha1, kind: DistributedLock, metadata: {name: unguarded}, spec: {}}
-            ---
-            {apiVersion: holdfast.dev/v1alpha1, kind: DistributedLock, metadata: {name: orders}, spec: {mode: Mutex, maxLeaseDuration: 10s}}
+            apiVersion: holdfast.dev/v1alpha1
+            kind: DistributedLock
+            metadata: {name: orders}
+            spec: {mode: Mutex, maxLeaseDuration: 10s}
             ---
             apiVersion: rbac.authorization.k8s.io/v1
             kind: Role
