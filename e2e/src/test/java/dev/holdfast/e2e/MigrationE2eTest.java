@@ -33,6 +33,8 @@ import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 class MigrationE2eTest extends EachInItsNamespace {
 
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
+    private static final String ROLLING_UPDATE = "strategy: {type: RollingUpdate}";
+    private static final String RECREATE = "strategy: {type: Recreate}";
 
     /** The programs and their logs. All Kubernetes nodes share this computer's files. */
     private final Path folder;
@@ -47,7 +49,6 @@ class MigrationE2eTest extends EachInItsNamespace {
         build("clients/controller-runtime", "./internal/ticker", "ticker");
         build("examples/migrate", ".", "migrate");
         in("migration");
-        UserShell shell = UserShell.in(folder, installation, kube);
         kube.apply(Images.into(RESOURCES));
         for (String lock : List.of("controller", "reports", "single", "unguarded")) {
             kube.apply("""
@@ -59,7 +60,7 @@ class MigrationE2eTest extends EachInItsNamespace {
         }
 
         List<Callable<App>> paths =
-                List.of(this::fromControllerRuntime, this::fromClientGo, this::fromRedsync, () -> fromNoLock(shell));
+                List.of(this::fromControllerRuntime, this::fromClientGo, this::fromRedsync, this::fromNoLock);
         try (var threads = Executors.newVirtualThreadPerTaskExecutor()) {
             Future<App> unguarded = threads.submit(this::fromNoLockWithARollingUpdate);
             for (Future<App> path : threads.invokeAll(paths)) {
@@ -75,7 +76,7 @@ class MigrationE2eTest extends EachInItsNamespace {
     private App fromControllerRuntime() throws IOException {
         App app = new App("controller", "ticker, --lock=controller");
         for (String elector : List.of("lease", "manager", "lead", "manager", "lease")) {
-            app.rollOut("--elector=" + elector, elector.equals("lease") ? "" : "controller", 2, "RollingUpdate");
+            app.rollOut("--elector=" + elector, elector.equals("lease") ? "" : "controller", 2, ROLLING_UPDATE);
         }
         return app;
     }
@@ -83,7 +84,7 @@ class MigrationE2eTest extends EachInItsNamespace {
     private App fromClientGo() throws IOException {
         App app = new App("client-go", "migrate");
         for (String version : List.of("lease", "lease+holdfast", "leader", "lease+holdfast", "lease")) {
-            app.rollOut("--version=" + version, version.equals("lease") ? "" : "reports", 2, "RollingUpdate");
+            app.rollOut("--version=" + version, version.equals("lease") ? "" : "reports", 2, ROLLING_UPDATE);
         }
         return app;
     }
@@ -91,30 +92,31 @@ class MigrationE2eTest extends EachInItsNamespace {
     private App fromRedsync() throws IOException {
         App app = new App("redsync", "migrate, --redis=old-redis:6379");
         for (String version : List.of("redsync", "redsync+holdfast", "key", "redsync+holdfast", "redsync")) {
-            app.rollOut("--version=" + version, version.equals("redsync") ? "" : "orders", 2, "RollingUpdate");
+            app.rollOut("--version=" + version, version.equals("redsync") ? "" : "orders", 2, ROLLING_UPDATE);
         }
         return app;
     }
 
-    private App fromNoLock(UserShell shell) throws IOException {
+    private App fromNoLock() throws IOException {
         App app = new App("app", "migrate, --lock=single");
-        String useRecreate = ManualSection.of("migrate.md", "One replica without a lock")
-                .blocks("sh")
-                .getFirst();
-        app.rollOut("--version=no-lock", "", 1, "RollingUpdate");
-        shell.run(useRecreate);
-        app.rollOut("--version=leader", "single", 1, "Recreate");
-        app.rollOut("--version=leader", "single", 2, "RollingUpdate");
-        shell.run(useRecreate);
-        app.rollOut("--version=leader", "single", 1, "Recreate");
-        app.rollOut("--version=no-lock", "", 1, "Recreate");
+        String ownDefaults = ManualSection.of("migrate.md", "One replica without a lock")
+                .blocks("yaml")
+                .getFirst()
+                .strip();
+        app.rollOut("--version=no-lock", "", 1, ROLLING_UPDATE);
+        app.rollOut("--version=no-lock", "", 1, ownDefaults);
+        app.rollOut("--version=leader", "single", 1, RECREATE);
+        app.rollOut("--version=leader", "single", 2, ROLLING_UPDATE);
+        app.rollOut("--version=leader", "single", 2, ownDefaults);
+        app.rollOut("--version=leader", "single", 1, RECREATE);
+        app.rollOut("--version=no-lock", "", 1, RECREATE);
         return app;
     }
 
     private App fromNoLockWithARollingUpdate() throws IOException {
         App app = new App("unguarded", "migrate, --lock=unguarded");
-        app.rollOut("--version=no-lock", "", 1, "RollingUpdate");
-        app.rollOut("--version=leader", "unguarded", 1, "RollingUpdate");
+        app.rollOut("--version=no-lock", "", 1, ROLLING_UPDATE);
+        app.rollOut("--version=leader", "unguarded", 1, ROLLING_UPDATE);
         return app;
     }
 
@@ -190,7 +192,7 @@ class MigrationE2eTest extends EachInItsNamespace {
                     spec:
                       replicas: %2$d
                       minReadySeconds: 3
-                      strategy: {type: %3$s}
+                      %3$s
                       selector: {matchLabels: {app: %1$s}}
                       template:
                         metadata:
