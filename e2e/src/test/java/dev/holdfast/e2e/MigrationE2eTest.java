@@ -147,7 +147,8 @@ class MigrationE2eTest extends EachInItsNamespace {
                     .pollInterval(Duration.ofMillis(500))
                     .until(
                             () -> kube.pods("app", name),
-                            pods -> pods.size() == replicas && pods.stream().allMatch(pod -> isReadyWith(pod, version)));
+                            pods -> pods.size() == replicas
+                                    && pods.stream().allMatch(pod -> isReadyWith(pod, version)));
             int before = runs().size();
             await(name + ": work of " + version)
                     .atMost(TIMEOUT)
