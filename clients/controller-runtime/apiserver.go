@@ -36,8 +36,6 @@ const (
 
 const mostProbes = 3
 
-var errForbidden = errors.New("forbidden")
-
 // An apiServer keeps the lock with a pod that can use the API server, which a Lease does by its nature. A standby that
 // cannot use it does not campaign. So a leader that cannot use it gives way if a standby waits. An older sidecar cannot
 // tell that, and its leader always gives way.
@@ -48,9 +46,6 @@ type apiServer struct {
 	lock   string
 	log    logr.Logger
 	second time.Duration
-
-	// composite is polled instead of the probes. It is nil with Lead, and if the manager's options name no Lease.
-	composite *compositeLock
 
 	firstTimeout, longestBackOff time.Duration
 
@@ -80,9 +75,6 @@ func (a *apiServer) addProbe(address string) {
 func (a *apiServer) probe(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout*a.second)
 	defer cancel()
-	if a.composite != nil {
-		return a.composite.poll(ctx)
-	}
 	a.mu.Lock()
 	probes := a.probes
 	a.mu.Unlock()
@@ -114,15 +106,10 @@ func (a *apiServer) get(ctx context.Context, address string, acceptedStatus int)
 	switch response.StatusCode {
 	case http.StatusOK, http.StatusNotFound, acceptedStatus:
 		return err
+	case http.StatusForbidden:
+		return fmt.Errorf("GET %s is forbidden; give the pod's ServiceAccount that right", request.URL.Path)
 	}
-	return statusError(request.Method, request.URL.Path, response)
-}
-
-func statusError(method, path string, response *http.Response) error {
-	if response.StatusCode == http.StatusForbidden {
-		return fmt.Errorf("%s %s is %w; give the pod's ServiceAccount that right", method, path, errForbidden)
-	}
-	return fmt.Errorf("%s %s: %s", method, path, response.Status)
+	return fmt.Errorf("GET %s: %s", request.URL.Path, response.Status)
 }
 
 func (a *apiServer) isUsable(ctx context.Context) bool {
@@ -136,7 +123,7 @@ func (a *apiServer) isUsable(ctx context.Context) bool {
 		a.downSince, a.currentAt = time.Time{}, time.Now().Add(backOff)
 		a.loggedAt = time.Time{}
 		close(a.returned)
-		a.log.Info("The API server responds again", "standbyWaits", backOff.Round(time.Second).String())
+		a.log.Info("This pod can use the API server again", "standbyWaits", backOff.Round(time.Second).String())
 	case err != nil && a.downSince.IsZero():
 		a.downSince, a.returned = time.Now(), make(chan struct{})
 	}

@@ -123,6 +123,7 @@ type controllerPod struct {
 	*cluster
 	config      *rest.Config
 	options     ctrl.Options
+	latency     time.Duration // of each request
 	isCutOff    atomic.Bool
 	failsWrites atomic.Bool
 	beforeWrite atomic.Pointer[func()]
@@ -147,11 +148,14 @@ func (c *cluster) pod() *controllerPod {
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		isWrite := request.Method != http.MethodGet
-		if !isWrite {
+		if isWrite {
+			if hook := p.beforeWrite.Swap(nil); hook != nil {
+				(*hook)()
+			}
+		} else if request.Header.Get("Content-Type") == "" { // The composite lock's own reads have that header.
 			p.reads.Add(1)
-		} else if hook := p.beforeWrite.Swap(nil); hook != nil {
-			(*hook)()
 		}
+		time.Sleep(p.latency)
 		if p.isCutOff.Load() || isWrite && p.failsWrites.Load() {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		} else {
@@ -195,7 +199,7 @@ func (p *controllerPod) start(mgr manager.Manager) *controllerPod {
 	return p
 }
 
-// awaitPolls returns after the pod has read the Lease that many more times. It reads at most every two seconds.
+// awaitPolls returns after the pod has polled the Lease that many more times. It polls at most every two seconds.
 func (p *controllerPod) awaitPolls(count int32) {
 	p.Helper()
 	for wanted := p.reads.Load() + count; p.reads.Load() < wanted; {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"sync"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -13,12 +12,12 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/manager"
 )
 
 const (
-	// leaseDuration is how long other electors wait after a renewal of the Lease, in seconds. It exceeds renewDeadline
-	// by the time that a process has to exit.
-	leaseDuration = 15
+	// defaultLeaseDuration is controller-runtime's default, in seconds.
+	defaultLeaseDuration = 15
 
 	// migrationWindow is how long pods of the old version are assumed to exist after one of them was last seen.
 	migrationWindow = time.Hour
@@ -28,7 +27,25 @@ const (
 	foreignHolderSeenAt = "holdfast.dev/foreign-holder-seen-at"
 )
 
-var errLeaseLost = errors.New("this pod has lost the Kubernetes Lease")
+var errForeignHolder = errors.New("another elector holds the Lease")
+
+// leaseTimings are the timings with which the controller has used its Lease. They have the meanings of client-go's.
+type leaseTimings struct{ duration, renewDeadline, retryPeriod time.Duration }
+
+// timingsOf returns the timings of the options, or the defaults if no elector could have run with them.
+func timingsOf(options manager.Options, second time.Duration) leaseTimings {
+	defaults := leaseTimings{defaultLeaseDuration * second, renewDeadline * second, pollPeriod * second}
+	own := leaseTimings{
+		ptr.Deref(options.LeaseDuration, defaults.duration),
+		ptr.Deref(options.RenewDeadline, defaults.renewDeadline),
+		ptr.Deref(options.RetryPeriod, defaults.retryPeriod),
+	}
+	if own.duration <= own.renewDeadline || own.renewDeadline <= own.retryPeriod || own.retryPeriod <= 0 {
+		return defaults
+	}
+	own.retryPeriod = min(own.retryPeriod, defaults.retryPeriod) // A foreign holder must be noticed soon.
+	return own
+}
 
 // A compositeLock makes the holder of the Holdfast lock also hold the controller's old Kubernetes Lease, if that exists.
 // Pods that still elect with the Lease ("foreign" holders) then never lead beside it, in a rollout or in a rollback.
@@ -38,75 +55,98 @@ var errLeaseLost = errors.New("this pod has lost the Kubernetes Lease")
 //   - The Lease is never created, released or deleted. A release would let an old standby lead before this process has
 //     exited, and without the Lease an old pod leads as soon as it starts.
 //   - Old standbys write nothing, so they cannot be seen. They take the Lease when the renewals stop. So during the
-//     migration window, renewDeadline without a renewal ends the term. Afterwards a failed renewal has no effect.
+//     migration window, a missed renewal deadline ends the term. Afterwards a failed renewal has no effect.
 //   - A live foreign holder always ends the term. As in client-go, a holder is live until this process has seen its
 //     record unchanged for the record's duration, so the offsets between clocks do not matter.
+//   - As in client-go, a renewal is a single update, so that it tolerates as slow an API server as the Lease did.
 //
-// A compositeLock is safe for concurrent use.
+// Only one goroutine at a time may use a compositeLock.
 type compositeLock struct {
 	leases   leaseClient
 	identity string
+	timings  leaseTimings
 	log      logr.Logger
-	second   time.Duration
 
-	mu           sync.Mutex // Held during requests, so that responses are applied in order.
-	hasRead      bool
-	record       *coordination.LeaseSpec // of the last read; nil if the Lease does not exist
-	expiresAt    time.Time               // when the record's holder is no longer live
-	isLeftover   bool                    // whether the record is too old to show that old pods exist
-	deadline     time.Time               // when the term ends without a renewal; zero outside the migration window
-	onLoss       func(error)             // nil before the term
-	timer        *time.Timer             // calls onLoss at the deadline; nil before the term
-	lastStatus   string
-	warnedDenied bool
+	hasRead    bool
+	record     *coordination.LeaseSpec // of the last read; nil if the Lease does not exist
+	expiresAt  time.Time               // when the record's holder is no longer live
+	isLeftover bool                    // whether the record is too old to show that old pods exist
+
+	written  *leaseSnapshot // the result of the last request, if that was a successful update
+	syncedAt time.Time      // when the last call of sync began
+	deadline time.Time      // when the term ends without a renewal; zero outside the migration window
+
+	lastStatus string
+	hasWarned  bool
 }
 
-// poll reads the Lease, and renews it during the term. It fails only if the read fails, because a leader that can read
-// would gain nothing by yielding to a standby that may be just as unable to write.
-func (c *compositeLock) poll(ctx context.Context) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	current, err := c.read(ctx)
-	switch {
-	case err != nil || current == nil || c.onLoss == nil:
-	case c.hasLiveForeignHolder(current):
-		c.onLoss(fmt.Errorf("%w to %s", errLeaseLost, current.holder()))
-	default:
-		c.renew(ctx, current)
+// acquire returns when a term may begin, or ctx has ended. The caller must hold the Holdfast lock.
+func (c *compositeLock) acquire(ctx context.Context) {
+	c.written, c.deadline = nil, time.Time{}
+	for {
+		err := c.sync(ctx)
+		if errors.Is(err, errForeignHolder) {
+			c.logStatus("Waiting for the Lease", "reason", err.Error())
+		}
+		if err == nil || !c.awaitRetry(ctx) {
+			return
+		}
 	}
-	return err
 }
 
-// tryAcquire takes or renews the Lease, and reports whether a term may begin. The caller must hold the Holdfast lock.
-func (c *compositeLock) tryAcquire(ctx context.Context) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout*c.second)
-	defer cancel()
-	c.setDeadline(time.Time{})
+// keepRenewing renews the Lease until ctx ends. If the term must end, it calls onLoss, perhaps from another goroutine
+// and more than once.
+func (c *compositeLock) keepRenewing(ctx context.Context, onLoss func(error)) {
+	timer := time.AfterFunc(math.MaxInt64, func() {
+		onLoss(fmt.Errorf("the Lease was not renewed for %s, and pods of the previous version may still wait for it", c.timings.renewDeadline))
+	})
+	defer timer.Stop()
+	for {
+		if c.deadline.IsZero() {
+			timer.Stop()
+		} else {
+			timer.Reset(time.Until(c.deadline))
+		}
+		if !c.awaitRetry(ctx) {
+			return
+		}
+		if err := c.sync(ctx); errors.Is(err, errForeignHolder) {
+			onLoss(err)
+			return
+		}
+	}
+}
+
+// awaitRetry returns false if ctx has ended. The period counts from the start of the last attempt, so that the time of a
+// slow request is not added to it.
+func (c *compositeLock) awaitRetry(ctx context.Context) bool {
+	select {
+	case <-ctx.Done():
+	case <-time.After(c.timings.retryPeriod - time.Since(c.syncedAt)):
+	}
+	return ctx.Err() == nil
+}
+
+// sync takes or renews the Lease if it can, and returns nil if a term may begin.
+func (c *compositeLock) sync(ctx context.Context) error {
+	c.syncedAt = time.Now()
+	if c.written != nil {
+		if err := c.renew(ctx, c.written); !errors.Is(err, errConflict) {
+			return err
+		}
+	}
 	current, err := c.read(ctx)
 	switch {
 	case err != nil:
-		return false
+		return err
 	case current == nil:
-		return true
-	case c.hasLiveForeignHolder(current):
-		c.logStatus("Waiting, because another elector holds the Lease", "holder", current.holder())
-		return false
+		c.deadline = time.Time{}
+		return nil
+	case current.holder() != c.identity && current.requestedAt.Before(c.expiresAt):
+		return fmt.Errorf("%w: %s", errForeignHolder, current.holder())
 	default:
 		return c.renew(ctx, current)
 	}
-}
-
-// beginTerm makes poll renew the Lease. onLoss must not block, and may be called more than once.
-func (c *compositeLock) beginTerm(onLoss func(error)) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.onLoss = onLoss
-	c.timer = time.AfterFunc(math.MaxInt64, func() {
-		onLoss(fmt.Errorf("%w: it was not renewed for %s, and pods of the previous version may still wait for it", errLeaseLost, renewDeadline*c.second))
-	})
-	c.setDeadline(c.deadline)
 }
 
 // read returns nil if the Lease does not exist. It notes when the record has changed.
@@ -115,57 +155,50 @@ func (c *compositeLock) read(ctx context.Context) (*leaseSnapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	isFirstRead := !c.hasRead
-	c.hasRead = true
 	if current == nil {
 		c.record = nil
-		c.setDeadline(time.Time{})
-		return nil, nil
-	}
-	if !equality.Semantic.DeepEqual(c.record, &current.Spec) {
+	} else if !equality.Semantic.DeepEqual(c.record, &current.Spec) {
 		c.record, c.expiresAt = current.Spec.DeepCopy(), time.Time{}
 		wasNeverHeld := current.holder() == "" && current.Spec.RenewTime == nil
-		c.isLeftover = wasNeverHeld || isFirstRead && current.age() > migrationWindow
+		c.isLeftover = wasNeverHeld || !c.hasRead && current.age() > migrationWindow
 		if current.holder() != "" && !c.isLeftover {
-			c.expiresAt = time.Now().Add(time.Duration(ptr.Deref(current.Spec.LeaseDurationSeconds, leaseDuration)) * time.Second)
+			c.expiresAt = time.Now().Add(time.Duration(ptr.Deref(current.Spec.LeaseDurationSeconds, defaultLeaseDuration)) * time.Second)
 		}
 	}
+	c.hasRead = true
 	return current, nil
 }
 
-func (c *compositeLock) hasLiveForeignHolder(current *leaseSnapshot) bool {
-	return current.holder() != c.identity && current.requestedAt.Before(c.expiresAt)
-}
-
-// renew writes the shared identity into a Lease that has no live foreign holder, and moves the deadline. It reports
-// whether a term may begin.
-func (c *compositeLock) renew(ctx context.Context, current *leaseSnapshot) bool {
+// renew writes the shared identity into a Lease that has no live foreign holder, and moves the deadline. It returns nil
+// if a term may begin, which a pod without the right to write may always do.
+func (c *compositeLock) renew(ctx context.Context, current *leaseSnapshot) (err error) {
 	lease := c.renewed(current)
 	seenAt, _ := time.Parse(time.RFC3339, lease.Annotations[foreignHolderSeenAt])
 	isMigrating := current.serverTime.Sub(seenAt) < migrationWindow
 	if !isMigrating {
-		c.setDeadline(time.Time{})
+		c.deadline = time.Time{}
 	}
-	sentAt := time.Now()
-	err := c.leases.update(ctx, lease)
+	c.written, err = c.leases.update(ctx, lease)
 	switch {
 	case err == nil && isMigrating:
-		c.setDeadline(sentAt.Add(renewDeadline * c.second))
+		c.deadline = c.written.requestedAt.Add(c.timings.renewDeadline)
 		c.logStatus("Holding the Lease too; during the migration window, an outage of the API server ends the term", "windowEnds", seenAt.Add(migrationWindow))
 	case err == nil:
 		c.logStatus("Holding the Lease too; delete it when no rollback to a version without Holdfast is needed any more")
 	case errors.Is(err, errForbidden):
-		if !c.warnedDenied {
-			c.warnedDenied = true
+		if !c.hasWarned {
+			c.hasWarned = true
 			c.log.Error(err, "This pod cannot hold the Lease, so a pod of a version without Holdfast could lead beside it; if no such pod will run again, delete the Lease")
 		}
-	case errors.Is(err, errConflict):
-		return false
+	case errors.Is(err, errConflict) || ctx.Err() != nil:
+		return err
 	default:
 		c.logStatus("The Lease could not be renewed", "error", err.Error())
-		return !isMigrating
+		if isMigrating {
+			return err
+		}
 	}
-	return true
+	return nil
 }
 
 // renewed returns the Lease as this pod writes it.
@@ -176,7 +209,7 @@ func (c *compositeLock) renewed(current *leaseSnapshot) *coordination.Lease {
 		lease.Spec.HolderIdentity, lease.Spec.AcquireTime = ptr.To(c.identity), &now
 		lease.Spec.LeaseTransitions = ptr.To(ptr.Deref(lease.Spec.LeaseTransitions, 0) + 1)
 	}
-	lease.Spec.RenewTime, lease.Spec.LeaseDurationSeconds = &now, ptr.To(int32(math.Ceil((leaseDuration * c.second).Seconds())))
+	lease.Spec.RenewTime, lease.Spec.LeaseDurationSeconds = &now, ptr.To(int32(math.Ceil(c.timings.duration.Seconds())))
 
 	// An annotation that is invalid or in the future starts the window again, which is the safe choice.
 	text, isAnnotated := lease.Annotations[foreignHolderSeenAt]
@@ -185,17 +218,6 @@ func (c *compositeLock) renewed(current *leaseSnapshot) *coordination.Lease {
 		metav1.SetMetaDataAnnotation(&lease.ObjectMeta, foreignHolderSeenAt, current.serverTime.UTC().Format(time.RFC3339))
 	}
 	return lease
-}
-
-func (c *compositeLock) setDeadline(deadline time.Time) {
-	c.deadline = deadline
-	switch {
-	case c.timer == nil:
-	case deadline.IsZero():
-		c.timer.Stop()
-	default:
-		c.timer.Reset(time.Until(deadline))
-	}
 }
 
 // logStatus logs a message unless it repeats the last one.

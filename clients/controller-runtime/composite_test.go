@@ -36,7 +36,7 @@ func TestRollingUpdateFromALeaseAndBackHasOneLeader(t *testing.T) {
 
 			updated := c.pod()
 			updated.options.LeaderElectionReleaseOnCancel = releases
-			updated.startWithHoldfast().awaitPolls(2 * pollsPerLease)
+			updated.startWithHoldfast().awaitPolls(pollsPerLease)
 			none(c.replica, updated.elected, "the new version leads beside the old one")
 			old.stop()
 			next(c.replica, updated.elected)
@@ -44,7 +44,7 @@ func TestRollingUpdateFromALeaseAndBackHasOneLeader(t *testing.T) {
 			rolledBack := c.pod().startWithLease()
 			rolledBack.awaitPolls(1)
 			updated.stop() // Its process lingers.
-			updated.awaitPolls(pollsPerLease + 3)
+			rolledBack.awaitPolls(pollsPerLease)
 			none(c.replica, rolledBack.elected, "the old version leads before the new one has exited")
 			c.locks.Revoke(lock)
 			next(c.replica, updated.exits)
@@ -72,6 +72,45 @@ func TestCutOffLeaderExitsBeforeAnOldStandbyLeads(t *testing.T) {
 	case <-leader.exits:
 	}
 	next(c.replica, standby.elected)
+}
+
+func TestSlowAPIServerEndsNoTermThatALeaseWouldKeep(t *testing.T) {
+	c := newCluster(t)
+	c.createLease("old", 1, time.Now(), nil)
+	leader := c.pod()
+	leader.latency = 3 * clusterSecond // A read and an update together exceed the timeout of one request.
+
+	next(c.replica, leader.startWithHoldfast().elected)
+
+	leader.awaitPolls(5)
+	none(c.replica, leader.exits, "the leader has exited")
+}
+
+func TestLeaseKeepsTheTimingsOfTheOptionsIfTheyAreValid(t *testing.T) {
+	t.Parallel()
+	for _, each := range []struct {
+		duration, deadline time.Duration
+		written            int32
+		exits              bool
+	}{
+		{duration: 137 * time.Second, deadline: 107 * time.Second, written: 137},
+		{duration: time.Minute, deadline: time.Minute, written: int32(15 * clusterSecond / time.Second), exits: true},
+	} {
+		t.Run(each.duration.String(), func(t *testing.T) {
+			c := newCluster(t)
+			c.createLease("old", 1, time.Now(), nil)
+			leader := c.pod()
+			leader.options.LeaseDuration, leader.options.RenewDeadline = &each.duration, &each.deadline
+			next(c.replica, leader.startWithHoldfast().elected)
+			if written := *c.lease().Spec.LeaseDurationSeconds; written != each.written {
+				t.Errorf("the Lease lasts %d s", written)
+			}
+
+			leader.isCutOff.Store(true)
+
+			leader.expectExit(each.exits)
+		})
+	}
 }
 
 func TestFailoverBetweenPodsOfOneLockDoesNotWaitForTheLease(t *testing.T) {
@@ -111,17 +150,12 @@ func TestOutageEndsTheTermOnlyWithinAnHourOfAForeignHolder(t *testing.T) {
 			leader := c.pod().startWithHoldfast()
 			next(c.replica, leader.elected)
 			c.clockOffset.Add(int64(each.timeAsLeader))
-			leader.awaitPolls(2)
+			leader.awaitPolls(4)
 			none(c.replica, leader.exits, "the leader has exited before the outage")
 
 			leader.isCutOff.Store(true)
 
-			if each.exits {
-				next(c.replica, leader.exits)
-			} else {
-				leader.awaitPolls(pollsPerLease)
-				none(c.replica, leader.exits, "the leader has exited")
-			}
+			leader.expectExit(each.exits)
 		})
 	}
 }
@@ -154,7 +188,7 @@ func TestHolderWithASlowClockIsStillLive(t *testing.T) {
 
 	standby := c.pod().startWithHoldfast()
 
-	standby.awaitPolls(2 * pollsPerLease)
+	standby.awaitPolls(pollsPerLease)
 	none(c.replica, standby.elected, "the pod leads beside the holder")
 }
 
@@ -172,7 +206,7 @@ func TestPodThatMayOnlyReadWaitsForALiveHolderAndWarnsOnce(t *testing.T) {
 	next(c.replica, old.elected)
 	reader := c.pod()
 	reader.config.Impersonate.UserName = leaseReader
-	reader.startWithHoldfast().awaitPolls(2 * pollsPerLease)
+	reader.startWithHoldfast().awaitPolls(pollsPerLease)
 	none(c.replica, reader.elected, "the pod leads beside the holder")
 
 	old.stop()
@@ -223,7 +257,7 @@ func TestPodThatWaitsForTheLeaseCampaignsAgainAfterAnOutageOrALoss(t *testing.T)
 	c := newCluster(t)
 	c.createLease("old", oneDay, time.Now(), nil)
 	pod := c.pod().startWithHoldfast()
-	c.await("the wait for the Lease", func() bool { return pod.lines("Waiting") != nil })
+	c.await("the wait for the Lease", func() bool { return pod.lines("Waiting for the Lease") != nil })
 
 	c.locks.Revoke(lock)
 	pod.awaitPolls(3)
@@ -249,5 +283,16 @@ func TestLeaseThatTheOptionsDoNotNameIsIgnored(t *testing.T) {
 
 	if pod.lines("name its Lease in LeaderElectionID") == nil {
 		t.Error("there is no warning about the ignored resource lock")
+	}
+}
+
+// expectExit waits for the pod's exit, or else checks that the pod outlasts a Lease.
+func (p *controllerPod) expectExit(exits bool) {
+	p.Helper()
+	if exits {
+		next(p.replica, p.exits)
+	} else {
+		p.awaitPolls(pollsPerLease)
+		none(p.replica, p.exits, "the leader has exited")
 	}
 }

@@ -34,8 +34,8 @@ var errCutOff = errors.New("this pod cannot use the API server")
 //
 // A pod campaigns only while it can read the Lease options.LeaderElectionID, which need not exist. If it exists, the
 // leader holds it too, so that a rolling update from or to a version that elects with that Lease has one leader. For an
-// hour after such a version last held the Lease, 10 s without a renewal ends the term. The options for the timings and
-// the release of a Lease have no effect.
+// hour after such a version last held the Lease, options.RenewDeadline without a renewal ends the term. The options for
+// the timings apply only to that Lease, and the option for its release has no effect.
 func NewManager(config *rest.Config, lock string, options manager.Options) (manager.Manager, error) {
 	return newManager(config, holdfast.New(), lock, options, time.Second, os.Exit)
 }
@@ -44,6 +44,7 @@ func NewManager(config *rest.Config, lock string, options manager.Options) (mana
 func newManager(config *rest.Config, client *holdfast.Client, lock string, options manager.Options, second time.Duration, exit func(int)) (manager.Manager, error) {
 	m := &singleTerm{client: client, lock: lock, exit: exit, wanted: make(chan struct{}), elected: make(chan struct{})}
 	namesLease, hasCustomLock := options.LeaderElectionID != "", options.LeaderElectionResourceLockInterface != nil
+	timings := timingsOf(options, second)
 	options.LeaderElectionID = cmp.Or(options.LeaderElectionID, lock)
 	options.LeaderElection, options.LeaderElectionReleaseOnCancel = true, false
 	options.LeaderElectionResourceLockInterface = resourceLock{lock, sync.OnceFunc(func() { close(m.wanted) }), m.elected}
@@ -70,14 +71,15 @@ func newManager(config *rest.Config, client *holdfast.Client, lock string, optio
 		return nil, err
 	}
 	namespace := cmp.Or(options.LeaderElectionNamespace, ownNamespace())
-	leaseURL := m.api.server.JoinPath("apis/coordination.k8s.io/v1/namespaces", namespace, "leases", options.LeaderElectionID)
-	if namesLease {
-		m.api.composite = &compositeLock{
-			leases: leaseClient{m.api.http, leaseURL}, identity: "holdfast.dev/" + ownNamespace() + "/" + lock,
-			log: m.log.WithValues("lease", namespace+"/"+options.LeaderElectionID), second: second,
+	leaseURL := m.api.server.JoinPath("apis/coordination.k8s.io/v1/namespaces", namespace, "leases", options.LeaderElectionID).String()
+	m.api.addProbe(leaseURL)
+	if namesLease { // A Lease that only happens to have the lock's name belongs to another program.
+		m.composite = &compositeLock{
+			leases:   leaseClient{m.api.http, leaseURL, max(second, timings.renewDeadline/2)},
+			identity: "holdfast.dev/" + ownNamespace() + "/" + lock,
+			timings:  timings,
+			log:      m.log.WithValues("lease", namespace+"/"+options.LeaderElectionID),
 		}
-	} else {
-		m.api.addProbe(leaseURL.String()) // A Lease that only happens to have the lock's name belongs to another program.
 	}
 	if hasCustomLock {
 		m.log.Error(nil, "LeaderElectionResourceLockInterface has no effect; remove it, and name its Lease in LeaderElectionID and LeaderElectionNamespace, or a rolling update from that Lease has two leaders")
@@ -98,6 +100,8 @@ type singleTerm struct {
 	api    *apiServer
 	log    logr.Logger
 	exit   func(code int)
+
+	composite *compositeLock // nil if the options name no Lease
 
 	wanted    chan struct{} // closed when the manager is ready to lead
 	elected   chan struct{}
@@ -139,7 +143,8 @@ func (m *singleTerm) campaign(ctx context.Context, onEnd func(term context.Conte
 			withdraw(errCutOff)
 		})
 		err := m.client.Lead(attempt, m.lock, func(term context.Context, lease holdfast.Lease) error {
-			if err := m.acquireLease(term, lease, withdraw); err != nil {
+			stopRenewing, err := m.holdLease(term, lease, withdraw)
+			if err != nil {
 				return err
 			}
 			m.log.Info("Started leading", "fencingToken", lease.FencingToken())
@@ -148,6 +153,7 @@ func (m *singleTerm) campaign(ctx context.Context, onEnd func(term context.Conte
 			<-term.Done()
 			m.log.Info("Stopping leading", "reason", context.Cause(term).Error())
 			onEnd(term)
+			stopRenewing()
 			select {} // A return would resign, while the goroutines of the term run on.
 		})
 		withdraw(nil)
@@ -159,38 +165,28 @@ func (m *singleTerm) campaign(ctx context.Context, onEnd func(term context.Conte
 	return nil
 }
 
-// acquireLease waits until the Kubernetes Lease lets the term begin. It fails if the Holdfast lock is lost first.
-func (m *singleTerm) acquireLease(term context.Context, lease holdfast.Lease, endTerm context.CancelCauseFunc) error {
-	composite := m.api.composite
-	if composite == nil {
-		return nil
+// holdLease waits until the Kubernetes Lease lets the term begin, and fails if the Holdfast lock is lost first. It then
+// renews the Lease until stop is called. The end of the term does not stop that, because a shutdown can be slow.
+func (m *singleTerm) holdLease(term context.Context, lease holdfast.Lease, endTerm context.CancelCauseFunc) (stop func(), err error) {
+	if m.composite == nil {
+		return func() {}, nil
 	}
-	for !composite.tryAcquire(term) && m.api.sleep(term) {
-	}
+	m.composite.acquire(term)
 	if err := cmp.Or(context.Cause(term), lease.Check()); err != nil {
-		return err
+		return nil, err
 	}
-	composite.beginTerm(func(cause error) {
+	renewing, stop := context.WithCancel(context.WithoutCancel(term))
+	go m.composite.keepRenewing(renewing, func(cause error) {
 		m.log.Error(cause, "A pod without Holdfast may lead now, so this process does not wait for its runnables")
 		m.leaseLost.Store(true)
 		endTerm(cause)
 	})
-	return nil
+	return stop, nil
 }
 
 // exitInTime ends the process before another pod can lead. If the manager has stopped for a reason of its own, the sidecar
 // still extends the validity, and a process that lingers would keep the lock for ever.
 func (m *singleTerm) exitInTime(process context.Context, cause error) {
-	if m.api.composite != nil {
-		// The polls of the campaign have stopped, but the Kubernetes Lease must not expire during a slow shutdown.
-		renewing, stopRenewing := context.WithCancel(context.Background())
-		defer stopRenewing()
-		go func() {
-			for ok := true; ok; ok = m.api.sleep(renewing) {
-				_ = m.api.probe(renewing) // A failure only lets the renewal deadline pass.
-			}
-		}()
-	}
 	isLimited := process.Err() == nil && m.lease.Check() == nil
 	limit := time.Now().Add(renewDeadline * m.api.second)
 	if errors.Is(cause, errCutOff) {
