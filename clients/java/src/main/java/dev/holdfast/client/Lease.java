@@ -1,7 +1,6 @@
 package dev.holdfast.client;
 
 import dev.holdfast.client.Sidecar.Answer;
-import dev.holdfast.client.Sidecar.Answer.Ended;
 import dev.holdfast.client.Sidecar.Answer.Held;
 import dev.holdfast.client.Sidecar.Answer.NotHeld;
 import java.io.IOException;
@@ -16,7 +15,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -34,9 +32,6 @@ import org.jspecify.annotations.Nullable;
 public final class Lease implements AutoCloseable {
 
     private static final Logger LOG = System.getLogger(Lease.class.getName());
-
-    /** How often to repeat the query for a lease that has ended without a reason, because the sidecar's timer may be late. */
-    private static final int MAX_REASON_RETRIES = 5;
 
     /** Who had set the interrupt flag of the work's thread when the work had to stop. */
     private enum Interrupter {
@@ -62,8 +57,8 @@ public final class Lease implements AutoCloseable {
     private final CompletableFuture<Boolean> closed = new CompletableFuture<>();
     private volatile Runnable stopListening = () -> {};
 
-    /** Queries the state of a key's lease. Null for a leadership, a shard, and one of several keys. */
-    private volatile @Nullable Supplier<CompletableFuture<Answer>> inspector;
+    /** Null for a leadership, a shard, and one of several keys. */
+    private volatile @Nullable MaxHoldCheck maxHoldCheck;
 
     /** As the sidecar has last reported it, or zero. */
     private volatile Duration maxHold;
@@ -164,7 +159,7 @@ public final class Lease implements AutoCloseable {
     /** Starts to renew the lease of a key. */
     void renewAt(Sidecar sidecar, String lock) {
         Supplier<CompletableFuture<Answer>> request = () -> sidecar.renew(lock, first);
-        inspector = () -> sidecar.inspect(first);
+        maxHoldCheck = new MaxHoldCheck(sidecar, first);
         stopListening = sidecar.listen(lock, first, () -> renew(request));
         nextRenewal = after(period(), () -> keepRenewing(request));
     }
@@ -273,35 +268,9 @@ public final class Lease implements AutoCloseable {
      * @hidden Only for Holdfast's provider for ShedLock.
      */
     public boolean wasEndedByMaxHold() throws InterruptedException {
-        Supplier<CompletableFuture<Answer>> query = inspector;
-        int retries = 0;
-        while (query != null) {
-            long asked = System.nanoTime();
-            Answer answer = await(query.get());
-            if (answer instanceof Held held) {
-                extend(asked, held.validFor()); // Otherwise close would not release it.
-                if (held.validFor().compareTo(promise.dividedBy(2)) > 0) {
-                    return false; // A late renewal has reached the sidecar.
-                }
-                Thread.sleep(held.validFor().plus(Holdfast.RETRY).toMillis());
-            } else if (answer.equals(new Ended(Ended.Reason.UNKNOWN)) && retries++ < MAX_REASON_RETRIES) {
-                Thread.sleep(Holdfast.RETRY.toMillis());
-            } else {
-                return answer.equals(new Ended(Ended.Reason.MAX_HOLD));
-            }
-        }
-        return false;
-    }
-
-    private static Answer await(CompletableFuture<Answer> call) throws InterruptedException {
-        try {
-            return call.get();
-        } catch (ExecutionException e) {
-            Throwable cause = Objects.requireNonNull(e.getCause());
-            throw new HoldfastException(String.valueOf(cause.getMessage()), cause);
-        } finally {
-            call.cancel(true);
-        }
+        MaxHoldCheck check = maxHoldCheck;
+        // A lease that the sidecar still holds is extended, because close would not release it otherwise.
+        return check != null && check.hasEndedLease(promise, this::extend);
     }
 
     /**

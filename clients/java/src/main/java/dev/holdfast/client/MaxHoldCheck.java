@@ -1,0 +1,59 @@
+package dev.holdfast.client;
+
+import dev.holdfast.client.Sidecar.Answer;
+import dev.holdfast.client.Sidecar.Answer.Ended;
+import dev.holdfast.client.Sidecar.Answer.Held;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.function.BiConsumer;
+
+/**
+ * Finds out whether {@code maxHold} has ended the lease of a key. The client gives a lease up shortly before it expires,
+ * and the sidecar reports the reason only afterwards, so the check waits for that.
+ *
+ * @param key the sidecar's response that granted the key
+ */
+record MaxHoldCheck(Sidecar sidecar, Held key) {
+
+    /** How often to repeat the query for a lease that has ended without a reason, because the sidecar's timer may be late. */
+    private static final int MAX_REASON_RETRIES = 5;
+
+    /**
+     * Blocks until the sidecar has reported why the lease ended, or has shown that the lease continues.
+     *
+     * @param fullValidity the validity after a renewal
+     * @param onStillHeld gets the {@code nanoTime} of a query that found the lease held, and the remaining validity
+     * @throws HoldfastException if the sidecar does not respond
+     */
+    boolean hasEndedLease(Duration fullValidity, BiConsumer<Long, Duration> onStillHeld) throws InterruptedException {
+        int retries = 0;
+        while (true) {
+            long requestedNanos = System.nanoTime();
+            Answer answer = await(sidecar.inspect(key));
+            if (answer instanceof Held held) {
+                onStillHeld.accept(requestedNanos, held.validFor());
+                if (held.validFor().compareTo(fullValidity.dividedBy(2)) > 0) {
+                    return false; // A late renewal has reached the sidecar.
+                }
+                Thread.sleep(held.validFor().plus(Holdfast.RETRY).toMillis());
+            } else if (answer.equals(new Ended(Ended.Reason.UNKNOWN)) && retries++ < MAX_REASON_RETRIES) {
+                Thread.sleep(Holdfast.RETRY.toMillis());
+            } else {
+                return answer.equals(new Ended(Ended.Reason.MAX_HOLD));
+            }
+        }
+    }
+
+    private static Answer await(CompletableFuture<Answer> call) throws InterruptedException {
+        try {
+            return call.get();
+        } catch (ExecutionException e) {
+            Throwable cause = Objects.requireNonNull(e.getCause());
+            throw new HoldfastException(String.valueOf(cause.getMessage()), cause);
+        } finally {
+            call.cancel(true);
+        }
+    }
+}
