@@ -325,8 +325,7 @@ final class MutexRoutes {
         return switch (refused) {
             case Outcome.Refused(Acquisition.HeldByAnother(var holder, var retryAfter)) ->
                 conflict(
-                        "the key is held in pod " + inWords(holder, isShared)
-                                + "; try again later, or wait longer",
+                        "the key is held in pod " + inWords(holder, isShared) + "; try again later, or wait longer",
                         Optional.of(LockState.holder(holder, isShared)),
                         retryAfter);
             case Outcome.Refused(Acquisition.Contended(var retryAfter)) ->
