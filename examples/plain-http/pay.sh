@@ -22,8 +22,10 @@ step() {
     # Descriptor 3 passes the standard input on, which a background command would lose.
     # shellcheck disable=SC2016
     { setsid sh -c '(sleep "$1" && sh -c "$2" $$) & shift 2; exec "$@"' step "$seconds" "$kill_session" "$@" <&3 & } 3<&0
-    wait $!
+    status=0
+    wait $! || status=$?
     end_step
+    return "$status"
 }
 end_step() { [ -z "${!:-}" ] || sh -c "$kill_session" "$!" || true; }
 # Kills each process group of the session $0. The session's first group comes last, because the watchdog is in it.

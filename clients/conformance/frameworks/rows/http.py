@@ -106,6 +106,16 @@ class PayWithBusyBox(Pay):
         for applet in ("cat", "sed", "setsid", "sh", "sleep", "timeout", "wget"):
             (trial.folder / applet).symlink_to(shutil.which("busybox") or "busybox")
 
+    def failing(self, trial: Trial) -> None:
+        super().failing(trial)
+        # A pipe and a condition each change how "set -e" treats a failed step.
+        trial.work.plan(SLOW_SECONDS, name="child")
+        trial.work.plan(fails=True, name="child")  # It overlaps with the first one if that has survived its step.
+        piped = "echo | step sh -c './step child & sleep 1; exit 7' | cat; step ./step child || exit 9; exit"
+        script = edit(source("examples/plain-http/pay.sh"), 'step ./charge "$order" "$token"', piped)
+        (trial.folder / "piped.sh").write_text(trial.rename_locks(script))
+        assert trial.start(0, "sh piped.sh other-order").wait() == 9, "hidden failure"
+
 
 class OrderLoop(Workers):
     def judge(self, trial: Trial) -> None:
