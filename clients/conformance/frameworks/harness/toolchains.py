@@ -79,8 +79,7 @@ class Toolchains:
             content = file.read_bytes()
             for encoding in ("utf-8", "utf-16-le"):
                 content = content.replace(placeholder.encode(encoding), lock_suffix.encode(encoding))
-            (folder / file.name).write_bytes(content)
-            (folder / file.name).chmod(0o755)
+            _write_executable(folder / file.name, content)
 
     def _compile(self, files: frozenset[tuple[str, str]]) -> pathlib.Path:
         folder = self._folder / f"sources-{hash(files)}"
@@ -126,9 +125,17 @@ def _write(folder: pathlib.Path, files: Mapping[str, str]) -> set[str]:
     folder.mkdir(exist_ok=True)
     for stand_in in STAND_INS.iterdir():
         if stand_in.is_file() and stand_in.suffix in {"", ".py", ".mjs", *suffixes}:
-            shutil.copy(stand_in, folder)
+            _write_executable(folder / stand_in.name, stand_in.read_bytes())
     for name, text in files.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
-        (folder / name).write_text(text)
-        (folder / name).chmod(0o755)
+        _write_executable(folder / name, text.encode())
     return suffixes
+
+
+def _write_executable(file: pathlib.Path, content: bytes) -> None:
+    """Writes the file in another process.
+
+    If this process opened it, a child that another thread starts meanwhile would inherit the descriptor until its own
+    exec. Running the file would then fail with "Text file busy".
+    """
+    subprocess.run(["sh", "-c", 'cat >"$0" && chmod 755 "$0"', file], input=content, check=True)
