@@ -148,16 +148,16 @@ final class TaskKey {
         }
     }
 
-    private interface Attempt<T> {
+    private interface RetriedCall<T> {
         Optional<T> run() throws InterruptedException;
     }
 
-    /** Repeats an attempt until it has a result, or until {@link #close} interrupts this thread. */
-    private <T> T retry(Attempt<T> attempt) throws InterruptedException {
+    /** Repeats a call until it has a result, or until {@link #close} interrupts this thread. */
+    private <T> T retry(RetriedCall<T> call) throws InterruptedException {
         Level level = Level.WARNING;
         while (!closed.isDone()) {
             try {
-                Optional<T> result = attempt.run();
+                Optional<T> result = call.run();
                 if (result.isPresent()) {
                     return result.get();
                 }
