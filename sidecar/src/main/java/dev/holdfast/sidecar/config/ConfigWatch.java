@@ -132,14 +132,7 @@ public final class ConfigWatch implements AutoCloseable {
                 mistakes.add("the name of this cluster in lock " + now.lock().name()
                         + " changed; restart the workload's pods to apply the change");
             } else {
-                if (!now.lock().equals(before.lock())
-                        || !now.appHealth().equals(before.appHealth())
-                        || !now.sharing().equals(before.sharing())
-                        || !now.prefer().equals(before.prefer())
-                        || !now.longestKeyLease().equals(before.longestKeyLease())
-                        || now.suspend() != before.suspend()
-                        || now.shards() != before.shards()
-                        || now.nextShards() != before.nextShards()) {
+                if (!now.hasTheSettingsOf(before)) {
                     onChange.accept(before, now);
                     known.put(now.lock().name(), now);
                 }

@@ -72,6 +72,26 @@ public record LockConfig(
                         == other.nodeSet.security().certificateAuthority().isPresent();
     }
 
+    /**
+     * Whether both configurations are equal, apart from the connection to the nodes. It compares whole records, so that
+     * a change of a future setting cannot be missed.
+     */
+    boolean hasTheSettingsOf(LockConfig other) {
+        return sharing().equals(other.sharing())
+                && other.equals(new LockConfig(
+                        mode,
+                        lock,
+                        other.nodeSet,
+                        appHealth,
+                        suspend,
+                        shards,
+                        prefer,
+                        nextShards,
+                        longestKeyLease,
+                        idleUntil,
+                        handOverTimeout));
+    }
+
     /** Reads the file of a lock. Each connection reads its credentials from the same directory later. */
     static LockConfig read(Path directory, Path file) {
         try {

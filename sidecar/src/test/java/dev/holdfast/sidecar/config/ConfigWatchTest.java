@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -31,9 +32,10 @@ class ConfigWatchTest {
     }
 
     @Test
-    void takesUpLabelsAndPreferAndAnotherNumberOfShards() throws Exception {
+    void takesUpLabelsAndSettingsThatChange() throws Exception {
         write("jobs", "\"mode\":\"Shards\",\"shards\":8,\"leaseDuration\":\"10s\"");
         write("payments", "\"mode\":\"Leader\",\"leaseDuration\":\"10s\"");
+        write("reports", "\"mode\":\"Leader\",\"leaseDuration\":\"10s\"");
         Files.writeString(directory.resolve("labels"), "size=\"small\"");
         SidecarConfig config =
                 SidecarConfig.read(Map.of("HOLDFAST_CONFIG", directory.toString(), "HOLDFAST_POD", "pod-1"));
@@ -43,6 +45,7 @@ class ConfigWatchTest {
             assertThat(labels.remove()).hasValue(Map.of("size", "small"));
             write("jobs", "\"mode\":\"Shards\",\"shards\":16,\"leaseDuration\":\"20s\"");
             write("payments", "\"mode\":\"Leader\",\"leaseDuration\":\"10s\",\"prefer\":[{\"size\":\"large\"}]");
+            write("reports", "\"mode\":\"Leader\",\"leaseDuration\":\"10s\",\"handOverTimeout\":\"5m\"");
             Files.writeString(directory.resolve("labels"), "size=\"large\"\nzone=\"a\"");
             watch.start();
 
@@ -50,8 +53,9 @@ class ConfigWatchTest {
             assertThat(labels.take()).hasValue(Map.of("size", "large", "zone", "a"));
             assertThat(changes)
                     .extracting(LockConfig::prefer)
-                    .containsExactly(List.of(), List.of(Map.of("size", "large")));
-            assertThat(changes).extracting(LockConfig::shards).containsExactly(16, 0);
+                    .containsExactly(List.of(), List.of(Map.of("size", "large")), List.of());
+            assertThat(changes).extracting(LockConfig::shards).containsExactly(16, 0, 0);
+            assertThat(List.copyOf(changes).getLast().handOverTimeout()).hasValue(Duration.ofMinutes(5));
         }
     }
 }

@@ -71,6 +71,22 @@ class SettingsReachTheSidecarTest {
     }
 
     @Test
+    void eachSettingCountsAsAChangeWhileThePodRuns() throws Exception {
+        Path directory = Path.of("/etc/holdfast");
+        LockConfig before = LockConfig.of(directory, ONE);
+        assertThat(LockConfig.of(directory, ONE).hasTheSettingsOf(before)).isTrue();
+
+        Map<String, Record> changed = changes(ONE, OTHER);
+        changed.keySet().removeIf(setting -> setting.equals("namespace") || setting.startsWith("nodeSet."));
+
+        assertThat(changed).containsKeys("handOverTimeout", "idleUntil");
+        changed.forEach((setting, file) -> assertThat(
+                        LockConfig.of(directory, (LockFile) file).hasTheSettingsOf(before))
+                .as(setting)
+                .isFalse());
+    }
+
+    @Test
     void eachPartOfSharingChangesTheConfiguration() throws Exception {
         Sharing one = new Sharing("fra", List.of("dub", "fra"));
         LockConfig config = LockConfig.of(Path.of("/etc/holdfast"), shared(Optional.of(one)));
