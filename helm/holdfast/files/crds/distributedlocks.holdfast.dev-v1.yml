@@ -324,6 +324,22 @@ spec:
                     \ them, '-', '_' and '.'; write an entry for each value, without\
                     \ wildcards"
                   rule: "self.all(labels, labels.all(name, labels[name].matches('^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$')))"
+              shardHandOverTimeout:
+                description: "How long a shard that must move waits for its running\
+                  \ round, from 10s to 24h. The default is 30s. Set it above your\
+                  \ longest round. A pod's grace period and a pause end the wait sooner.\
+                  \ Only for mode Shards, and for applications with a client library."
+                maxLength: 24
+                type: "string"
+                x-kubernetes-validations:
+                - message: "not a duration; write numbers with the units h, m, s or\
+                    \ ms and no spaces, such as 10s, 1.5s or 1m30s"
+                  rule: "self.matches('^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µs|ms|s|m|h))+)$')"
+                - message: "shardHandOverTimeout must be from 10s to 24h; leave it\
+                    \ out for 30s"
+                  rule: "!self.matches('^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µ\
+                    s|ms|s|m|h))+)$') || (duration(self) >= duration('10s') && duration(self)\
+                    \ <= duration('24h'))"
               shards:
                 description: "How many shards the pods divide among them. Choose about\
                   \ four for each pod. If you change the number, the lock pauses for\
@@ -378,8 +394,12 @@ spec:
             - message: "keepIdleHolder is only for locks of mode Leader; remove it"
               rule: "!has(self.keepIdleHolder) || !self.keepIdleHolder || self.mode\
                 \ == 'Leader'"
-            - message: "handOverTimeout is only for locks of mode Leader; remove it"
+            - message: "handOverTimeout is only for locks of mode Leader; use shardHandOverTimeout\
+                \ in mode Shards, and remove it in mode Mutex"
               rule: "!has(self.handOverTimeout) || self.mode == 'Leader'"
+            - message: "shardHandOverTimeout is only for locks of mode Shards; use\
+                \ handOverTimeout in mode Leader, and remove it in mode Mutex"
+              rule: "!has(self.shardHandOverTimeout) || self.mode == 'Shards'"
           status:
             description: "The observed state, written by the operator."
             properties:

@@ -24,7 +24,8 @@ import java.util.stream.Stream;
  * @param nextShards the number that the lock is about to get, which sidecars {@linkplain ConditionMessage#readyFor confirm}; else 0
  * @param leaseLimit that of a Mutex lock; absent if only the node set limits its leases
  * @param idleUntil absent if no pod counts as idle, as in the files of older operators
- * @param handOverTimeout how long a hand-over waits for a worker; absent for the sidecar's default
+ * @param handOverTimeout how long a hand-over waits for a worker; absent for the sidecar's default. In mode Shards,
+ *     it is the lock's {@code shardHandOverTimeout}
  */
 public record LockFile(
         String lock,

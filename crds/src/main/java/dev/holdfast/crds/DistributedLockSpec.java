@@ -66,7 +66,14 @@ import org.jspecify.annotations.Nullable;
         message = "keepIdleHolder is only for locks of mode Leader; remove it")
 @ValidationRule(
         value = "!has(self.handOverTimeout) || self.mode == 'Leader'",
-        message = "handOverTimeout is only for locks of mode Leader; remove it")
+        message =
+                "handOverTimeout is only for locks of mode Leader; use shardHandOverTimeout in mode Shards, and remove"
+                        + " it in mode Mutex")
+@ValidationRule(
+        value = "!has(self.shardHandOverTimeout) || self.mode == 'Shards'",
+        message =
+                "shardHandOverTimeout is only for locks of mode Shards; use handOverTimeout in mode Leader, and remove"
+                        + " it in mode Mutex")
 public record DistributedLockSpec(
         @JsonPropertyDescription(
                 "Leader: the sidecars campaign for the lock, and one pod holds it. Mutex: applications acquire keys of"
@@ -210,7 +217,20 @@ public record DistributedLockSpec(
                 value = "duration(self) >= duration('10s') && duration(self) <= duration('24h')",
                 message = "handOverTimeout must be from 10s to 24h; leave it out for 30s")
         @Nullable
-        Duration handOverTimeout) {
+        Duration handOverTimeout,
+
+        // Released definitions reject every edit of a Shards lock with handOverTimeout, but prune an unknown field.
+        @JsonPropertyDescription(
+                "How long a shard that must move waits for its running round, from 10s to 24h. The default is 30s. Set"
+                        + " it above your longest round. A pod's grace period and a pause end the wait sooner. Only for"
+                        + " mode Shards, and for applications with a client library.")
+        @SchemaFrom(type = String.class)
+        @DurationField
+        @ValidationRule(
+                value = "duration(self) >= duration('10s') && duration(self) <= duration('24h')",
+                message = "shardHandOverTimeout must be from 10s to 24h; leave it out for 30s")
+        @Nullable
+        Duration shardHandOverTimeout) {
 
     private static final String IS_NAME = "self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')";
 
@@ -231,6 +251,40 @@ public record DistributedLockSpec(
         lockDelay = lockDelay == null ? Duration.ZERO : lockDelay;
         exposure = exposure == null ? Exposure.NONE : exposure;
         prefer = prefer == null ? null : List.copyOf(prefer);
+    }
+
+    /** A spec without {@code shardHandOverTimeout}. */
+    public DistributedLockSpec(
+            Mode mode,
+            int holders,
+            @Nullable String nodeSet,
+            Duration leaseDuration,
+            Duration lockDelay,
+            @Nullable Duration maxHold,
+            Exposure exposure,
+            @Nullable AppHealth appHealth,
+            @Nullable Boolean suspend,
+            @Nullable Integer shards,
+            @Nullable List<Map<String, String>> prefer,
+            @Nullable Duration maxLeaseDuration,
+            @Nullable Boolean keepIdleHolder,
+            @Nullable Duration handOverTimeout) {
+        this(
+                mode,
+                holders,
+                nodeSet,
+                leaseDuration,
+                lockDelay,
+                maxHold,
+                exposure,
+                appHealth,
+                suspend,
+                shards,
+                prefer,
+                maxLeaseDuration,
+                keepIdleHolder,
+                handOverTimeout,
+                null);
     }
 
     /** A spec without {@code keepIdleHolder} and {@code handOverTimeout}. */
@@ -361,7 +415,7 @@ public record DistributedLockSpec(
                 0,
                 Optional.ofNullable(maxLeaseDuration).map(longest -> new LockFile.LeaseLimit(longest, false)),
                 idleUntil(),
-                Optional.ofNullable(handOverTimeout));
+                Optional.ofNullable(handOverTimeout).or(() -> Optional.ofNullable(shardHandOverTimeout)));
     }
 
     public enum Mode {

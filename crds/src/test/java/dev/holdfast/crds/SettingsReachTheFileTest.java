@@ -27,7 +27,7 @@ class SettingsReachTheFileTest {
     private static final String OTHER = """
             {"mode": "Mutex", "holders": 3, "leaseDuration": "12s", "lockDelay": "2s", "maxHold": "2h", "suspend": true,
              "shards": 16, "maxLeaseDuration": "20s", "prefer": [{"size": "large"}], "keepIdleHolder": true,
-             "handOverTimeout": "5m",
+             "handOverTimeout": "5m", "shardHandOverTimeout": "6m",
              "appHealth": {"httpGet": {"path": "/b", "port": 81}, "periodSeconds": 2, "failureThreshold": 2,
                            "startupTimeout": "2m"}}""";
 

@@ -42,6 +42,8 @@ final class CrdGenerator {
             Optional.of(Duration.ZERO),
             "handOverTimeout",
             Optional.empty(),
+            "shardHandOverTimeout",
+            Optional.empty(),
             "maxHold",
             Optional.empty(),
             "maxLeaseDuration",

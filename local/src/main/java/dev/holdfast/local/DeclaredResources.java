@@ -222,18 +222,22 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
                     "spec.appHealth.startupTimeout",
                     "is " + DurationText.format(startup) + "; write at least 1s, or leave it out for 1m");
         }
-        var handOver = spec.handOverTimeout();
-        if (handOver != null && (handOver.toSeconds() < 10 || handOver.compareTo(Duration.ofHours(24)) > 0)) {
-            throw document.wrong(
-                    "spec.handOverTimeout",
-                    "is " + DurationText.format(handOver) + "; write 10s to 24h, or leave it out for 30s");
-        }
+        requireHandOverTimeout(document, "spec.handOverTimeout", spec.handOverTimeout());
+        requireHandOverTimeout(document, "spec.shardHandOverTimeout", spec.shardHandOverTimeout());
         ModeRules.require(document, spec);
         var longest = spec.maxLeaseDuration();
         if (longest != null) {
             requireDuration(document, "spec.maxLeaseDuration", longest, spec.leaseDuration());
         }
         return spec;
+    }
+
+    private static void requireHandOverTimeout(YamlDocument document, String field, @Nullable Duration timeout)
+            throws Usage {
+        if (timeout != null && (timeout.toSeconds() < 10 || timeout.compareTo(Duration.ofHours(24)) > 0)) {
+            throw document.wrong(
+                    field, "is " + DurationText.format(timeout) + "; write 10s to 24h, or leave it out for 30s");
+        }
     }
 
     private static RedisNodeSetSpec nodeSet(YamlDocument document) throws Usage {

@@ -18,6 +18,10 @@ final class ModeRules {
             requireShards(document, spec);
         } else if (spec.shards() != null) {
             throw document.wrong("spec.shards", "is only for locks of mode Shards; set mode: Shards, or remove it");
+        } else if (spec.shardHandOverTimeout() != null) {
+            throw document.wrong(
+                    "spec.shardHandOverTimeout",
+                    "is only for locks of mode Shards; use handOverTimeout in mode Leader, and remove it in mode Mutex");
         }
         if (spec.mode() == Mode.Mutex && spec.suspends()) {
             throw document.wrong(
@@ -45,7 +49,9 @@ final class ModeRules {
             throw document.wrong("spec.appHealth", "is only for locks of mode Leader; remove it");
         }
         if (spec.handOverTimeout() != null) {
-            throw document.wrong("spec.handOverTimeout", "is only for locks of mode Leader; remove it");
+            throw document.wrong(
+                    "spec.handOverTimeout",
+                    "is only for locks of mode Leader; use shardHandOverTimeout in mode Shards, and remove it in mode Mutex");
         }
         if (Boolean.TRUE.equals(spec.keepIdleHolder())) {
             throw document.wrong("spec.keepIdleHolder", "is only for locks of mode Leader; remove it");

@@ -96,6 +96,22 @@ class ShardedLockTest {
                                 "c acquired shards 0, 1, 2, 3"));
     }
 
+    @Test
+    void statusNamesTheSidecarsThatIgnoreShardHandOverTimeout() {
+        namespace.createLock(LOCK, "{mode: Shards, shards: 4, leaseDuration: 1s, shardHandOverTimeout: 5m}");
+        pods.create("released", "10.1.1.1", LOCK);
+        pods.create("current", "10.1.1.2", LOCK);
+        pods.report("current", LOCK, "Campaigning", "with handOverTimeout, takes part, and has none of 4 shards");
+        pods.own("released", LOCK, 4, 100, 0, 1, 2, 3);
+
+        namespace.awaitLock(LOCK, "HandOverTimeoutApplied", "SidecarsIgnoreIt");
+        assertThat(namespace.lockCondition(LOCK, "HandOverTimeoutApplied").getMessage())
+                .contains("ignore shardHandOverTimeout, and wait for 30s: released;");
+
+        pods.delete("released");
+        namespace.awaitLock(LOCK, "HandOverTimeoutApplied", "Applied");
+    }
+
     /** The annotation, the holders and the history pass the API server's limits and the operator's cache whole. */
     @Test
     void theLargestLockKeepsAllItsTurns() {

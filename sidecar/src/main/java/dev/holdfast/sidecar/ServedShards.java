@@ -42,6 +42,7 @@ record ServedShards(Shards shards, IntConsumer onNextShards) implements ServedLo
         if (!now.lock().equals(before.lock())) {
             shards.change(now.lock());
         }
+        shards.limitHandOvers(now.handOverTimeout());
         // In this order, or the pod would join again with the old number for a moment.
         shards.resize(now.shards());
         shards.suspend(now.suspend());

@@ -252,6 +252,7 @@ public final class SidecarMain {
         conditions.ifPresent(kept -> kept.keep(shards));
         metrics.add(shards);
         ShardLog.follow(shards);
+        shards.limitHandOvers(lock.handOverTimeout());
         shards.suspend(lock.suspend());
         IntConsumer confirm = next -> conditions.ifPresent(kept -> kept.confirmResize(shards.lock(), next));
         confirm.accept(lock.nextShards());

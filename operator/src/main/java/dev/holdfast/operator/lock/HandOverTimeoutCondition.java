@@ -5,15 +5,22 @@ import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import java.util.List;
 
-/** The condition of a lock with {@code handOverTimeout}. It names the pods whose sidecars do not confirm that setting. */
+/**
+ * The condition of a lock with {@code handOverTimeout} or {@code shardHandOverTimeout}. It names the pods whose sidecars do
+ * not confirm that setting.
+ */
 final class HandOverTimeoutCondition {
 
     private static final String TYPE = "HandOverTimeoutApplied";
 
     private HandOverTimeoutCondition() {}
 
-    /** Only a pod that holds the lock or campaigns has the flag. */
-    static void addTo(Conditions conditions, LockHolders pods) {
+    /**
+     * Adds the condition. It judges only the pods that hold the lock or campaign, because no others report the flag.
+     *
+     * @param field the name of the setting in the lock's mode
+     */
+    static void addTo(Conditions conditions, LockHolders pods, String field) {
         List<String> ignoring = pods.living().stream()
                 .filter(pod -> pods.pods().contains(pod) || pods.isCampaigning(pod))
                 .filter(pod -> !LockHolders.message(pods.lock(), pod).has(Flag.HAND_OVER_TIMEOUT))
@@ -21,14 +28,13 @@ final class HandOverTimeoutCondition {
                 .sorted()
                 .toList();
         if (ignoring.isEmpty()) {
-            conditions.set(
-                    TYPE, true, "Applied", "each sidecar that holds the lock or campaigns applies handOverTimeout");
+            conditions.set(TYPE, true, "Applied", "each sidecar that holds the lock or campaigns applies " + field);
         } else {
             conditions.set(
                     TYPE,
                     false,
                     "SidecarsIgnoreIt",
-                    "the sidecars of these pods ignore handOverTimeout, and wait for 30s: " + ShardStatus.some(ignoring)
+                    "the sidecars of these pods ignore " + field + ", and wait for 30s: " + ShardStatus.some(ignoring)
                             + "; a new setting needs up to two minutes; if they stay here, restart the pods, or run"
                             + " kubectl holdfast upgrade");
         }

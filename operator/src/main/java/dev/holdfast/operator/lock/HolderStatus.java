@@ -62,7 +62,7 @@ record HolderStatus(
         preferred.ifPresent(it -> it.addTo(conditions));
         degraded.ifPresent(it -> it.addTo(conditions));
         if (lock.getSpec().handOverTimeout() != null) {
-            HandOverTimeoutCondition.addTo(conditions, pods);
+            HandOverTimeoutCondition.addTo(conditions, pods, "handOverTimeout");
         }
     }
 

@@ -75,6 +75,9 @@ record ShardStatus(DistributedLock lock, LockHolders pods, Division division, Su
     public void describeHolders(Conditions conditions) {
         describeOwners(conditions);
         degraded().ifPresent(it -> it.addTo(conditions));
+        if (lock.getSpec().shardHandOverTimeout() != null) {
+            HandOverTimeoutCondition.addTo(conditions, pods, "shardHandOverTimeout");
+        }
     }
 
     private void describeOwners(Conditions conditions) {

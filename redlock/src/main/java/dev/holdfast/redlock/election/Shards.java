@@ -52,6 +52,7 @@ public final class Shards implements AutoCloseable {
     private final ShardKeeper keeper;
     private final List<Runnable> observers = new CopyOnWriteArrayList<>();
     private volatile Lock settings;
+    private volatile Optional<Duration> handOverTimeout = Optional.empty();
     private volatile boolean isStarted;
 
     /**
@@ -127,6 +128,7 @@ public final class Shards implements AutoCloseable {
         for (int shard = elections.size(); shard < count; shard++) {
             Election election = electionOf.apply(settings.shard(shard));
             elections.add(election);
+            election.limitHandOvers(handOverTimeout);
             for (ObjIntConsumer<Election> action : onElection) {
                 action.accept(election, shard);
             }
@@ -197,6 +199,18 @@ public final class Shards implements AutoCloseable {
         keeper.resize(electionsFor(count));
     }
 
+    /** Sets how long a shard that must move waits for its worker, as {@link Election#limitHandOvers} does. */
+    public void limitHandOvers(Optional<Duration> timeout) {
+        handOverTimeout = timeout;
+        elections.forEach(election -> election.limitHandOvers(timeout));
+        notifyObservers();
+    }
+
+    /** Whether {@link #limitHandOvers} has replaced the default. */
+    public boolean hasHandOverTimeout() {
+        return handOverTimeout.isPresent();
+    }
+
     /**
      * Evens out the total of several locks that the same processes share.
      *
@@ -211,7 +225,7 @@ public final class Shards implements AutoCloseable {
         return keeper.participation();
     }
 
-    /** Adds an observer of {@link #participation}, {@link #isSuspended} and {@link #elections}. It runs on any thread after each change, and must not block. */
+    /** Adds an observer of {@link #participation}, {@link #isSuspended}, {@link #hasHandOverTimeout} and {@link #elections}. It runs on any thread after each change, and must not block. */
     public void observe(Runnable observer) {
         observers.add(observer);
     }

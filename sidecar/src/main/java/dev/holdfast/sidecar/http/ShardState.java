@@ -98,11 +98,11 @@ final class ShardState {
         WorkerHeaders worker = call.worker().get();
         Workers.Response polled =
                 workers.state().poll(new Workers.Poll(worker.id(), worker.tokens(), wantsMore, false));
-        long pollAfter = polled.pollAfter().toMillis();
-        return json(election -> LockWorkers.view(election, polled.validity()), true, finishes)
-                .put(
-                        "pollAfterMs",
-                        wantsMore && workers.hasResigned() ? Math.min(pollAfter, REJOIN.toMillis()) : pollAfter);
+        boolean waitsToRejoin = wantsMore && workers.hasResigned() && REJOIN.compareTo(polled.pollAfter()) < 0;
+        return LockState.addTimings(
+                json(election -> LockWorkers.view(election, polled.validity()), true, finishes),
+                shards.elections().getFirst(),
+                waitsToRejoin ? REJOIN : polled.pollAfter());
     }
 
     JsonObject afterResignation(Call call) {

@@ -154,7 +154,7 @@ public final class PodConditions implements OwnPod {
 
     /** Maintains one condition for all shards of a lock. Call it before {@link #start}, and before the shards start. */
     public void keep(Shards shards) {
-        keep(shards.lock(), () -> PodCondition.of(shards, flagsOfSidecar(), nextShards.getOrDefault(shards.lock(), 0)));
+        keep(shards.lock(), () -> PodCondition.of(shards, flagsOf(shards), nextShards.getOrDefault(shards.lock(), 0)));
         shards.observe(() -> onChange(shards.lock()));
         shards.forEachElection((election, _) -> election.observe(event -> {
             if (!(event instanceof ElectionEvent.HolderChanged)) {
@@ -171,6 +171,14 @@ public final class PodConditions implements OwnPod {
         flags.addAll(ofPriority);
         if (election.standsDown()) {
             flags.remove(Flag.ASKING); // Otherwise the operator would report that a worker waits in vain.
+        }
+        return flags;
+    }
+
+    private Set<Flag> flagsOf(Shards shards) {
+        Set<Flag> flags = flagsOfSidecar();
+        if (shards.hasHandOverTimeout()) {
+            flags.add(Flag.HAND_OVER_TIMEOUT);
         }
         return flags;
     }

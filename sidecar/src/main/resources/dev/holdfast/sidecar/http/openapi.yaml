@@ -1263,6 +1263,16 @@ components:
           format: int64
           minimum: 0
           description: Only in the response to a worker's poll. When to poll again, at most 3400.
+        leaseDurationMs:
+          type: integer
+          format: int64
+          minimum: 1
+          description: Only in the response to a worker's poll. The lock's `leaseDuration`. Sidecars of 0.0.7 and older leave it out.
+        handOverTimeoutMs:
+          type: integer
+          format: int64
+          minimum: 1
+          description: Only in the response to a worker's poll. The lock's `shardHandOverTimeout`. Sidecars of 0.0.7 and older leave it out, and wait for 30 s.
     Shard:
       type: object
       additionalProperties: true

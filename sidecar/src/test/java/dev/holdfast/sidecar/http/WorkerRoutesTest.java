@@ -361,6 +361,17 @@ class WorkerRoutesTest {
     }
 
     @Test
+    void pollForShardsReportsTheHandOverTimeout() throws Exception {
+        try (ShardedPod pod = shardedPod()) {
+            assertThat(worker(pod, "a").poll().getLong("handOverTimeoutMs")).isEqualTo(30_000);
+
+            pod.shards.limitHandOvers(Optional.of(Duration.ofMinutes(5)));
+
+            assertThat(worker(pod, "a").poll().getLong("handOverTimeoutMs")).isEqualTo(300_000);
+        }
+    }
+
+    @Test
     void standbyCannotGiveAwayTheShardsOfAnotherWorker() throws Exception {
         try (ShardedPod pod = shardedPod()) {
             List<Long> tokens = each(worker(pod, "a").pollUntil(ShardedPod::hasAll), "shards", "fencingToken");

@@ -45,6 +45,9 @@ class ShardConditionsTest {
             assertThat(report.shards().getLast().token())
                     .isEqualTo(((Leadership.Leading) four.elections().getLast().leadership()).fencingToken());
 
+            four.limitHandOvers(Optional.of(Duration.ofMinutes(5)));
+            a.shows("True Held with handOverTimeout, holds 4 of 4 shards of orders");
+
             eight.follow();
             b.shows("False NotHeld other-shard-count: pod a has 4 shards and this pod has 8");
 
