@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"sync/atomic"
 	"time"
+
+	"github.com/holdfast-dev/holdfast/clients/go/internal/clock"
 )
 
 const longestBackoff = 30 * time.Second
@@ -48,6 +50,9 @@ func (c *Client) JoinShards(ctx context.Context, lock string) error {
 // Work that returns nil runs again after a second. Work that returns an error gives up its shard, and pauses for 1 to
 // 30 seconds if the shard comes back.
 //
+// A shard that must move waits for its work until the lock's shardHandOverTimeout, 30 seconds by default. RunShards logs
+// a warning while one call of work runs for longer than that.
+//
 // When ctx ends, RunShards hands each shard over after its work has ended, and returns the cause of ctx.
 // It can also return [ErrRefused] or [ErrNested].
 func (c *Client) RunShards(ctx context.Context, lock string, work func(context.Context, Shard) error) error {
@@ -62,7 +67,7 @@ func (c *Client) RunShards(ctx context.Context, lock string, work func(context.C
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	run := shardRun{w, work, map[int]*shardTask{}}
+	run := shardRun{worker: w, work: work, tasks: map[int]*shardTask{}}
 	for ctx.Err() == nil {
 		if r, err := w.poll(ctx, "Shards", requestTimeout, "", run.terms()...); err != nil {
 			cancel(err)
@@ -77,15 +82,17 @@ func (c *Client) RunShards(ctx context.Context, lock string, work func(context.C
 
 type shardRun struct {
 	*worker
-	work  func(context.Context, Shard) error
-	tasks map[int]*shardTask // the last one of each shard
+	work       func(context.Context, Shard) error
+	tasks      map[int]*shardTask // the last one of each shard
+	longRounds longRounds
 }
 
 type shardTask struct {
-	shard    Shard
-	backoff  time.Duration
-	failedAt time.Time
-	isDone   atomic.Bool
+	shard      Shard
+	backoff    time.Duration
+	failedAt   time.Time
+	isDone     atomic.Bool
+	roundStart atomic.Pointer[time.Duration] // a reading of clock.Now; nil between rounds
 }
 
 func (s *shardRun) running() (tasks []*shardTask) {
@@ -112,7 +119,22 @@ func (s *shardRun) interval() time.Duration {
 	return interval
 }
 
+func (s *shardRun) warnOfLongRounds(r response) {
+	now := clock.Now()
+	var rounds []round
+	for number, task := range s.tasks {
+		if start := task.roundStart.Load(); start != nil {
+			rounds = append(rounds, round{number, now - *start})
+		}
+	}
+	timeout := cmp.Or(time.Duration(r.HandOverTimeoutMs)*time.Millisecond, defaultHandOverTimeout)
+	if warning := s.longRounds.warning(s.lock, rounds, timeout, now); warning != "" {
+		slog.Warn(warning, "lock", s.lock)
+	}
+}
+
 func (s *shardRun) update(ctx context.Context, r response) {
+	s.warnOfLongRounds(r)
 	grants := map[int]grant{}
 	for i, g := range append(r.Shards, r.Leaving...) {
 		g.HandingOver = i >= len(r.Shards)
@@ -148,7 +170,10 @@ func (s *shardRun) update(ctx context.Context, r response) {
 func (s *shardRun) repeat(task *shardTask) {
 	t := task.shard.term
 	for sleep(t.ctx, task.backoff-time.Since(task.failedAt), nil); t.check() == nil && t.ctx.Err() == nil; sleep(t.ctx, time.Second, nil) {
+		start := clock.Now()
+		task.roundStart.Store(&start)
 		err := s.work(t.ctx, task.shard)
+		task.roundStart.Store(nil)
 		if t.ctx.Err() != nil {
 			task.backoff = 0
 			t.logEnd(err)

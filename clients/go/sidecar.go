@@ -65,6 +65,8 @@ type response struct {
 	Code          string             `json:"code"`
 	Polls         []*json.RawMessage `json:"polls"`
 
+	HandOverTimeoutMs int64 `json:"handOverTimeoutMs"`
+
 	status int // 0 without a response
 	sentAt time.Duration
 }

@@ -96,6 +96,9 @@ export class Holdfast {
    * Runs work for each shard that this call owns of a lock of mode Shards. Work that resolves runs again after a second.
    * Work that rejects is logged and gives up its shard, and pauses for 1 to 30 seconds if the shard comes back.
    *
+   * A shard that must move waits for its work until the lock's `shardHandOverTimeout`, 30 seconds by default. The client
+   * logs a warning while one call of the work runs for longer than that.
+   *
    * When the signal aborts, this hands each shard over after its work has ended, and then rejects. If several
    * processes of a pod call it, each shard has one of them.
    */

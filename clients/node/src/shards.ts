@@ -1,5 +1,6 @@
 import { now } from "./clock.js";
 import { shardOf } from "./formats.js";
+import { DEFAULT_HAND_OVER_TIMEOUT_MS, LongRounds } from "./rounds.js";
 import { type Response, RETRY_MS, type ShardGrant } from "./sidecar.js";
 import { newController } from "./signals.js";
 import { POLLS_PER_LEASE, Term } from "./term.js";
@@ -13,12 +14,16 @@ export class ShardRun {
   readonly #stop = newController();
   readonly #running = new Map<number, Term>();
   readonly #failures = new Map<number, { backoffMs: number; at: number }>();
+  readonly #roundStarts = new Map<number, number>();
+  readonly #longRounds: LongRounds;
   #of = 0;
 
   constructor(
     private readonly worker: Worker,
     private readonly work: Work<Shard, unknown>,
-  ) {}
+  ) {
+    this.#longRounds = new LongRounds(worker.lock);
+  }
 
   async run(signal?: AbortSignal): Promise<never> {
     const { worker } = this;
@@ -37,8 +42,10 @@ export class ShardRun {
     }
   }
 
-  #update({ of, shards = [], leaving = [], sentAt }: Response): void {
+  #update({ of, shards = [], leaving = [], sentAt, handOverTimeoutMs = DEFAULT_HAND_OVER_TIMEOUT_MS }: Response): void {
     if (of === undefined) return;
+    const warning = this.#longRounds.warning(this.#roundStarts, handOverTimeoutMs, now());
+    if (warning) console.warn(`holdfast: ${warning}`);
     if (this.#running.size === 0) this.#of = of;
     // With another number of shards, any old shard may have rows of a new one, so all old work ends first.
     const grants = of === this.#of ? [...shards, ...leaving.map((grant) => ({ ...grant, handingOver: true }))] : [];
@@ -66,7 +73,7 @@ export class ShardRun {
     await term.sleeper.sleep(failure ? failure.at + failure.backoffMs - now() : 0, term.signal);
     try {
       for (; term.mayWork(); await term.sleeper.sleep(1000, term.signal)) {
-        await this.work(shard);
+        await this.#runRound(shard);
         this.#failures.delete(shard.number);
       }
       term.logEnd();
@@ -75,6 +82,15 @@ export class ShardRun {
       const backoffMs = Math.min(2 * (this.#failures.get(shard.number)?.backoffMs ?? 500), LONGEST_BACKOFF_MS);
       this.#failures.set(shard.number, { backoffMs, at: now() });
       console.error(`holdfast: the work has failed, so this pod gives up ${term.name}:`, error);
+    }
+  }
+
+  async #runRound(shard: Shard): Promise<void> {
+    this.#roundStarts.set(shard.number, now());
+    try {
+      await this.work(shard);
+    } finally {
+      this.#roundStarts.delete(shard.number);
     }
   }
 

@@ -47,6 +47,7 @@ export interface Response extends Grant {
   retryAfterMs?: number;
   mode?: string;
   pollAfterMs?: number;
+  handOverTimeoutMs?: number;
   of?: number;
   shards?: ShardGrant[];
   leaving?: ShardGrant[];

@@ -126,6 +126,9 @@ class Client:
         1 to 30 seconds if the shard comes back. After ``close``, ``KeyboardInterrupt`` or ``SystemExit``, this hands
         each shard over when its work has ended, and raises.
         If several processes of a pod call it, each shard has one of them.
+
+        A shard that must move waits for its work until the lock's ``shardHandOverTimeout``, 30 seconds by default. The
+        client logs a warning while one call of the work runs for longer than that.
         """
         work = require_blocking(work)
 

@@ -8,6 +8,7 @@ from ._clock import now
 from ._fork import Origin
 from ._formats import fence_name
 from ._lease import Shard
+from ._rounds import DEFAULT_HAND_OVER_TIMEOUT, LongRounds
 from ._runtime import Tasks, pause, run_to_end
 from ._sidecar import RETRY_DELAY, Response, log
 from ._term import POLLS_PER_LEASE, Term
@@ -30,6 +31,10 @@ class ShardRun:
         self._changed = worker.changed
         self._running: dict[int, Term] = {}
         self._failures: dict[int, tuple[float, float]] = {}  # The backoff, and the time of the failure.
+        # A start lies in the future during the pause before its round. The last round of a term lasts until the
+        # release, which waits for any step that the round has left running in a thread.
+        self._round_starts: dict[int, float] = {}
+        self._long_rounds = LongRounds(worker.lock)
         self._of = 0
         self._goes_on = True
 
@@ -54,6 +59,9 @@ class ShardRun:
     def _update(self, response: Response) -> None:
         if "of" not in response.body:
             return
+        timeout = response.body.get("handOverTimeoutMs", 0) / 1000 or DEFAULT_HAND_OVER_TIMEOUT
+        if warning := self._long_rounds.warning(self._round_starts.copy(), timeout, now()):
+            log.warning("%s", warning)
         running = self._running.copy()
         grants = {grant["shard"]: grant for grant in response.body["shards"]}
         grants |= {grant["shard"]: grant | {"handingOver": True} for grant in response.body["leaving"]}
@@ -84,6 +92,7 @@ class ShardRun:
         finally:
             with contextlib.suppress(asyncio.CancelledError):
                 await term.finish(has_failed=True)
+            self._round_starts.pop(shard.number, None)
             del self._running[shard.number]
             self._changed.set()
 
@@ -92,6 +101,7 @@ class ShardRun:
         delay = max(0, failed_at + backoff - now())
         try:
             while not term.error() and not term.is_inherited():
+                self._round_starts[shard.number] = now() + delay
                 await self._run_round(term, shard, delay)
                 backoff, delay = 0, 1
         except BaseException as error:  # In a thread or a task, SystemExit and a foreign cancellation would vanish.

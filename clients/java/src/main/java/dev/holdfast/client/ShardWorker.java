@@ -3,6 +3,7 @@ package dev.holdfast.client;
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
@@ -19,6 +20,7 @@ final class ShardWorker {
     private final Shard shard;
     private final ShardBackoff backoff;
     private final CompletableFuture<Boolean> ended = new CompletableFuture<>();
+    private volatile OptionalLong roundStart = OptionalLong.empty();
     private boolean isAwaited;
 
     ShardWorker(String lock, Lease lease, Shard shard, ShardBackoff backoff) {
@@ -88,10 +90,24 @@ final class ShardWorker {
         for (Duration pause = backoff.left(System.nanoTime()); lease.isHeld(); pause = PAUSE) {
             TimeUnit.NANOSECONDS.sleep(pause.toNanos());
             if (lease.isHeld()) {
-                work.run(shard);
+                runRound(work);
                 backoff.succeeded();
             }
         }
+    }
+
+    private void runRound(ShardWork work) throws Exception {
+        roundStart = OptionalLong.of(System.nanoTime());
+        try {
+            work.run(shard);
+        } finally {
+            roundStart = OptionalLong.empty();
+        }
+    }
+
+    /** Returns the {@link System#nanoTime} at which the running call of the work began. Empty between calls. */
+    OptionalLong roundStart() {
+        return roundStart;
     }
 
     boolean hasEnded() {

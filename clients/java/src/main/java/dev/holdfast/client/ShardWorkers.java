@@ -2,14 +2,19 @@ package dev.holdfast.client;
 
 import dev.holdfast.client.Sidecar.Answer.Part;
 import dev.holdfast.client.Sidecar.Answer.Share;
+import java.lang.System.Logger;
+import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
 /** Starts and stops the work of each shard, as the sidecar's answers say. Only the thread in {@code run} uses it. */
 final class ShardWorkers {
+
+    private static final Logger LOG = System.getLogger(ShardedLock.class.getName());
 
     private static final Duration SHORTEST_PERIOD = Duration.ofMillis(20);
 
@@ -20,6 +25,7 @@ final class ShardWorkers {
     private final Holdfast holdfast;
     private final Sidecar sidecar;
     private final WorkerState caller;
+    private final LongRounds longRounds;
 
     /** The last worker of each shard. One that has ended still knows its token and its failures. */
     private final Map<Integer, ShardWorker> last;
@@ -31,6 +37,7 @@ final class ShardWorkers {
         this.sidecar = sidecar;
         this.caller = caller;
         this.last = last;
+        this.longRounds = new LongRounds(lock);
     }
 
     /**
@@ -64,7 +71,7 @@ final class ShardWorkers {
         });
     }
 
-    /** Extends or stops the running work. */
+    /** Extends or stops the running work, and warns of rounds that take too long. */
     void updateRunning(Share share, long asked) {
         for (ShardWorker worker : running()) {
             Part part = share.shards().get(worker.shard().number());
@@ -74,6 +81,15 @@ final class ShardWorkers {
                 worker.lease().lose("this pod no longer owns it");
             }
         }
+        warnOfLongRounds();
+    }
+
+    private void warnOfLongRounds() {
+        long now = System.nanoTime();
+        Map<Integer, Duration> ages = new HashMap<>();
+        last.forEach((number, worker) ->
+                worker.roundStart().ifPresent(start -> ages.put(number, Duration.ofNanos(now - start))));
+        longRounds.warning(ages, caller.handOverTimeout(), now).ifPresent(warning -> LOG.log(Level.WARNING, warning));
     }
 
     /** Resigns the shards whose work does not run, so that their next owners need not wait for a promise to end. */

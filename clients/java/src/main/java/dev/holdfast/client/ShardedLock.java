@@ -44,6 +44,8 @@ public final class ShardedLock {
      *
      * <ul>
      *   <li>A shard's thread is interrupted when the shard must go. As soon as the work has ended, the next pod owns it.
+     *   <li>A shard that must move waits for its work until the lock's {@code shardHandOverTimeout}, 30 seconds by
+     *       default. The client logs a warning while one call of the work runs for longer than that.
      *   <li>If the work returns while this pod keeps the shard, it runs again after a second.
      *   <li>If the work throws, the client logs that and gives up only this shard. If the shard comes back, its work
      *       starts a second after the failure. That pause doubles with each failure in a row, up to 30 seconds.

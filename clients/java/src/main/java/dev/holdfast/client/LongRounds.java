@@ -1,0 +1,62 @@
+package dev.holdfast.client;
+
+import java.time.Duration;
+import java.util.Collections;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+
+/**
+ * Decides when to warn of rounds that outlast the lock's hand-over timeout. A round is one call of the work for one shard.
+ * One warning covers all shards, and the interval between warnings doubles, so that work whose rounds are always long does
+ * not flood the log. Not thread-safe.
+ */
+final class LongRounds {
+
+    private static final long MAX_WARNING_INTERVAL_NANOS =
+            Duration.ofMinutes(10).toNanos();
+
+    private final String lock;
+    private long intervalNanos;
+    private long dueAtNanos;
+
+    LongRounds(String lock) {
+        this.lock = lock;
+    }
+
+    /**
+     * Returns the text to log now, if any.
+     *
+     * @param ages of the running rounds, by shard
+     * @param now a reading of {@link System#nanoTime}
+     */
+    Optional<String> warning(Map<Integer, Duration> ages, Duration timeout, long now) {
+        Map<Integer, Duration> overdue = new TreeMap<>(ages);
+        overdue.values().removeIf(age -> age.compareTo(timeout) <= 0);
+        if (overdue.isEmpty() || (intervalNanos > 0 && now - dueAtNanos < 0)) {
+            return Optional.empty();
+        }
+        if (now - dueAtNanos > MAX_WARNING_INTERVAL_NANOS) {
+            intervalNanos = 0; // No round was long for a while, so this is a new problem.
+        }
+        intervalNanos = Math.min(Math.max(2 * intervalNanos, timeout.toNanos()), MAX_WARNING_INTERVAL_NANOS);
+        dueAtNanos = now + intervalNanos;
+        return Optional.of(describe(overdue, timeout));
+    }
+
+    private String describe(Map<Integer, Duration> overdue, Duration timeout) {
+        Map.Entry<Integer, Duration> oldest = Collections.max(overdue.entrySet(), Map.Entry.comparingByValue());
+        String others = overdue.entrySet().stream()
+                .filter(round -> !round.equals(oldest))
+                .map(round -> round.getKey() + " (" + round.getValue().toSeconds() + " s)")
+                .collect(Collectors.joining(", "));
+        return "shard " + oldest.getKey() + " of " + lock + ": a round has run for "
+                + oldest.getValue().toSeconds()
+                + " s, longer than spec.shardHandOverTimeout (" + timeout.toSeconds() + " s)."
+                + " While a round hangs, nobody else works on its shard."
+                + " If the shard must move and the round does not stop in time, two workers run at once."
+                + " Raise that field above the longest round, or give the round a timeout."
+                + (others.isEmpty() ? "" : " Other shards with long rounds: " + others);
+    }
+}
