@@ -59,6 +59,11 @@ abstract class Scenarios {
         return LEASE;
     }
 
+    /** The {@code shardHandOverTimeout} of further Shards locks, by the word that {@link Language#lock} takes. */
+    Map<String, Duration> shardTimeouts() {
+        return Map.of();
+    }
+
     public Languages languages() {
         return bed;
     }
@@ -73,7 +78,8 @@ abstract class Scenarios {
     }
 
     private void start(Duration lease, int elections) throws Exception {
-        bed = new Testbed(Files.createTempDirectory(folder, "pods"), drivers, lease, elections, options);
+        bed = new Testbed(
+                Files.createTempDirectory(folder, "pods"), drivers, lease, elections, shardTimeouts(), options);
         bed.warmUp();
     }
 

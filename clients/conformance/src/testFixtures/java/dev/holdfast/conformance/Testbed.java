@@ -20,9 +20,16 @@ final class Testbed extends Languages {
 
     /**
      * @param elections how many further Leader locks there are, with the default lease
+     * @param shardTimeouts the {@code shardHandOverTimeout} of further Shards locks of each language, by their suffix
      * @param optionsOfA for the JVM of that sidecar
      */
-    Testbed(Path folder, Map<String, List<String>> drivers, Duration lease, int elections, List<String> optionsOfA)
+    Testbed(
+            Path folder,
+            Map<String, List<String>> drivers,
+            Duration lease,
+            int elections,
+            Map<String, Duration> shardTimeouts,
+            List<String> optionsOfA)
             throws Exception {
         this.folder = folder;
         Path locks = Files.createDirectory(folder.resolve("locks"));
@@ -30,6 +37,13 @@ final class Testbed extends Languages {
             write(locks, config(name + "-key", "Mutex", lease));
             write(locks, config(name + "-leader", "Leader", lease));
             write(locks, config(name + "-shards", "Shards", lease).put("shards", SHARDS));
+            for (var timeout : shardTimeouts.entrySet()) {
+                write(
+                        locks,
+                        config(name + "-" + timeout.getKey(), "Shards", lease)
+                                .put("shards", SHARDS)
+                                .put("handOverTimeout", timeout.getValue().toSeconds() + "s"));
+            }
         }
         for (int i = 0; i < elections; i++) {
             write(locks, config("election-" + i, "Leader", Duration.ofSeconds(10)));
