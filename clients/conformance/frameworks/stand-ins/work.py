@@ -5,10 +5,10 @@ import os
 import urllib.parse
 
 
-def step(name: object, token: int | None = None) -> None:
-    """Does one step, and raises RuntimeError if it fails."""
+def step(name: object, token: int | None = None, timeout: float | None = None) -> None:
+    """Does one step. Raises RuntimeError if it fails, and TimeoutError after `timeout` seconds."""
     url = urllib.parse.urlsplit(os.environ["WORK_URL"])
-    connection = http.client.HTTPConnection(url.netloc)
+    connection = http.client.HTTPConnection(url.netloc, timeout=timeout)
     try:
         connection.request("GET", f"{url.path}/{urllib.parse.quote(str(name))}?token={token or 0}")
         response = connection.getresponse()
