@@ -22,6 +22,7 @@ async function run(call) {
   const client = new Holdfast();
   if (kind === "key") return client.withKey(lock, keys[0], { waitMs, signal }, (lease) => work(call, [lease]));
   if (kind === "try") return client.withKey(lock, keys[0], { ifAvailable: true, waitMs, signal }, (lease) => work(call, [lease]));
+  if (kind === "keep") return client.withKey(lock, keys[0], { keepForMs: waitMs, signal }, (lease) => work(call, [lease]));
   if (kind === "once") return client.once(lock, keys[0], { keepForMs: waitMs, signal }, (lease) => work(call, [lease]));
   if (kind === "keys") {
     const distinct = (leases) => leases.filter((_, i) => keys.indexOf(keys[i]) === i);
@@ -73,7 +74,10 @@ lines.on("line", (line) => {
     controllers.set(id, new AbortController());
     run({ id, kind, lock, behavior, keys, waitMs: Number(wait), signal: controllers.get(id).signal }).then(
       (hasRun) => log(id, "result", hasRun === false ? "done" : "ok"),
-      (error) => log(id, "result", OUTCOMES[error.name] ?? error.stack),
+      (error) => {
+        if (error.name === "HoldfastError") log(id, "refusal", error.message);
+        log(id, "result", OUTCOMES[error.name] ?? error.stack);
+      },
     );
   }
 });

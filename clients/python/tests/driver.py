@@ -47,6 +47,8 @@ class Call:
         self.id, self.kind, self.lock, self.behavior, millis, *self.keys = words
         self.wait = int(millis) / 1000
         self.options = {"blocking": False} if self.kind == "try" else {}
+        if self.kind == "keep":
+            self.wait, self.options = 0, {"keep_for": self.wait}
 
     def log(self, *words):
         line = " ".join(quote(str(word), safe="") for word in (time.time_ns() // 10**6, self.id, *words))
@@ -56,6 +58,8 @@ class Call:
         try:
             self.log("result", "done" if action() is False else "ok")
         except BaseException as error:
+            if type(error) is holdfast.HoldfastError:
+                self.log("refusal", error)
             self.log("result", OUTCOMES.get(type(error), repr(error)))
 
     @contextlib.contextmanager
@@ -98,7 +102,7 @@ class ThreadCall(Call):
         return self.client.close
 
     def run(self):
-        if self.kind in ("key", "try"):
+        if self.kind in ("key", "try", "keep"):
             with self.client.key(self.lock, self.keys[0], wait=self.wait, **self.options) as lease:
                 self.work(lease)
         elif self.kind == "keys":
@@ -142,7 +146,7 @@ class TaskCall(Call):
 
     async def run(self):
         client = holdfast.AsyncClient()
-        if self.kind in ("key", "try"):
+        if self.kind in ("key", "try", "keep"):
             async with client.key(self.lock, self.keys[0], wait=self.wait, **self.options) as lease:
                 await self.work(lease)
         elif self.kind == "keys":

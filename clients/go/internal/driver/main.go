@@ -67,7 +67,11 @@ func serve(root context.Context, calls *sync.WaitGroup) {
 		calls.Add(1)
 		go func() {
 			defer calls.Done()
-			c.log("result", outcome(c.run(ctx)))
+			err := c.run(ctx)
+			if errors.Is(err, holdfast.ErrRefused) {
+				c.log("refusal", url.QueryEscape(err.Error()))
+			}
+			c.log("result", outcome(err))
 		}()
 	}
 	os.Exit(0)
@@ -85,6 +89,8 @@ func (c call) run(ctx context.Context) error {
 		return client.WithKey(ctx, c.lock, c.keys[0], work, holdfast.Wait(c.wait))
 	case "try":
 		return client.TryWithKey(ctx, c.lock, c.keys[0], work, holdfast.Wait(c.wait))
+	case "keep":
+		return client.WithKey(ctx, c.lock, c.keys[0], work, holdfast.KeepFor(c.wait))
 	case "once":
 		hasRun, err := client.Once(ctx, c.lock, c.keys[0], c.wait, work)
 		if !hasRun && err == nil {

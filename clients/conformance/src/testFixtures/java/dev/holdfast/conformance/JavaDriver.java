@@ -17,6 +17,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.locks.LockSupport;
@@ -72,8 +73,11 @@ record JavaDriver(Holdfast client, String id, String kind, String lock, Duration
         } catch (Exception e) {
             return switch (e) {
                 case LeaseLostException _ -> "lost";
-                case HoldfastException _ -> e.getCause() instanceof IOException ? "unavailable" : "refused";
-                case IllegalArgumentException _ -> "refused";
+                case HoldfastException _ when e.getCause() instanceof IOException -> "unavailable";
+                case HoldfastException _, IllegalArgumentException _ -> {
+                    log("refusal", String.valueOf(e.getMessage()), 0);
+                    yield "refused";
+                }
                 case IllegalStateException _ -> "nested";
                 case InterruptedException _ -> "cancelled";
                 case ArithmeticException _ -> "thrown";
@@ -89,6 +93,14 @@ record JavaDriver(Holdfast client, String id, String kind, String lock, Duration
             }
             case "try" -> {
                 return client.tryWithKey(lock, keys.getFirst(), lease -> work(behavior, List.of(lease)));
+            }
+            case "keep" -> {
+                Optional<Lease> lease = client.acquire(lock, keys.getFirst(), Duration.ZERO);
+                if (lease.isPresent()) {
+                    work(behavior, List.of(lease.get()));
+                    lease.get().release(longest);
+                }
+                return lease.isPresent();
             }
             case "once" -> {
                 return client.once(lock, keys.getFirst(), longest, lease -> work(behavior, List.of(lease)));
