@@ -149,7 +149,9 @@ class TimedRounds(Workers):
         step = trial.ended(trial.work.plan(3600))
         assert step.outcome == "interrupted", f"lost work: {step}"
         self._await_work(trial)
-        assert re.search("timed out|TimeoutError|deadline exceeded", trial.log()), "hidden failure: no timeout in the log"
+        assert re.search("timed out|TimeoutError|deadline exceeded", trial.log()), (
+            "hidden failure: no timeout in the log"
+        )
 
 
 ROWS = [
