@@ -43,6 +43,7 @@ record ServedShards(Shards shards, IntConsumer onNextShards) implements ServedLo
             shards.change(now.lock());
         }
         shards.limitHandOvers(now.handOverTimeout());
+        shards.expectResize(now.nextShards() > 0);
         // In this order, or the pod would join again with the old number for a moment.
         shards.resize(now.shards());
         shards.suspend(now.suspend());

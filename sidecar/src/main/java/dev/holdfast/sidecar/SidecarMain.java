@@ -253,6 +253,7 @@ public final class SidecarMain {
         metrics.add(shards);
         ShardLog.follow(shards);
         shards.limitHandOvers(lock.handOverTimeout());
+        shards.expectResize(lock.nextShards() > 0);
         shards.suspend(lock.suspend());
         IntConsumer confirm = next -> conditions.ifPresent(kept -> kept.confirmResize(shards.lock(), next));
         confirm.accept(lock.nextShards());

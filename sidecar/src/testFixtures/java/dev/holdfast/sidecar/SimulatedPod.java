@@ -170,6 +170,16 @@ final class SimulatedPod implements WorkerHost {
     }
 
     @Override
+    public boolean hasHealthyMember() {
+        throw new AssertionError("a Leader lock has no roster");
+    }
+
+    @Override
+    public void reportFailing(boolean isFailing) {
+        throw new AssertionError("a Leader lock has no roster");
+    }
+
+    @Override
     public void standDown(Duration time) {
         throw new AssertionError("a Leader lock has no roster");
     }

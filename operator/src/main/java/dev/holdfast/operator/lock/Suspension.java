@@ -21,6 +21,7 @@ import java.util.HashSet;
 import java.util.IntSummaryStatistics;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -45,6 +46,7 @@ final class Suspension {
     /** The request takes a few seconds to reach a sidecar, whose last promise then lasts for ten at most. */
     static final Duration PATIENCE = Duration.ofSeconds(20);
 
+    private static final Duration DEFAULT_SHARD_HAND_OVER_TIMEOUT = Duration.ofSeconds(30);
     private static final Duration STEP = Duration.ofSeconds(1);
     private static final Duration AT_ONCE = Duration.ofMillis(1);
     private static final Duration LONGEST_REST = Duration.ofSeconds(20);
@@ -117,7 +119,9 @@ final class Suspension {
                 _ -> new Pause(bars.of(pods.lock(), lock.getSpec().mode() == DistributedLockSpec.Mode.Shards), now));
         pause.seen = now;
         Set<String> displaced = pause.leases.entrySet().stream()
-                .filter(lease -> now - lease.getValue() >= PATIENCE.toNanos()
+                .filter(lease -> now - lease.getValue()
+                                >= patience(lock, pods.pod(lease.getKey().pod()))
+                                        .toNanos()
                         && !keeps(lease.getKey().pod(), pods))
                 .map(lease -> lease.getKey().pod())
                 .collect(Collectors.toSet());
@@ -126,6 +130,24 @@ final class Suspension {
         pause.leases.keySet().retainAll(finding.leases());
         finding.leases().forEach(lease -> pause.leases.putIfAbsent(lease, now));
         return Optional.of(finding);
+    }
+
+    /**
+     * How long a holder may keep its lease in a pause before it is displaced. The pause for another number of shards ends
+     * by itself, so it waits for the running rounds of each pod that takes part in the change. Otherwise they would run
+     * beside the work of the new shards.
+     */
+    static Duration patience(DistributedLock lock, Optional<Pod> holder) {
+        DistributedLockSpec spec = lock.getSpec();
+        int shards = Objects.requireNonNullElse(spec.shards(), 0);
+        boolean awaitsRounds = !spec.suspends()
+                && holder.filter(pod -> ShardResize.hasConfirmed(
+                                shards, lock.getMetadata().getName(), pod))
+                        .isPresent();
+        return awaitsRounds
+                ? PATIENCE.plus(
+                        Objects.requireNonNullElse(spec.shardHandOverTimeout(), DEFAULT_SHARD_HAND_OVER_TIMEOUT))
+                : PATIENCE;
     }
 
     /** Whether a release may come that an older sidecar could use. A Job may keep its lock for hours. */

@@ -18,6 +18,7 @@ import java.util.function.BinaryOperator;
  * @param spareMillis how long the entry stays after the pod counts as lost. For that time it only keeps pods with
  *     another count away, because the pod's application may still work
  * @param offset see {@link Shards#spreadAfter}; {@link #NO_OFFSET} if the pod has only this lock, or an older version
+ * @param isFailing see {@link Shards#reportFailing}; false for older versions
  */
 record RosterEntry(
         String pod,
@@ -29,8 +30,11 @@ record RosterEntry(
         long owns,
         long awaits,
         long spareMillis,
-        int offset) {
+        int offset,
+        boolean isFailing) {
     static final int NO_OFFSET = -1;
+
+    private static final String FAILING = "failing";
 
     private static final Comparator<RosterEntry> OLDEST_FIRST =
             Comparator.comparingLong(RosterEntry::since).thenComparingLong(RosterEntry::sequence);
@@ -63,7 +67,8 @@ record RosterEntry(
                     Long.parseUnsignedLong(words[6], 16),
                     Long.parseUnsignedLong(words[7], 16),
                     Long.parseLong(words[8]),
-                    words.length > 9 && words[9].matches("\\d{1,9}") ? Integer.parseInt(words[9]) : NO_OFFSET));
+                    words.length > 9 && words[9].matches("\\d{1,9}") ? Integer.parseInt(words[9]) : NO_OFFSET,
+                    words.length > 10 && words[10].equals(FAILING)));
         } catch (IllegalArgumentException _) {
             return Optional.empty();
         }
@@ -83,15 +88,16 @@ record RosterEntry(
     }
 
     private RosterEntry lost() {
-        return new RosterEntry(pod, machine, since, sequence, count, Stance.LEAVES, 0, 0, spareMillis, offset);
+        return new RosterEntry(pod, machine, since, sequence, count, Stance.LEAVES, 0, 0, spareMillis, offset, false);
     }
 
     RosterEntry gone(int newCount) {
-        return new RosterEntry(pod, machine, since, sequence + 1, newCount, Stance.GONE, 0, 0, 0, offset);
+        return new RosterEntry(pod, machine, since, sequence + 1, newCount, Stance.GONE, 0, 0, 0, offset, false);
     }
 
     RosterEntry next() {
-        return new RosterEntry(pod, machine, since, sequence + 1, count, stance, owns, awaits, spareMillis, offset);
+        return new RosterEntry(
+                pod, machine, since, sequence + 1, count, stance, owns, awaits, spareMillis, offset, isFailing);
     }
 
     String text() {
@@ -112,7 +118,8 @@ record RosterEntry(
                 + Long.toHexString(awaits)
                 + ' '
                 + spareMillis
-                + (offset == NO_OFFSET ? "" : " " + offset);
+                + (offset == NO_OFFSET && !isFailing ? "" : " " + offset)
+                + (isFailing ? " " + FAILING : "");
     }
 
     boolean isMember() {

@@ -53,6 +53,8 @@ final class ShardKeeper {
     private @Nullable List<Election> resized;
 
     private volatile boolean isSuspended;
+    private boolean expectsResize;
+    private boolean isFailing;
     private int offset = RosterEntry.NO_OFFSET;
     private Tick startedAt;
     private @Nullable ShardMoves moves;
@@ -101,7 +103,7 @@ final class ShardKeeper {
         this.roster = roster;
         this.lease = lease;
         this.onParticipation = onParticipation;
-        this.own = new RosterEntry(self.pod, self.machine, 0, 0, self.count, Stance.GONE, 0, 0, 0, offset);
+        this.own = new RosterEntry(self.pod, self.machine, 0, 0, self.count, Stance.GONE, 0, 0, 0, offset, false);
         this.othersSince = environment.now();
     }
 
@@ -153,6 +155,19 @@ final class ShardKeeper {
 
     synchronized boolean hasOtherMember(boolean thatTakes) {
         return others.stream().anyMatch(other -> !thatTakes || other.stance() == Stance.TAKES);
+    }
+
+    synchronized boolean hasHealthyMember() {
+        return others.stream().anyMatch(other -> other.stance() == Stance.TAKES && !other.isFailing());
+    }
+
+    /** The next write of the roster has the change. */
+    synchronized void reportFailing(boolean failing) {
+        isFailing = failing;
+    }
+
+    synchronized void expectResize(boolean isExpected) {
+        expectsResize = isExpected;
     }
 
     boolean isSuspended() {
@@ -243,7 +258,7 @@ final class ShardKeeper {
 
     /** Whether a leaving shard may get more validity. This pod's entry in the roster must outlast that. */
     synchronized boolean mayProlong(Lease leaving) {
-        return !isSuspended
+        return (!isSuspended || expectsResize)
                 && resized == null
                 && writtenAt != null
                 && environment.now().mostSince(writtenAt)
@@ -385,7 +400,8 @@ final class ShardKeeper {
                 started.owns(),
                 started.awaits(),
                 spare,
-                offset);
+                offset,
+                isFailing);
         own = now.equals(own) ? own : now.next();
     }
 

@@ -173,6 +173,16 @@ public final class Shards implements AutoCloseable {
         return keeper.hasOtherMember(thatTakes);
     }
 
+    /** Whether the roster has shown another process that wants more shards and is not {@linkplain #reportFailing failing}. */
+    public boolean hasHealthyMember() {
+        return keeper.hasHealthyMember();
+    }
+
+    /** Tells the other processes whether the work of this one fails. It does not change who gets which shard. */
+    public void reportFailing(boolean isFailing) {
+        keeper.reportFailing(isFailing);
+    }
+
     /** How long after its application's last request this process takes part. */
     public Duration pollTimeout() {
         return Presence.timeout(settings.leaseDuration());
@@ -182,6 +192,14 @@ public final class Shards implements AutoCloseable {
     public void suspend(boolean isSuspended) {
         keeper.suspend(isSuspended);
         notifyObservers();
+    }
+
+    /**
+     * Says whether a {@link #resize} is about to follow. A suspension then waits for running work, as other hand-overs do,
+     * because the lock resumes as soon as all shards are released.
+     */
+    public void expectResize(boolean isExpected) {
+        keeper.expectResize(isExpected);
     }
 
     /** Whether the last call of {@link #suspend} has suspended this process. */

@@ -26,17 +26,27 @@ class RosterEntryTest {
                 random.nextLong(),
                 random.nextLong(),
                 random.nextInt(1_200_000),
-                random.nextInt(RosterEntry.NO_OFFSET, 4));
+                random.nextInt(RosterEntry.NO_OFFSET, 4),
+                random.nextBoolean());
     }
 
     private static RosterEntry entry(String pod, long since, long sequence, Stance stance) {
-        return new RosterEntry(pod, "m", since, sequence, 64, stance, 1L << 63, 2, SPARE, RosterEntry.NO_OFFSET);
+        return new RosterEntry(pod, "m", since, sequence, 64, stance, 1L << 63, 2, SPARE, RosterEntry.NO_OFFSET, false);
     }
 
     /** Other versions read this text. */
     @Test
     void textHasItsReleasedForm() {
         assertThat(entry("a", 5, 7, Stance.TAKES).text()).isEqualTo("a m 5 7 64 TAKES 8000000000000000 2 20000");
+    }
+
+    /** Released versions read the tenth word as an offset if it has only digits, and ignore all later words. */
+    @Test
+    void failingPodAppendsAWordAfterTheOffset() {
+        RosterEntry failing =
+                new RosterEntry("a", "m", 5, 7, 64, Stance.FULL, 1, 0, SPARE, RosterEntry.NO_OFFSET, true);
+
+        assertThat(failing.text()).isEqualTo("a m 5 7 64 FULL 1 0 20000 -1 failing");
     }
 
     @Test
@@ -97,7 +107,8 @@ class RosterEntryTest {
                 .getFirst();
 
         assertThat(lost)
-                .isEqualTo(new RosterEntry("a", "m", 1, 1, 64, Stance.LEAVES, 0, 0, SPARE, RosterEntry.NO_OFFSET));
+                .isEqualTo(
+                        new RosterEntry("a", "m", 1, 1, 64, Stance.LEAVES, 0, 0, SPARE, RosterEntry.NO_OFFSET, false));
     }
 
     @Test

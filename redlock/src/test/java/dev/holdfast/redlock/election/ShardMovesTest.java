@@ -19,7 +19,8 @@ class ShardMovesTest {
     private static final int SHARDS = 8;
 
     private static RosterEntry member(String pod, long since, long owns) {
-        return new RosterEntry(pod, "node-" + pod, since, 0, SHARDS, Stance.TAKES, owns, 0, 0, RosterEntry.NO_OFFSET);
+        return new RosterEntry(
+                pod, "node-" + pod, since, 0, SHARDS, Stance.TAKES, owns, 0, 0, RosterEntry.NO_OFFSET, false);
     }
 
     /** Among four pods, the youngest is the standby of shards 0 to 2, and levelling gives it shards 2 and 3. */

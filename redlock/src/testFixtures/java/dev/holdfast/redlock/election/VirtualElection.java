@@ -28,6 +28,17 @@ public final class VirtualElection implements ElectionDriver {
         this.election = new Election(state);
     }
 
+    /** Creates {@link Shards} whose elections run in virtual time, on a Kubernetes node of their own. */
+    public static Shards shards(Redlock redlock, Lock lock, int count, Environment process) {
+        return new Shards(
+                redlock,
+                lock,
+                count,
+                "",
+                process,
+                shard -> new VirtualElection(redlock, shard, process, ElectionFault.NONE).election);
+    }
+
     /** From now on, each input waits for this time, as if the election's thread lacked CPU. */
     public void lag(Duration time) {
         lag = time;

@@ -305,6 +305,16 @@ final class LockWorkers implements WorkerHost {
     }
 
     @Override
+    public boolean hasHealthyMember() {
+        return shards.orElseThrow().hasHealthyMember();
+    }
+
+    @Override
+    public void reportFailing(boolean isFailing) {
+        shards.orElseThrow().reportFailing(isFailing);
+    }
+
+    @Override
     public void standDown(Duration time) {
         shards.orElseThrow().handOver(Optional.of(time));
     }

@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /**
  * Keeps shards away from a pod that does not work on them, which is what a low priority does for a Leader lock. A pod in a
@@ -19,6 +20,9 @@ final class ShardBackOff {
     /** Within this time, the worker of another pod that had failed earlier polls, and takes shards again. */
     private static final long OTHERS_TRY = Duration.ofSeconds(5).toNanos();
 
+    /** The longest time for which a client delays the work of a shard that keeps failing. */
+    private static final long MAX_CLIENT_BACKOFF = Duration.ofSeconds(30).toNanos();
+
     /** A client that stops in order says so within this time after it has released its first shard. */
     private static final long STOP_FOLLOWS = Duration.ofSeconds(2).toNanos();
 
@@ -28,7 +32,19 @@ final class ShardBackOff {
     private final Map<Integer, Failure> lastFailures = new HashMap<>();
     private final Map<Integer, Failure> earlierFailures = new HashMap<>();
 
-    private record Failure(String worker, long at, boolean isRepeated) {}
+    /** Until when this pod counts as failing, because the work of most of its shards has failed; 0 if it does not. */
+    private long failingUntil;
+
+    /** @param repeats how many failures of the same shard have directly preceded this one */
+    private record Failure(String worker, long at, int repeats) {
+
+        /** When the client would run the shard's work again. It waits for a second, and twice as long with each repeat. */
+        long retryAt() {
+            return at
+                    + Math.clamp(
+                            Duration.ofSeconds(1L << Math.min(repeats, 5)).toNanos(), OTHERS_TRY, MAX_CLIENT_BACKOFF);
+        }
+    }
 
     /** Doubles each time, unless the last one is long past. */
     private final class Period {
@@ -64,17 +80,24 @@ final class ShardBackOff {
     }
 
     /**
-     * The work of a shard has failed. The plan would bring it back from a healthy pod at once, again and again. This time does
-     * not grow, because a fault that hits all pods leaves their shards with one of them until it has passed.
+     * The work of a shard has failed. The plan would bring it back from a healthy pod at once, again and again, so a
+     * repeated failure keeps further shards away; see {@link #takesShards}.
      *
      * @param since when the worker got the shard
      */
     void onFailure(String worker, int shard, long since) {
         long now = host.now();
         Failure before = lastFailures.get(shard);
-        boolean isRepeated = before != null && now - before.at < LONGEST && now - since < SHORTEST;
+        int repeats = before != null && now - before.at < LONGEST && now - since < SHORTEST ? before.repeats + 1 : 0;
         earlierFailures.compute(shard, (_, _) -> before);
-        lastFailures.put(shard, new Failure(worker, now, isRepeated));
+        lastFailures.put(shard, new Failure(worker, now, repeats));
+        // A poison message also fails in all pods, but is no outage. If several pods then took shards, each move of its
+        // shard would make the plan move a healthy one.
+        long failed = recentFailures().count();
+        if (failed > 1 && 2 * failed > host.terms().size()) {
+            failingUntil = now + SHORTEST;
+            host.reportFailing(true);
+        }
     }
 
     /** A client stops its shards and says that it wants no more at the same time, so a release that came first was no failure. */
@@ -88,14 +111,32 @@ final class ShardBackOff {
         }
     }
 
-    /** If the work fails in all pods, they try in turn, so the first one that has recovered gets the shard. */
+    /**
+     * Whether this pod takes further shards. After a repeated failure, it takes none for a minute, with two exceptions.
+     *
+     * <ul>
+     *   <li>If no other pod takes shards, the pods try in turn, so that the first one that has recovered gets them.
+     *   <li>If all pods are failing, the cause is probably an outage of something that they share, such as their database.
+     *       This pod then waits only until its client would retry, because one pod should not have the whole backlog.
+     * </ul>
+     */
     boolean takesShards() {
-        long sinceFailure = lastFailures.values().stream()
-                .filter(Failure::isRepeated)
-                .mapToLong(failure -> host.now() - failure.at)
-                .min()
-                .orElse(SHORTEST);
-        return !givesWay() && !(sinceFailure < SHORTEST && host.hasOtherMember(sinceFailure >= OTHERS_TRY));
+        if (givesWay()) {
+            return false;
+        }
+        long now = host.now();
+        List<Failure> repeated =
+                recentFailures().filter(failure -> failure.repeats > 0).toList();
+        if (repeated.isEmpty()) {
+            return true;
+        }
+        boolean isOutage = now < failingUntil && !host.hasHealthyMember();
+        return (isOutage && repeated.stream().allMatch(failure -> now >= failure.retryAt()))
+                || !host.hasOtherMember(repeated.stream().allMatch(failure -> now - failure.at >= OTHERS_TRY));
+    }
+
+    private Stream<Failure> recentFailures() {
+        return lastFailures.values().stream().filter(failure -> host.now() - failure.at < SHORTEST);
     }
 
     /** A request without an id has brought a shard that no worker takes. Returns whether this pod has left the roster. */
@@ -107,8 +148,15 @@ final class ShardBackOff {
         return leaves;
     }
 
-    /** Lets the pod join again as soon as it has a worker, or is the last one. Returns whether it still stands down. */
+    /**
+     * Withdraws an outdated report that this pod is failing, and lets the pod join again as soon as it has a worker or is the
+     * last one. Returns whether it still stands down.
+     */
     boolean update(boolean hasWorker) {
+        if (failingUntil != 0 && host.now() >= failingUntil) {
+            failingUntil = 0;
+            host.reportFailing(false);
+        }
         if (withoutWorker.lasts() && (hasWorker || !host.hasOtherMember(false))) {
             withoutWorker.end = host.now();
             host.standDown(Duration.ZERO);

@@ -112,6 +112,16 @@ final class ModelLock implements WorkerHost {
     }
 
     @Override
+    public boolean hasHealthyMember() {
+        return hasOtherMember(true);
+    }
+
+    @Override
+    public void reportFailing(boolean isFailing) {
+        // The model of the other pods reads no roster.
+    }
+
+    @Override
     public void standDown(Duration time) {
         roster.resign(time.toMillis());
     }

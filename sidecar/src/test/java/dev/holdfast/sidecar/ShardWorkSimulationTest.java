@@ -1,0 +1,146 @@
+package dev.holdfast.sidecar;
+
+import static java.time.Duration.ofMillis;
+import static java.time.Duration.ofMinutes;
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.redlock.Extent;
+import dev.holdfast.sidecar.ShardWorkSimulation.Arrival;
+import java.time.Duration;
+import java.util.List;
+import java.util.function.Consumer;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Shards whose rounds are long or fail. {@code -Dshards.schedules=…} sets the number of schedules of each case. */
+class ShardWorkSimulationTest {
+
+    private static final int SCHEDULES = Integer.getInteger("shards.schedules", Extent.of(2, 4, 50));
+    private static final String BROKEN = "pod-0";
+
+    /** Runs each schedule from a state in which the pods have four shards each. */
+    private static void inEachSchedule(int pods, Consumer<ShardWorkSimulation> schedule) {
+        for (int seed = 0; seed < SCHEDULES; seed++) {
+            ShardWorkSimulation run = new ShardWorkSimulation(seed, 4 * pods);
+            run.start(pods);
+            run.timeUntil(run::isBalanced);
+            run.nodes.pass(ofMinutes(1));
+            run.passUpTo(ofSeconds(5));
+            run.arrivals.clear();
+            try {
+                schedule.accept(run);
+            } catch (AssertionError e) {
+                throw new AssertionError("seed " + seed + ": " + e.getMessage(), e);
+            }
+        }
+    }
+
+    private static void beginRoundsOf(Duration length, ShardWorkSimulation run) {
+        run.round = length;
+        run.nodes.pass(ofSeconds(2));
+    }
+
+    private static void failEverywhere(Duration length, ShardWorkSimulation run) {
+        run.fails = (_, _) -> true;
+        run.nodes.pass(length);
+        run.fails = (_, _) -> false;
+    }
+
+    @ParameterizedTest
+    @CsvSource({"30, 4", "120, 0"})
+    void shardsThatMoveToANewPodHaveTwoWorkersOnlyIfARoundOutlastsTheTimeout(int timeoutSeconds, int overlaps) {
+        inEachSchedule(2, run -> {
+            run.setHandOverTimeout(ofSeconds(timeoutSeconds));
+            beginRoundsOf(ofSeconds(50), run);
+
+            run.start(2);
+            run.timeUntil(run::isBalanced);
+
+            assertThat(run.overlaps).hasSize(overlaps);
+        });
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {4, 16})
+    void anotherNumberOfShardsWaitsForRunningRounds(int shards) {
+        inEachSchedule(2, run -> {
+            run.setHandOverTimeout(ofMinutes(2));
+            beginRoundsOf(ofSeconds(90), run);
+
+            run.resize(shards);
+            run.timeUntil(() -> run.arrivals.size() >= shards);
+
+            assertThat(run.overlaps).isEmpty();
+            assertThat(run.clients).allMatch(client -> client.pod.shards.hasHandOverTimeout());
+            assertThat(run.clients.getFirst().pod.shards.elections().getLast().handOverTimeout())
+                    .hasMinutes(2);
+        });
+    }
+
+    /** A round of 3 s stands for one that fails by a timeout. After a long outage, the clients back off for 30 s. */
+    @ParameterizedTest
+    @CsvSource({"2, 20, 10, 20", "3, 20, 10, 20", "2, 3000, 10, 20", "4, 3000, 10, 20", "3, 20, 180, 40"})
+    void shardsAreBalancedSoonAfterAnOutageThatFailsAllWork(
+            int pods, int roundMillis, int outageSeconds, int limitSeconds) {
+        inEachSchedule(pods, run -> {
+            run.round = ofMillis(roundMillis);
+            failEverywhere(ofSeconds(outageSeconds), run);
+
+            run.nodes.pass(ofSeconds(limitSeconds));
+
+            assertThat(run.isBalanced()).isTrue();
+            assertThat(run.overlaps).isEmpty();
+        });
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {2, 3})
+    void podWhoseWorkKeepsFailingGetsNoShardForAMinute(int pods) {
+        inEachSchedule(pods, run -> {
+            run.fails = (pod, _) -> pod.equals(BROKEN);
+            run.nodes.pass(ofSeconds(5));
+            run.arrivals.clear();
+
+            run.nodes.pass(ofSeconds(50));
+
+            assertThat(run.arrivals).isEmpty();
+            assertThat(run.clients.getFirst().owned()).isZero();
+        });
+    }
+
+    /** The evidence of an outage is wrong for this pod, so it must expire. */
+    @Test
+    void podThatDoesNotRecoverFromAnOutageSoonTriesOnlyOnceAMinute() {
+        inEachSchedule(2, run -> {
+            failEverywhere(ofSeconds(10), run);
+            run.fails = (pod, _) -> pod.equals(BROKEN);
+            run.nodes.pass(ofSeconds(65));
+            run.arrivals.clear();
+
+            run.nodes.pass(ofMinutes(2));
+
+            assertThat(run.arrivals)
+                    .filteredOn(arrival -> arrival.pod().equals(BROKEN))
+                    .hasSizeBetween(4, 2 * 4);
+        });
+    }
+
+    @Test
+    void poisonMessageThatCirculatesMovesNoOtherShard() {
+        inEachSchedule(2, run -> {
+            int poisoned = run.nodes.random.nextInt(8);
+            run.fails = (_, shard) -> shard == poisoned;
+            // The first failures can make the plan exchange one shard between the pods.
+            run.nodes.pass(ofSeconds(10));
+            run.arrivals.clear();
+
+            run.nodes.pass(ofMinutes(3));
+
+            List<Integer> moved = run.arrivals.stream().map(Arrival::shard).toList();
+            assertThat(moved).isNotEmpty().containsOnly(poisoned);
+        });
+    }
+}

@@ -1,0 +1,158 @@
+package dev.holdfast.sidecar;
+
+import dev.holdfast.redlock.Lock;
+import dev.holdfast.redlock.VirtualNodes;
+import dev.holdfast.redlock.VirtualProcess;
+import dev.holdfast.redlock.election.ActiveTerm;
+import dev.holdfast.redlock.election.Election;
+import dev.holdfast.redlock.election.Shards;
+import dev.holdfast.redlock.election.VirtualElection;
+import dev.holdfast.sidecar.workers.WorkerHost;
+import dev.holdfast.sidecar.workers.WorkerReport;
+import dev.holdfast.sidecar.workers.Workers;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Consumer;
+
+/** The real {@link Shards} and {@link Workers} of one pod in virtual time, with the two requests that a client sends. */
+final class SimulatedShardPod implements WorkerHost {
+
+    private static final String WORKER = "worker";
+
+    final String name;
+    final VirtualProcess process;
+    final Shards shards;
+    final ServedShards served;
+
+    /** Runs when the sidecar asks its worker to poll. */
+    Runnable onWakeUp = () -> {};
+
+    private final VirtualNodes nodes;
+    private final Workers workers;
+    private long updateAt = Long.MAX_VALUE;
+
+    /** One shard in the response to a poll. */
+    record Grant(long token, Duration validFor, boolean isLeaving) {}
+
+    /** The response to a poll, with the grants by shard number. */
+    record Polled(Map<Integer, Grant> grants, int of, Duration pollAfter) {}
+
+    SimulatedShardPod(VirtualNodes nodes, String name, Lock lock, int count) {
+        this.nodes = nodes;
+        this.name = name;
+        this.process = new VirtualProcess(nodes);
+        this.shards = VirtualElection.shards(nodes.client(name, Duration.ofMinutes(1), process), lock, count, process);
+        this.served = new ServedShards(shards, _ -> {});
+        this.workers = new Workers(Workers.Kind.SHARDS, this, WorkerReport.History.NONE);
+        shards.forEachElection((election, _) -> election.observe(_ -> updateWithin(0)));
+        served.start();
+    }
+
+    /** Does what {@code ShardRoutes} does for a worker's poll. */
+    Polled poll(Set<Long> tokens) {
+        shards.asked(workers.takesShards());
+        Workers.Response response = workers.poll(new Workers.Poll(WORKER, tokens, true, false));
+        Map<Integer, Grant> grants = new HashMap<>();
+        List<Election> elections = shards.elections();
+        for (int shard = 0; shard < elections.size(); shard++) {
+            Optional<ActiveTerm> term = elections.get(shard).term();
+            Duration validFor = term.map(response.validity()::get).orElse(Duration.ZERO);
+            if (validFor.isPositive()) {
+                grants.put(
+                        shard,
+                        new Grant(
+                                term.get().fencingToken(), validFor, term.get().isHandingOver()));
+            }
+        }
+        return new Polled(grants, elections.size(), response.pollAfter());
+    }
+
+    /** Does what {@code ShardRoutes} does when a worker resigns one shard. */
+    void resign(int shard, long token) {
+        if (shard >= shards.elections().size()) {
+            return;
+        }
+        Election election = shards.elections().get(shard);
+        Optional<ActiveTerm> term = election.term().filter(it -> it.fencingToken() == token);
+        term.ifPresent(it -> workers.onShardResigning(WORKER, shard, it));
+        if (!workers.takesShards()) {
+            shards.asked(false);
+        }
+        if (workers.resign(WORKER, term)) {
+            var _ = election.resign(token, Optional.empty());
+        }
+    }
+
+    @Override
+    public long now() {
+        return nodes.now();
+    }
+
+    @Override
+    public List<ActiveTerm> terms() {
+        return shards.elections().stream().flatMap(each -> each.term().stream()).toList();
+    }
+
+    @Override
+    public Duration leaseDuration() {
+        return shards.elections().getFirst().settings().leaseDuration();
+    }
+
+    @Override
+    public Duration lockDelay() {
+        return shards.elections().getFirst().settings().lockDelay();
+    }
+
+    @Override
+    public void updateWithin(long nanos) {
+        if (now() + nanos < updateAt) {
+            updateAt = now() + nanos;
+            process.after(nanos, () -> {
+                if (now() >= updateAt) {
+                    updateAt = Long.MAX_VALUE;
+                    workers.update();
+                }
+            });
+        }
+    }
+
+    @Override
+    public void wakeWorkers() {
+        onWakeUp.run();
+    }
+
+    @Override
+    public void checkForStandby(Consumer<Boolean> result) {
+        throw new AssertionError("only a Leader lock checks for a standby");
+    }
+
+    @Override
+    public boolean hasOtherMember(boolean thatTakes) {
+        return shards.hasOtherMember(thatTakes);
+    }
+
+    @Override
+    public boolean hasHealthyMember() {
+        return shards.hasHealthyMember();
+    }
+
+    @Override
+    public void reportFailing(boolean isFailing) {
+        shards.reportFailing(isFailing);
+    }
+
+    @Override
+    public void standDown(Duration time) {
+        shards.handOver(Optional.of(time));
+    }
+
+    @Override
+    public void endSupervision() {}
+
+    @Override
+    public void onReport(WorkerReport report) {}
+}
