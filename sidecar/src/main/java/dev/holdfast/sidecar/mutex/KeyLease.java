@@ -85,7 +85,7 @@ public final class KeyLease implements Grant {
         this.maxHold = lock.maxHold();
         this.id = note.id();
         this.lock = lock.name();
-        this.isOneOfSeveral = lock.holders() > 1;
+        this.isOneOfSeveral = lock.holders() > 1 || lease.slot() > 0; // A resumed slot may have been removed.
         this.key = key;
         this.terms = note.terms();
         this.caller = note.caller();

@@ -117,6 +117,22 @@ class ResumedKeysTest {
                 .containsExactlyInAnyOrder("known", "asked-for", "repeated");
     }
 
+    /** A repeated request gets this lease, and its client must not take it for the only one of the key. */
+    @Test
+    void keyInARemovedSlotStillNamesItsSlot() {
+        mutex.change(Lock.named("orders", LEASE).withHolders(2));
+        KeyLease above = Stream.of(acquire("crane", AUTO, Caller.PLAIN), acquire("crane", AUTO, Caller.PLAIN))
+                .filter(lease -> lease.slot().equals(Optional.of(1)))
+                .findAny()
+                .orElseThrow();
+        above.confirm();
+        above.promise();
+
+        restart();
+
+        assertThat(resumed(above).slot()).contains(1);
+    }
+
     @Test
     void keyOfAStreamIsReleasedAfterItsLastPromise() throws Exception {
         KeyLease before = acquire("stream", AUTO, Caller.STREAM);
