@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/holdfast-dev/holdfast/clients/go/internal/clock"
+	"github.com/holdfast-dev/holdfast/clients/go/internal/supervision"
 )
 
 const (
@@ -44,6 +45,7 @@ func Wait(duration time.Duration) Option {
 
 // KeepFor lets no caller get the key for a while after work that has returned nil, from one second to 24 hours.
 // It is only for one key. The time counts from the release, so see [Client.Once] before you use it for a scheduled job.
+// If the lock has several holders, it keeps only the caller's slot.
 func KeepFor(duration time.Duration) Option {
 	return func(r *keyRequest) { r.keepFor = &duration }
 }
@@ -56,6 +58,9 @@ func KeepFor(duration time.Duration) Option {
 // Give each due time its own key, such as "report-2030-01-31T03:00:00Z", and a keepFor that outlasts the latest call
 // for that key. Runs with different keys can overlap; docs/scheduled-jobs.md shows how to prevent that.
 //
+// The lock must have holders: 1. If it allows several holders, Once releases the key without running the work, and
+// returns [ErrRefused].
+//
 // The work can run again if a process crashes just after it, or if most Redis nodes restart without storage. If it must
 // never run twice, record that it is done in the same transaction as its results. The errors are those of
 // [Client.WithKey], without [ErrHeld].
@@ -64,7 +69,7 @@ func (c *Client) Once(ctx context.Context, lock, key string, keepFor time.Durati
 		err := c.WithKey(ctx, lock, key, func(ctx context.Context, lease Lease) error {
 			hasRun = true
 			return work(ctx, lease)
-		}, KeepFor(keepFor))
+		}, KeepFor(keepFor), func(r *keyRequest) { r.isOnce = true })
 		if hasRun || !errors.Is(err, ErrHeld) {
 			return hasRun, err
 		}
@@ -171,6 +176,9 @@ func (c *Client) hold(ctx context.Context, lock string, names []string, k keyReq
 			slog.Warn("the work is done, but the sidecar did not save that, so it may run again", "lock", k.name)
 		}
 	}()
+	if k.isOnce && r.Slot != noSlot {
+		return fmt.Errorf("%w: %w, but %s allows several holders, so the work could run in several pods; give the work a separate lock", ErrRefused, supervision.ErrSeveralHolders, lock)
+	}
 	renewal := request{method: http.MethodPost, path: "/v1/leases/" + r.LeaseID + "/renew"}
 	defer time.AfterFunc(t.interval(renewalsPerLease, r.pollAfter()), func() { c.renew(t, renewal) }).Stop()
 	ctx = context.WithValue(t.ctx, holder{c.url}, t)
@@ -208,6 +216,7 @@ type keyRequest struct {
 	longest    time.Duration
 	begun      time.Duration // a reading of clock.Now
 	isTry      bool          // Then tryAcquire sets Wait and WaitFor.
+	isOnce     bool          // It refuses a lock with several holders.
 	isNested   bool          // Its caller holds another key.
 	skipsWait  bool          // Its request must not wait, and a refusal is final.
 }

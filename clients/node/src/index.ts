@@ -64,6 +64,9 @@ export class Holdfast {
    * its duration plus `keepForMs` exceeds its period. Give each due time its own key, such as
    * `report-2030-01-31T03:00:00Z`. Runs with different keys can overlap; docs/scheduled-jobs.md shows how to prevent that.
    *
+   * The lock must have `holders: 1`. If it allows several holders, this releases the key without running the work, and
+   * rejects with a `HoldfastError`.
+   *
    * The work can run again if a process crashes just after it, or if most Redis nodes restart without storage. If it must
    * never run twice, record that it is done in the same transaction as its results.
    */

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { randomUUID } from "node:crypto";
 import { clearTimeout, now, setTimeout } from "./clock.js";
-import { HeldError, NestedError, UnavailableError } from "./errors.js";
+import { HeldError, HoldfastError, NestedError, UnavailableError } from "./errors.js";
 import { type Line, type Outcome, overloaded, Queue } from "./queue.js";
 import { errorOf, lockPath, mayRetry, PING_MS, type Response, RETRY_MS, type Sidecar, TIMEOUT_MS } from "./sidecar.js";
 import { Sleeper } from "./sleeper.js";
@@ -42,6 +42,7 @@ function isKnownRequest(response: Response): boolean {
 /** One call for a key, or for a list of keys. */
 export class KeyCall {
   readonly #sidecar: Sidecar;
+  readonly #lock: string;
   readonly #name: string;
   readonly #path: string;
   readonly #ids: string[];
@@ -61,6 +62,7 @@ export class KeyCall {
   constructor(sidecar: Sidecar, lock: string, names: string | string[]) {
     const isOne = typeof names === "string";
     this.#sidecar = sidecar;
+    this.#lock = lock;
     this.#name = `${lock}/${String(names)}`;
     this.#path = `${lockPath(lock)}${isOne ? `/keys/${encodeURIComponent(names)}` : ""}/acquire`;
     this.#ids = (isOne ? [names] : names).map((name) => `${lock}/${name} at ${sidecar.url}`);
@@ -80,11 +82,19 @@ export class KeyCall {
         if (!isRefusal(error, options)) throw error;
       });
       if (acquired) {
-        await this.#hold(acquired, options, work);
+        // A response names a slot only if the lock has several holders.
+        await this.#hold(acquired, options, acquired[1].slot === undefined ? work : () => this.#refuseSeveralHolders());
         return true;
       }
       if (this.#last.keptForMs) return false;
     }
+  }
+
+  #refuseSeveralHolders(): never {
+    throw new HoldfastError(
+      `once needs a lock with holders: 1, but ${this.#lock} allows several holders, so the work could run in several pods; ` +
+        "give the work a separate lock",
+    );
   }
 
   async #hold<T>([term, response]: Acquired, { keepForMs }: KeyOptions, work: KeyWork<T>): Promise<T> {

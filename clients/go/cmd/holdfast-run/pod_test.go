@@ -37,6 +37,7 @@ type pod struct {
 	validForMs    atomic.Int64
 	isHandingOver atomic.Bool
 	isUnhealthy   atomic.Bool
+	hasOneHolder  atomic.Bool                      // Otherwise each response has slot 1.
 	fault         atomic.Pointer[http.HandlerFunc] // runs before the body of a response
 	requests      atomic.Int64
 	promisedUntil atomic.Int64 // in milliseconds of the wall clock
@@ -82,8 +83,12 @@ func (p *pod) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			(*fault)(w, r)
 		}
 		p.promisedUntil.Store(until)
-		fmt.Fprintf(w, `{"mode":"Leader","leaseId":"a","slot":1,"fencingToken":%d,"validForMs":%d,"handingOver":%t,"unhealthy":%q}`,
-			p.token.Load(), p.validForMs.Load(), p.isHandingOver.Load(), map[bool]string{true: "its check fails"}[p.isUnhealthy.Load()])
+		slot := `"slot":1,`
+		if p.hasOneHolder.Load() {
+			slot = ""
+		}
+		fmt.Fprintf(w, `{"mode":"Leader","leaseId":"a",%s"fencingToken":%d,"validForMs":%d,"handingOver":%t,"unhealthy":%q}`,
+			slot, p.token.Load(), p.validForMs.Load(), p.isHandingOver.Load(), map[bool]string{true: "its check fails"}[p.isUnhealthy.Load()])
 	}
 }
 

@@ -125,6 +125,7 @@ func TestJobRemovesOnlyOldStatesThatNothingUses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			p := newPod(t)
 			p.validForMs.Store(9000)
+			p.hasOneHolder.Store(true)
 			for _, command := range c.commands {
 				p.expectExit(p.command(strings.Fields(command)...), 0)
 			}
@@ -137,6 +138,7 @@ func TestJobRemovesOnlyOldStatesThatNothingUses(t *testing.T) {
 			}
 
 			next := newPod(struct{ testing.TB }{t}) // The wrapper avoids a second t.Parallel.
+			next.hasOneHolder.Store(true)
 			next.expectExit(next.command(strings.Fields("--grace 0s "+job)...), 0)
 
 			if _, err := os.Stat(path); os.IsNotExist(err) != c.isRemoved {

@@ -85,6 +85,8 @@ func supervise(o options, path string, abort func(int, error)) (int, error) {
 			return result.code, nil
 		case result != nil && (o.once || result.isPodEnding):
 			return exitInterrupted, nil
+		case errors.Is(err, supervision.ErrSeveralHolders):
+			return exitOwnFailure, fmt.Errorf("--keep-for needs a lock with holders: 1, but %s allows several holders, so the program could run in several pods; give the program a separate lock", o.lock)
 		case errors.Is(err, holdfast.ErrRefused):
 			return exitOwnFailure, fmt.Errorf("%w (mode Leader takes no --key, and mode Mutex needs one)", err)
 		case o.noWait && errors.Is(err, holdfast.ErrHeld):

@@ -208,6 +208,16 @@ func TestExitCodes(t *testing.T) {
 	os.Remove(statePath(p.url, "unknown", ""))
 }
 
+func TestKeepForRefusesALockWithSeveralHolders(t *testing.T) {
+	p := newPod(t)
+	p.expectExit(p.script("true", "--key", "k", "--keep-for", "1h"), exitOwnFailure)
+	p.expectStarts(0)
+	p.expectRelease("true")
+	if log := p.log(); !strings.Contains(log, "--keep-for needs a lock with holders: 1") || strings.Contains(log, "mode Leader") {
+		t.Errorf("the log does not name the cause:\n%s", log)
+	}
+}
+
 func TestNoWaitNeverWaitsForTheKeyAgain(t *testing.T) {
 	t.Run("interrupted", func(t *testing.T) {
 		p := newPod(t)

@@ -3,6 +3,7 @@ package supervision
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 )
 
@@ -14,6 +15,9 @@ const OnceHeader = "Holdfast-Once"
 
 // FailedHeader tells the sidecar that the program has failed at its last start, so that other pods go first.
 const FailedHeader = "Holdfast-Failed"
+
+// ErrSeveralHolders is part of the error with which Once refuses a lock that has several holders.
+var ErrSeveralHolders = errors.New("once needs a lock with holders: 1")
 
 // A Report says how the work has ended. The client sends it with the release.
 type Report struct {

@@ -82,6 +82,9 @@ class Client:
         that outlasts the latest call for that key. Runs with different keys can overlap; docs/scheduled-jobs.md shows
         how to prevent that.
 
+        The lock must have ``holders: 1``. If it allows several holders, this releases the key without running the work,
+        and raises ``HoldfastError``.
+
         The work can run again if a process crashes just after it, or if most Redis nodes restart without storage. If it
         must never run twice, record that it is done in the same transaction as its results.
         """

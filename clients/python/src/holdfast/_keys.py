@@ -48,6 +48,7 @@ class KeyCall:
         if self._keep_for is not None and not 1 <= self._keep_for <= _LONGEST_KEPT:
             raise HoldfastError(f"keep_for is {keep_for!r}; use one second to 24 hours")
         self._sidecar = sidecar
+        self._lock = lock
         self._last = Response(0, {}, 0)
         self._path = lock_path(lock) + "/acquire"
         self._body: Json = {"keys": [*dict.fromkeys(names)]}
@@ -111,10 +112,20 @@ class KeyCall:
             raise HoldfastError("keep_for is None; use one second to 24 hours")
         while True:
             with contextlib.suppress(HeldError):
-                return await self.acquire()
+                return await self._require_one_holder(await self.acquire())
             if self._last.body.get("keptForMs"):
                 return None
             await self._sidecar.sleep(2 * RETRY_DELAY)
+
+    async def _require_one_holder(self, term: Term) -> Term:
+        """Releases the key and raises if the lock has several holders. Only then does a response name a slot."""
+        if "slot" in term.grant:
+            await term.release()
+            raise HoldfastError(
+                f"once needs a lock with holders: 1, but {self._lock} allows several holders, so the work could run in"
+                " several pods; give the work a separate lock"
+            )
+        return term
 
     async def _enqueue(self) -> Term:
         """Sends the call when it is due."""

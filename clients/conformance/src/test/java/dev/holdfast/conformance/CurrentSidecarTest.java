@@ -16,7 +16,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 @Tag("thorough")
-class CurrentSidecarTest extends ClientContract implements CurrentClientsContract {
+class CurrentSidecarTest extends ClientContract implements CurrentClientsContract, SeveralHoldersContract {
     /** A sidecar that lacks CPU reads a request late. A resignation would cost it even more. */
     @ParameterizedTest
     @ValueSource(strings = {"leader", "shards"})

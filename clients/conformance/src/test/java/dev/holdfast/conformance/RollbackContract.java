@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Adds the scenarios for a released sidecar that can replace today's in a running pod. */
-abstract class RollbackContract extends ClientContract {
+abstract class RollbackContract extends ClientContract implements SeveralHoldersContract {
     /** Each sidecar is killed, and the next one finds its saved leases. */
     @Test
     void termOfAWorkerOutlastsARollbackAndAnUpgrade(@TempDir Path state) throws Exception {

@@ -225,13 +225,14 @@ public final class Holdfast implements AutoCloseable {
      * majority of Redis nodes without storage restarts within {@code keepFor}. If work must never run twice, record
      * that it is done in the same transaction as its results.
      *
-     * @param lock a DistributedLock of mode Mutex, which this pod names
+     * @param lock a DistributedLock of mode Mutex, which this pod names. It must have {@code holders: 1}.
      * @param key the name of the work, such as {@code migrate-v42} or {@code report-2030-01-31T03:00:00Z}
      * @param keepFor how long the work counts as done, from one second to 24 hours. It must outlast the latest call
      *     for the same key.
      * @return whether this call has run the work
      * @throws LeaseLostException if the key was lost before the work had ended
-     * @throws HoldfastException if the sidecar refused, or did not answer
+     * @throws HoldfastException if the sidecar refused, or did not answer. Also if the lock allows several holders; the
+     *     key is then released, and the work has not run.
      * @throws IllegalStateException if this thread already runs work for the key, so that it would wait for itself
      */
     public <E extends Exception> boolean once(String lock, String key, Duration keepFor, Work<E> work)
@@ -243,6 +244,12 @@ public final class Holdfast implements AutoCloseable {
             Optional<Lease> acquired = result.lease();
             if (acquired.isPresent()) {
                 try (Lease lease = acquired.get()) {
+                    if (lease.allowsSeveralHolders()) {
+                        throw new HoldfastException(
+                                "once needs a lock with holders: 1, but " + lock + " allows several holders, so the"
+                                        + " work could run in several pods; give the work a separate lock",
+                                null);
+                    }
                     lease.run(work);
                     if (!lease.release(keepFor)) {
                         LOG.log(

@@ -178,6 +178,15 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
+     * Returns whether the lock allowed several holders when this lease was acquired.
+     *
+     * @hidden Only for Holdfast's provider for ShedLock and its registry for Spring Integration.
+     */
+    public boolean allowsSeveralHolders() {
+        return first.hasSlots();
+    }
+
+    /**
      * Returns the name under which a resource stores the fencing tokens of this lease. The name consists of the lock,
      * the key if there is one, and the slot if it is not 0. Compare only tokens of the same name.
      */
