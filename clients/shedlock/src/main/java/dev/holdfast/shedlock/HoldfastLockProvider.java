@@ -2,12 +2,14 @@ package dev.holdfast.shedlock;
 
 import dev.holdfast.client.Holdfast;
 import dev.holdfast.client.HoldfastException;
+import dev.holdfast.client.Lease;
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import net.javacrumbs.shedlock.core.AbstractSimpleLock;
 import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
 import net.javacrumbs.shedlock.core.LockConfiguration;
@@ -31,11 +33,13 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
 
     private final Holdfast holdfast;
     private final String lock;
+    private final AtomicBoolean hasWarnedOfHolders = new AtomicBoolean();
 
     /**
      * Creates a provider whose locks are keys of one DistributedLock.
      *
-     * @param lock the name of a DistributedLock of mode Mutex, which this pod names
+     * @param lock the name of a DistributedLock of mode Mutex, which this pod names. If it allows several holders, a task
+     *     can run in that many pods at once, and the provider logs one warning.
      */
     public HoldfastLockProvider(Holdfast holdfast, String lock) {
         this.holdfast = holdfast;
@@ -45,13 +49,24 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
     @Override
     public Optional<SimpleLock> lock(LockConfiguration terms) {
         try {
-            return holdfast.tryAcquire(lock, terms.getName())
-                    .map(lease -> new Held(TaskKey.of(holdfast, lock, terms.getName(), lease), terms));
+            Optional<Lease> acquired = holdfast.tryAcquire(lock, terms.getName());
+            acquired.ifPresent(this::warnOfSeveralHolders);
+            return acquired.map(lease -> new Held(TaskKey.of(holdfast, lock, terms.getName(), lease), terms));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return Optional.empty();
         } catch (HoldfastException e) {
             throw new LockException("cannot lock " + terms.getName(), e);
+        }
+    }
+
+    private void warnOfSeveralHolders(Lease lease) {
+        if (lease.allowsSeveralHolders() && !hasWarnedOfHolders.getAndSet(true)) {
+            LOG.log(
+                    Level.WARNING,
+                    "ShedLock needs a lock with holders: 1, but {0} allows several holders, so each task can run in"
+                            + " several pods; give the provider a separate lock",
+                    lock);
         }
     }
 

@@ -19,6 +19,7 @@ import java.util.Map;
 /**
  * Pods with real sidecars and Redis nodes. The nodes allow leases of up to a minute, like the cluster's default
  * node set. The Mutex lock {@code orders} has no {@code maxHold}, and {@code brief} and {@code limited} have one.
+ * The lock {@code pairs} has two holders.
  */
 final class Pods implements AutoCloseable {
 
@@ -76,6 +77,16 @@ final class Pods implements AutoCloseable {
                             .put("maxHold", lock.getValue())
                             .encode());
         }
+        Files.writeString(
+                locks.resolve("pairs.json"),
+                SidecarProcess.config(
+                                "pairs",
+                                "Mutex",
+                                LEASE,
+                                cluster.set(),
+                                cluster.set().nodes())
+                        .put("holders", 2)
+                        .encode());
         return new SidecarProcess(
                 pod,
                 "reports",

@@ -45,13 +45,15 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
     private final Holdfast holdfast;
     private final String lock;
     private final Map<String, KeyLock> locks = new ConcurrentHashMap<>();
-    private final AtomicBoolean hasWarned = new AtomicBoolean();
+    private final AtomicBoolean hasWarnedOfTtl = new AtomicBoolean();
+    private final AtomicBoolean hasWarnedOfHolders = new AtomicBoolean();
     private volatile long expiredAt = System.nanoTime();
 
     /**
      * Creates a registry whose locks are keys of one DistributedLock.
      *
-     * @param lock the name of a DistributedLock of mode Mutex, which this pod names
+     * @param lock the name of a DistributedLock of mode Mutex, which this pod names. If it allows several holders, that
+     *     many processes can hold each lock at once, and the registry logs one warning.
      */
     public HoldfastLockRegistry(Holdfast holdfast, String lock) {
         this.holdfast = holdfast;
@@ -97,11 +99,21 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
     }
 
     private void ignoreTimeToLive() {
-        if (!hasWarned.getAndSet(true)) {
+        if (!hasWarnedOfTtl.getAndSet(true)) {
             LOG.log(
                     Level.WARNING,
                     "a time to live has no effect on the keys of {0}, which are held until they are unlocked; to limit"
                             + " that, set maxHold on the DistributedLock",
+                    lock);
+        }
+    }
+
+    private void warnOfSeveralHolders(Lease lease) {
+        if (lease.allowsSeveralHolders() && !hasWarnedOfHolders.getAndSet(true)) {
+            LOG.log(
+                    Level.WARNING,
+                    "a LockRegistry needs a lock with holders: 1, but {0} allows several holders, so several pods can"
+                            + " hold each key at once; give the registry a separate lock",
                     lock);
         }
     }
@@ -203,6 +215,7 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
             }
             Optional<Lease> acquired = holdfast.tryAcquire(lock, key, Duration.ofNanos(waitNanos));
             acquired.ifPresent(held -> {
+                warnOfSeveralHolders(held);
                 lease = held;
                 Thread owner = Thread.currentThread();
                 held.lost().thenRun(() -> interrupt(held, owner));

@@ -3,15 +3,25 @@ package dev.holdfast.spring;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.holdfast.client.Holdfast;
 import dev.holdfast.client.InMemoryLocks;
 import dev.holdfast.client.Lease;
+import dev.holdfast.redlock.redis.NodeSet;
+import dev.holdfast.redlock.redis.RedisCluster;
+import dev.holdfast.sidecar.faults.SidecarProcess;
+import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ConcurrentModificationException;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Lock;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the registries of two pods. */
 @Timeout(60)
@@ -65,6 +75,40 @@ class HoldfastLockRegistryTest {
 
             assertThat(warnings.texts).singleElement().asString().contains("maxHold");
         }
+    }
+
+    /** This needs a real sidecar, because each of the in-memory locks has one holder. */
+    @Test
+    void warnsOnceOfALockWithSeveralHolders(@TempDir Path folder) throws Exception {
+        Duration lease = Duration.ofSeconds(10);
+        try (RedisCluster cluster = new RedisCluster(3, lease)) {
+            NodeSet set = cluster.set();
+            Files.writeString(
+                    Files.createDirectories(folder.resolve("locks")).resolve("pairs.json"),
+                    SidecarProcess.config("pairs", "Mutex", lease, set, set.nodes())
+                            .put("holders", 2)
+                            .encode());
+            Map<String, String> environment = Map.of("HOLDFAST_CONFIG", folder.toString());
+            try (SidecarProcess sidecar =
+                            new SidecarProcess("a", "reports", lease, set, set.nodes(), environment, List.of());
+                    Holdfast holdfast = Holdfast.connect(URI.create(sidecar.base()));
+                    Warnings warnings = new Warnings()) {
+                lockAndUnlock(new HoldfastLockRegistry(holdfast, "orders"));
+                assertThat(warnings.texts).isEmpty();
+
+                HoldfastLockRegistry registry = new HoldfastLockRegistry(holdfast, "pairs");
+                for (int call = 0; call < 3; call++) {
+                    lockAndUnlock(registry);
+                    assertThat(warnings.texts).singleElement().asString().contains("holders: 1", "pairs");
+                }
+            }
+        }
+    }
+
+    private static void lockAndUnlock(HoldfastLockRegistry registry) {
+        Lock lock = registry.obtain("report");
+        lock.lock();
+        lock.unlock();
     }
 
     @Test

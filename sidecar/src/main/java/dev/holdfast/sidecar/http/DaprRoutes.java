@@ -21,6 +21,8 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Dapr's lock API on Mutex locks (docs.dapr.io, "Distributed lock API reference"). A lock is a store, and a resource id
@@ -32,6 +34,8 @@ final class DaprRoutes {
     static final String METADATA = "/v1.0/metadata";
     static final String HEALTH = "/v1.0/healthz/outbound";
 
+    private static final Logger log = LoggerFactory.getLogger("http");
+
     private static final int SUCCESS = 0;
     private static final int NOT_FOUND = 1;
     private static final int BELONGS_TO_OTHERS = 2;
@@ -41,6 +45,7 @@ final class DaprRoutes {
     private final Map<String, Mutex> stores;
     private final Set<String> sharded;
     private final Map<Digest, KeyLease> owned = new ConcurrentHashMap<>();
+    private final Set<String> warnedLocks = ConcurrentHashMap.newKeySet();
 
     DaprRoutes(String pod, Locks locks) {
         this.pod = pod;
@@ -96,6 +101,7 @@ final class DaprRoutes {
     }
 
     private void onAcquired(Call call, Owned wanted, KeyLease lease) {
+        warnOfSeveralHolders(lease);
         boolean isHeld = lease.promiseAll();
         if (isHeld) {
             remember(wanted.owner(), lease);
@@ -103,6 +109,16 @@ final class DaprRoutes {
             lease.giveBack();
         }
         call.answer(200, new JsonObject().put("success", isHeld)).onFailure(_ -> lease.giveBack());
+    }
+
+    /** Warns once for each lock. Dapr promises one owner, and its response has no field that could name a slot. */
+    private void warnOfSeveralHolders(KeyLease lease) {
+        if (lease.slot().isPresent() && warnedLocks.add(lease.lock())) {
+            log.atWarn()
+                    .addKeyValue("lock", lease.lock())
+                    .log("Dapr's lock API needs a lock with holders: 1, but this one lets several owners hold each"
+                            + " resource at once; use a separate lock as the store");
+        }
     }
 
     /** Recognizes the owner of a key that an earlier process acquired. */

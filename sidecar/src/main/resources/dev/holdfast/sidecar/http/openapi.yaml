@@ -707,6 +707,7 @@ paths:
             From 1s to 24h. No pod can acquire the key for this long after the release. The time counts from the release and not from the start of the work, so it
             can block the next run of a slow job. [Scheduled jobs](scheduled-jobs.md) avoid that with one key per due time. Unlike a
             lease, this time is measured by the clocks of the Redis nodes, and the operator copies it to Redis nodes that restart.
+            If the lock has several holders, this keeps only your `slot`, and other callers still get the key.
           schema: {$ref: "#/components/schemas/Duration"}
           example: 5m
       responses:
@@ -845,6 +846,7 @@ paths:
         - If the holder's pod shuts down normally, the Redis nodes refuse the key until the expiry, as after `keepFor`, but for 24 hours at most.
         - After a key has expired or its holder's sidecar has died, the next successful call waits for the lock's `lockDelay`, which is 0s by default.
         - All applications that name the lock share its keys. Dapr separates them by app id, so give each application its own lock.
+        - If the lock has `holders` above 1, that many owners can hold a key at once, and the sidecar logs one warning.
         - The sidecar speaks only HTTP, as curl and Dapr's JavaScript SDK do. The SDKs for Java and Go lock over gRPC.
 
         As in Dapr, the fields may also be named `resource_id`, `lock_owner` and `expiry_in_seconds`, and the expiry may be `"60"` or `60.0`.
