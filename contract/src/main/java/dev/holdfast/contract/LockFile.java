@@ -25,7 +25,7 @@ import java.util.stream.Stream;
  * @param leaseLimit that of a Mutex lock; absent if only the node set limits its leases
  * @param idleUntil absent if no pod counts as idle, as in the files of older operators
  * @param handOverTimeout how long a hand-over waits for a worker; absent for the sidecar's default. In mode Shards,
- *     it is the lock's {@code shardHandOverTimeout}
+ *     it comes from {@code spec.shardHandOverTimeout}
  */
 public record LockFile(
         String lock,

@@ -8,7 +8,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.redlock.Extent;
 import dev.holdfast.sidecar.ShardWorkSimulation.Arrival;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -98,8 +100,11 @@ class ShardWorkSimulationTest {
 
     @ParameterizedTest
     @ValueSource(ints = {2, 3})
-    void podWhoseWorkKeepsFailingGetsNoShardForAMinute(int pods) {
+    void podWhoseWorkKeepsFailingGetsNoShardForAMinuteAlthoughTheOthersHaveHadAnError(int pods) {
         inEachSchedule(pods, run -> {
+            Set<String> hasFailed = new HashSet<>(Set.of(BROKEN));
+            run.fails = (pod, _) -> hasFailed.add(pod);
+            run.nodes.pass(ofSeconds(10));
             run.fails = (pod, _) -> pod.equals(BROKEN);
             run.nodes.pass(ofSeconds(5));
             run.arrivals.clear();

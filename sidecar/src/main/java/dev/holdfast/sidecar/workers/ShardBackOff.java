@@ -91,8 +91,8 @@ final class ShardBackOff {
         int repeats = before != null && now - before.at < LONGEST && now - since < SHORTEST ? before.repeats + 1 : 0;
         earlierFailures.compute(shard, (_, _) -> before);
         lastFailures.put(shard, new Failure(worker, now, repeats));
-        // A poison message also fails in all pods, but is no outage. If several pods then took shards, each move of its
-        // shard would make the plan move a healthy one.
+        // An occasional error or a poison message is no outage, and must not bring shards to another pod that is
+        // broken.
         long failed = recentFailures().count();
         if (failed > 1 && 2 * failed > host.terms().size()) {
             failingUntil = now + SHORTEST;
