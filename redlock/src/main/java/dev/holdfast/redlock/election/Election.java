@@ -411,6 +411,11 @@ public final class Election implements AutoCloseable {
         state.countShards(count);
     }
 
+    /** For a shard: sets the pod that gets it if the application resigns it; empty for any. */
+    void setStandby(String pod) {
+        state.standby = pod;
+    }
+
     /** For a shard: the lease of the present term; empty if there is none, or if it has lapsed. */
     Optional<Lease> lease() {
         Term term = state.phase().term();

@@ -74,6 +74,10 @@ class ElectionState {
     private volatile Predicate<Lease> mayBegin = _ -> true;
     private volatile Predicate<Lease> mayProlong = _ -> true;
     volatile Duration handOverTimeout = Term.HAND_OVER_TIMEOUT;
+
+    /** See {@link Election#setStandby}. */
+    volatile String standby = "";
+
     private volatile boolean isStopping;
     private volatile int shards;
     private volatile long stoppedToken;
@@ -315,11 +319,22 @@ class ElectionState {
     CompletableFuture<Boolean> resign(long token, Duration standDownFor) {
         boolean leads = leadsWith(token);
         if (leads) {
+            nameStandbyAsSuccessor();
             releaseNow(Reason.RESIGNED, standDownFor);
         }
         return phase instanceof Releasing releasing
                 ? releasing.finished().thenApply(_ -> leads)
                 : CompletableFuture.completedFuture(leads);
+    }
+
+    /** Without a successor, the longest waiter would get the shard. In a rollout that is an old pod, which stops next. */
+    private void nameStandbyAsSuccessor() {
+        Term term = phase.term();
+        String successor = standby;
+        if (term != null && term.successor().isEmpty() && !successor.isEmpty()) {
+            term.lease.reserveAtLeast(SHARD_RESERVATION);
+            term.nameSuccessor(successor);
+        }
     }
 
     void stop() {

@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class ShardKeeper {
 
-    /** Shards level out after the same pods have been there for this long. A rollout changes them sooner. */
+    /** Shards are balanced when the same pods have been there for this long. In a rollout, an old pod usually stops sooner. */
     private static final Duration SETTLING = Duration.ofSeconds(5);
 
     private static final Duration BETWEEN_LOOKS = Duration.ofMillis(100);

@@ -110,6 +110,7 @@ final class ShardMoves {
         List<String> standbys = next.standbys();
         List<String> secondStandbys = next.secondStandbys();
         for (int shard = 0; shard < wanted.length; shard++) {
+            locks.get(shard).setStandby(standbys.get(shard).equals(own.pod()) ? NOBODY : standbys.get(shard));
             boolean isStandby = standbys.get(shard).equals(own.pod())
                     || secondStandbys.get(shard).equals(own.pod());
             if (planned.get(shard).equals(own.pod())

@@ -105,6 +105,24 @@ class ShardScenesTest {
         assertAtMost(1.2, NO_GAP);
     }
 
+    /** A client that stops asks for no more shards, resigns each shard when its round ends, and only then leaves. */
+    @Test
+    void rolloutOfClientsThatResignTheirShardsOneByOneMovesEachShardOnce() {
+        play("rollout of 3 clients", SEEDS, 3, 12, Habit.FOLLOWS, run -> {
+            for (VirtualPod old : shuffled(run)) {
+                run.nodes.pass(run.millis(5000, 20_000));
+                run.start("new-" + old.self.pod(), 12, Habit.FOLLOWS);
+                run.nodes.pass(run.millis(500, 1000));
+                old.ask(false);
+                old.workers.forEach(VirtualWorker::finish);
+                run.nodes.pass(ofMillis(300));
+                old.stop();
+            }
+            awaitEven(run, LEVELLING);
+        });
+        assertAtMost(1.2, ofSeconds(1));
+    }
+
     /** The next pod starts on its machine at that moment, and takes the CPU. */
     @Test
     void newPodThatStallsForHalfASecondStillGetsTheShardsOfTheOldOne() {

@@ -67,6 +67,13 @@ final class VirtualWorker {
         return CompletableFuture.completedFuture(null);
     }
 
+    /** Ends the work and resigns the shard, as a client does when its application stops. */
+    void finish() {
+        if (token != 0) {
+            pod.process.run(() -> resign(token));
+        }
+    }
+
     private void resign(long leaving) {
         if (token == leaving) {
             token = 0;
