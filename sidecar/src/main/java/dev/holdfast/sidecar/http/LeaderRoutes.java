@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.http;
 
+import dev.holdfast.contract.LockMode;
 import dev.holdfast.redlock.Standing;
 import dev.holdfast.redlock.Tick;
 import dev.holdfast.redlock.election.Election;
@@ -69,6 +70,8 @@ final class LeaderRoutes {
             Mutex mutex = locks.mutexes().get(call.parameter("lock"));
             if (mutex == null) {
                 locks.leader(action).accept(call);
+            } else if (call.request().query() != null && call.query().contains("until")) {
+                throw new BadRequestException(locks.wrongMode(mutex.lock(), LockMode.Leader));
             } else {
                 Input.ofQuery(call);
                 call.answer(200, LockState.of(mutex));

@@ -1,5 +1,6 @@
 package dev.holdfast.sidecar.http;
 
+import dev.holdfast.contract.LockMode;
 import dev.holdfast.redlock.election.Election;
 import dev.holdfast.redlock.election.Shards;
 import dev.holdfast.sidecar.mutex.Mutex;
@@ -12,7 +13,6 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
-import java.util.function.UnaryOperator;
 
 /**
  * The locks that this pod serves, by name.
@@ -64,16 +64,12 @@ record Locks(Map<String, LeaderLock> leaders, Map<String, Mutex> mutexes, Map<St
                         action.accept(call, lock);
                     }
                 },
-                name -> "lock \"" + name + "\" has mode Mutex; acquire a key with POST /v1/locks/" + name
-                        + "/keys/KEY/acquire or GET …/hold");
+                LockMode.Leader);
     }
 
     /** Runs an action on the lock of mode Mutex that the path names. */
     Consumer<Call> mutex(BiConsumer<Call, Mutex> action) {
-        return onLock(
-                mutexes,
-                action,
-                name -> "lock \"" + name + "\" is of mode Leader and has no keys; declare one with mode: Mutex");
+        return onLock(mutexes, action, LockMode.Mutex);
     }
 
     /** Runs an action if the path names a lock of mode Shards, and the other one if not. */
@@ -88,20 +84,31 @@ record Locks(Map<String, LeaderLock> leaders, Map<String, Mutex> mutexes, Map<St
         };
     }
 
-    private <T> Consumer<Call> onLock(
-            Map<String, T> locks, BiConsumer<Call, T> action, UnaryOperator<String> ofOtherMode) {
+    private <T> Consumer<Call> onLock(Map<String, T> locks, BiConsumer<Call, T> action, LockMode mode) {
         return call -> {
             String name = call.parameter("lock");
             T lock = locks.get(name);
             if (lock != null) {
                 action.accept(call, lock);
             } else if (sharded.containsKey(name)) {
-                call.refuse(Problem.notFound(ShardRoutes.advice(name)).withCode(ShardRoutes.HAS_SHARDS));
+                call.refuse(Problem.notFound(wrongMode(name, mode)).withCode(ShardRoutes.HAS_SHARDS));
             } else if (names().contains(name)) {
-                call.refuse(Problem.notFound(ofOtherMode.apply(name)));
+                call.refuse(Problem.notFound(wrongMode(name, mode)));
             } else {
                 call.refuse(Problem.notFound("no lock \"" + name + "\" here; this pod has " + names()));
             }
         };
+    }
+
+    /** The message for a call on one of this pod's locks that needs another mode. It also says what that lock offers. */
+    String wrongMode(String name, LockMode needed) {
+        if (leaders.containsKey(name)) {
+            return "lock \"" + name + "\" is of mode Leader and has no keys; declare one with mode: " + needed;
+        }
+        String actual = sharded.containsKey(name)
+                ? ShardRoutes.advice(name)
+                : "lock \"" + name + "\" has mode Mutex; acquire a key with POST /v1/locks/" + name
+                        + "/keys/KEY/acquire or GET …/hold";
+        return "this call needs a lock with mode: " + needed + ", but " + actual;
     }
 }
