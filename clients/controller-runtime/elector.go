@@ -86,6 +86,7 @@ func (e elector) campaign(process, ctx context.Context, t *term, stopRunnables f
 func (e elector) work(ctx context.Context, t *term, lease holdfast.Lease, stopWatches func()) {
 	log := e.log.WithValues("fencingToken", lease.FencingToken())
 	log.Info("Started leading")
+	reportSeveralHolders(log, lease)
 	t.leading.begin(context.WithValue(ctx, leaseKey{}, lease))
 	<-ctx.Done()
 	log.Info("Stopping leading", "reason", context.Cause(ctx).Error())
@@ -119,4 +120,12 @@ func spawn(group *sync.WaitGroup, f func()) {
 		defer group.Done()
 		f()
 	}()
+}
+
+// reportSeveralHolders logs an error in each leader but that of the first slot. Controllers expect to be the only ones
+// that reconcile, but released versions accept such a lock, so the term still begins.
+func reportSeveralHolders(log logr.Logger, lease holdfast.Lease) {
+	if lease.Slot() > 0 {
+		log.Error(nil, "Several pods reconcile the same objects, because the lock allows several holders; set holders: 1", "slot", lease.Slot())
+	}
 }

@@ -148,6 +148,7 @@ func (m *singleTerm) campaign(ctx context.Context, onEnd func(term context.Conte
 				return err
 			}
 			m.log.Info("Started leading", "fencingToken", lease.FencingToken())
+			reportSeveralHolders(m.log, lease)
 			m.lease = lease
 			close(m.elected)
 			<-term.Done()
