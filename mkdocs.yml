@@ -81,6 +81,7 @@ nav:
   - Reference:
       - HTTP API: http-api.md
       - Resources: resources.md
+      - modes.md
       - injection.md
       - Chart values: helm/holdfast/README.md
       - metrics.md

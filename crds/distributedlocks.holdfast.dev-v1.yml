@@ -356,14 +356,17 @@ spec:
                 type: "boolean"
             type: "object"
             x-kubernetes-validations:
-            - message: "exposure is only for locks of mode Leader; remove it"
+            - message: "exposure is only for locks of mode Leader; in the other modes\
+                \ all pods work, so use an ordinary Service and a readiness probe"
               rule: "self.mode == 'Leader' || !has(self.exposure) || (self.exposure.readinessGate\
                 \ != 'Holder' && !has(self.exposure.service))"
             - message: "nodeSet cannot be added or removed, because running pods keep\
                 \ voting on the old Redis nodes; to move the lock, delete it and apply\
                 \ it again"
               rule: "has(self.nodeSet) == has(oldSelf.nodeSet)"
-            - message: "appHealth is only for locks of mode Leader; remove it"
+            - message: "appHealth is only for locks of mode Leader; against work that\
+                \ hangs, set maxHold in mode Mutex, and give each round a timeout\
+                \ in mode Shards"
               rule: "!has(self.appHealth) || self.mode == 'Leader'"
             - message: "suspend is only for locks of mode Leader or Shards; remove\
                 \ it, and stop the callers of this lock instead"
@@ -374,31 +377,35 @@ spec:
             - message: "shards is only for locks of mode Shards; set mode: Shards\
                 \ in a new lock, or remove it"
               rule: "self.mode == 'Shards' || !has(self.shards)"
-            - message: "each shard has one holder; remove holders"
+            - message: "each shard has one holder; remove holders, and raise shards\
+                \ to let more pods work"
               rule: "!has(self.shards) || self.holders == 1"
             - message: "maxHold is not for locks of mode Shards, whose shards move\
-                \ with their pods; remove it"
+                \ with their pods; against work that hangs, give each round a timeout"
               rule: "self.mode != 'Shards' || !has(self.maxHold)"
             - message: "prefer is only for locks of mode Leader with one holder; remove\
-                \ it"
+                \ it, and name the lock only in the pods that should hold it"
               rule: "!has(self.prefer) || size(self.prefer) == 0 || (self.mode ==\
                 \ 'Leader' && self.holders == 1)"
             - message: "maxLeaseDuration is only for locks of mode Mutex, whose callers\
-                \ choose their leases; remove it"
+                \ choose their leases; set leaseDuration instead"
               rule: "!has(self.maxLeaseDuration) || self.mode == 'Mutex'"
             - message: "maxLeaseDuration is below leaseDuration, which is 10s by default;\
                 \ raise it, or lower leaseDuration"
               rule: "!has(self.maxLeaseDuration) || !has(self.leaseDuration) || [self.maxLeaseDuration,\
                 \ self.leaseDuration].exists(text, !text.matches('^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µ\
                 s|ms|s|m|h))+)$')) || duration(self.maxLeaseDuration) >= duration(self.leaseDuration)"
-            - message: "keepIdleHolder is only for locks of mode Leader; remove it"
+            - message: "keepIdleHolder is only for locks of mode Leader; remove it,\
+                \ because only pods that ask get keys or shards"
               rule: "!has(self.keepIdleHolder) || !self.keepIdleHolder || self.mode\
                 \ == 'Leader'"
             - message: "handOverTimeout is only for locks of mode Leader; use shardHandOverTimeout\
-                \ in mode Shards, and remove it in mode Mutex"
+                \ in mode Shards, or set maxHold to limit how long a caller keeps\
+                \ a key"
               rule: "!has(self.handOverTimeout) || self.mode == 'Leader'"
             - message: "shardHandOverTimeout is only for locks of mode Shards; use\
-                \ handOverTimeout in mode Leader, and remove it in mode Mutex"
+                \ handOverTimeout in mode Leader, or set maxHold to limit how long\
+                \ a caller keeps a key"
               rule: "!has(self.shardHandOverTimeout) || self.mode == 'Shards'"
           status:
             description: "The observed state, written by the operator."

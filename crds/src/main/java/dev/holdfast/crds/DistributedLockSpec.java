@@ -27,14 +27,16 @@ import org.jspecify.annotations.Nullable;
 @ValidationRule(
         value = "self.mode == 'Leader' || !has(self.exposure) || (self.exposure.readinessGate != 'Holder' &&"
                 + " !has(self.exposure.service))",
-        message = "exposure is only for locks of mode Leader; remove it")
+        message = "exposure is only for locks of mode Leader; in the other modes all pods work, so use an"
+                + " ordinary Service and a readiness probe")
 @ValidationRule(
         value = "has(self.nodeSet) == has(oldSelf.nodeSet)",
         message = "nodeSet cannot be added or removed, because running pods keep voting on the old Redis nodes;"
                 + " to move the lock, delete it and apply it again")
 @ValidationRule(
         value = "!has(self.appHealth) || self.mode == 'Leader'",
-        message = "appHealth is only for locks of mode Leader; remove it")
+        message = "appHealth is only for locks of mode Leader; against work that hangs, set maxHold in"
+                + " mode Mutex, and give each round a timeout in mode Shards")
 @ValidationRule(
         value = "!has(self.suspend) || !self.suspend || self.mode != 'Mutex'",
         message =
@@ -45,16 +47,21 @@ import org.jspecify.annotations.Nullable;
 @ValidationRule(
         value = "self.mode == 'Shards' || !has(self.shards)",
         message = "shards is only for locks of mode Shards; set mode: Shards in a new lock, or remove it")
-@ValidationRule(value = "!has(self.shards) || self.holders == 1", message = "each shard has one holder; remove holders")
+@ValidationRule(
+        value = "!has(self.shards) || self.holders == 1",
+        message = "each shard has one holder; remove holders, and raise shards to let more pods work")
 @ValidationRule(
         value = "self.mode != 'Shards' || !has(self.maxHold)",
-        message = "maxHold is not for locks of mode Shards, whose shards move with their pods; remove it")
+        message = "maxHold is not for locks of mode Shards, whose shards move with their pods; against"
+                + " work that hangs, give each round a timeout")
 @ValidationRule(
         value = "!has(self.prefer) || size(self.prefer) == 0 || (self.mode == 'Leader' && self.holders == 1)",
-        message = "prefer is only for locks of mode Leader with one holder; remove it")
+        message = "prefer is only for locks of mode Leader with one holder; remove it, and name the lock"
+                + " only in the pods that should hold it")
 @ValidationRule(
         value = "!has(self.maxLeaseDuration) || self.mode == 'Mutex'",
-        message = "maxLeaseDuration is only for locks of mode Mutex, whose callers choose their leases; remove it")
+        message = "maxLeaseDuration is only for locks of mode Mutex, whose callers choose their leases;"
+                + " set leaseDuration instead")
 @ValidationRule(
         value =
                 "!has(self.maxLeaseDuration) || !has(self.leaseDuration) || [self.maxLeaseDuration, self.leaseDuration].exists(text,"
@@ -63,17 +70,16 @@ import org.jspecify.annotations.Nullable;
         message = "maxLeaseDuration is below leaseDuration, which is 10s by default; raise it, or lower leaseDuration")
 @ValidationRule(
         value = "!has(self.keepIdleHolder) || !self.keepIdleHolder || self.mode == 'Leader'",
-        message = "keepIdleHolder is only for locks of mode Leader; remove it")
+        message = "keepIdleHolder is only for locks of mode Leader; remove it, because only pods that ask"
+                + " get keys or shards")
 @ValidationRule(
         value = "!has(self.handOverTimeout) || self.mode == 'Leader'",
-        message =
-                "handOverTimeout is only for locks of mode Leader; use shardHandOverTimeout in mode Shards, and remove"
-                        + " it in mode Mutex")
+        message = "handOverTimeout is only for locks of mode Leader; use shardHandOverTimeout in mode"
+                + " Shards, or set maxHold to limit how long a caller keeps a key")
 @ValidationRule(
         value = "!has(self.shardHandOverTimeout) || self.mode == 'Shards'",
-        message =
-                "shardHandOverTimeout is only for locks of mode Shards; use handOverTimeout in mode Leader, and remove"
-                        + " it in mode Mutex")
+        message = "shardHandOverTimeout is only for locks of mode Shards; use handOverTimeout in mode"
+                + " Leader, or set maxHold to limit how long a caller keeps a key")
 public record DistributedLockSpec(
         @JsonPropertyDescription(
                 "Leader: the sidecars campaign for the lock, and one pod holds it. Mutex: applications acquire keys of"

@@ -27,7 +27,7 @@ final class ResourcesPage {
 
             Every field of the two resources. The API server refuses a wrong value and says why. Write durations as in Go: `10s`, `1.5s`, `1m30s` or `500ms`.
             Parts of a millisecond do not count. Conditions and tolerations have the usual fields of Kubernetes. Entries of `status.holders` have the fields of `status.holder`.
-            [What each condition means](troubleshooting.md).
+            See also [what works in each mode](modes.md), and [what each condition means](troubleshooting.md).
             """;
 
     /** Lists whose entries the header describes. */

@@ -6,7 +6,7 @@ import dev.holdfast.crds.DistributedLockSpec.Exposure;
 import dev.holdfast.crds.DistributedLockSpec.Mode;
 import dev.holdfast.local.LocalFailure.Usage;
 
-/** Which fields of a lock go with which mode. The table {@code lock-specs.csv} tests these rules and those of {@link DistributedLockSpec}. */
+/** Which fields of a lock go with which mode. Tests check these rules and those of {@link DistributedLockSpec} against {@code docs/modes.md}. */
 final class ModeRules {
     private ModeRules() {}
 
@@ -21,7 +21,8 @@ final class ModeRules {
         } else if (spec.shardHandOverTimeout() != null) {
             throw document.wrong(
                     "spec.shardHandOverTimeout",
-                    "is only for locks of mode Shards; use handOverTimeout in mode Leader, and remove it in mode Mutex");
+                    "is only for locks of mode Shards; use handOverTimeout in mode Leader, or set maxHold to"
+                            + " limit how long a caller keeps a key");
         }
         if (spec.mode() == Mode.Mutex && spec.suspends()) {
             throw document.wrong(
@@ -37,24 +38,34 @@ final class ModeRules {
         if (longest != null && spec.mode() != Mode.Mutex) {
             throw document.wrong(
                     "spec.maxLeaseDuration",
-                    "is only for locks of mode Mutex, whose callers choose their leases; remove it");
+                    "is only for locks of mode Mutex, whose callers choose their leases; set leaseDuration"
+                            + " instead");
         }
     }
 
     private static void requireNoFieldOfLeader(YamlDocument document, DistributedLockSpec spec) throws Usage {
         if (!spec.exposure().equals(Exposure.NONE)) {
-            throw document.wrong("spec.exposure", "is only for locks of mode Leader; remove it");
+            throw document.wrong(
+                    "spec.exposure",
+                    "is only for locks of mode Leader; in the other modes all pods work, so use an ordinary"
+                            + " Service and a readiness probe");
         }
         if (spec.appHealth() != null) {
-            throw document.wrong("spec.appHealth", "is only for locks of mode Leader; remove it");
+            throw document.wrong(
+                    "spec.appHealth",
+                    "is only for locks of mode Leader; against work that hangs, set maxHold in mode Mutex,"
+                            + " and give each round a timeout in mode Shards");
         }
         if (spec.handOverTimeout() != null) {
             throw document.wrong(
                     "spec.handOverTimeout",
-                    "is only for locks of mode Leader; use shardHandOverTimeout in mode Shards, and remove it in mode Mutex");
+                    "is only for locks of mode Leader; use shardHandOverTimeout in mode Shards, or set"
+                            + " maxHold to limit how long a caller keeps a key");
         }
         if (Boolean.TRUE.equals(spec.keepIdleHolder())) {
-            throw document.wrong("spec.keepIdleHolder", "is only for locks of mode Leader; remove it");
+            throw document.wrong(
+                    "spec.keepIdleHolder",
+                    "is only for locks of mode Leader; remove it, because only pods that ask get keys or" + " shards");
         }
     }
 
@@ -66,18 +77,26 @@ final class ModeRules {
                             + " shards: 16");
         }
         if (spec.holders() != 1) {
-            throw document.wrong("spec.holders", "is " + spec.holders() + ", but each shard has one holder; remove it");
+            throw document.wrong(
+                    "spec.holders",
+                    "is " + spec.holders()
+                            + ", but each shard has one holder; remove it, and raise shards to let more pods work");
         }
         if (spec.maxHold() != null) {
             throw document.wrong(
-                    "spec.maxHold", "is not for locks of mode Shards, whose shards move with their pods; remove it");
+                    "spec.maxHold",
+                    "is not for locks of mode Shards, whose shards move with their pods; against work that"
+                            + " hangs, give each round a timeout");
         }
     }
 
     private static void requirePreference(YamlDocument document, DistributedLockSpec spec) throws Usage {
         var prefer = spec.preferred();
         if (!prefer.isEmpty() && (spec.mode() != Mode.Leader || spec.holders() != 1)) {
-            throw document.wrong("spec.prefer", "is only for locks of mode Leader with one holder; remove it");
+            throw document.wrong(
+                    "spec.prefer",
+                    "is only for locks of mode Leader with one holder; remove it, and name the lock only in"
+                            + " the pods that should hold it");
         }
         if (prefer.size() > Preference.MOST_ENTRIES) {
             throw document.wrong(

@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.tuple;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.holdfast.crds.DistributedLockSpec.Mode;
+import dev.holdfast.kit.ModeTable;
+import dev.holdfast.kit.ModeTable.Cell;
 import dev.holdfast.local.LocalFailure.Usage;
 import io.fabric8.kubernetes.api.model.IntOrString;
 import java.io.IOException;
@@ -19,6 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvFileSource;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.MethodSource;
 import org.yaml.snakeyaml.Yaml;
 
 class DeclaredResourcesTest {
@@ -161,6 +164,27 @@ class DeclaredResourcesTest {
             assertThat(read(manifest).locks()).hasSize(1);
         } else {
             assertThatThrownBy(() -> read(manifest)).hasMessageStartingWith("f.yaml:5: spec." + local);
+        }
+    }
+
+    static List<Cell> fieldsInEachMode() {
+        return ModeTable.cells("field");
+    }
+
+    @ParameterizedTest
+    @MethodSource("fieldsInEachMode")
+    void fieldIsReadOrRejectedWithTheAdviceOfTheManual(Cell cell) throws Exception {
+        var lock = SET.replace("default", "own") + "---\n" + LOCK + "spec: ";
+
+        if (cell.works()) {
+            assertThat(read(lock + cell.spec()).locks().getFirst().spec())
+                    .isNotEqualTo(
+                            read(lock + cell.column().spec()).locks().getFirst().spec());
+        } else {
+            assertThatThrownBy(() -> read(lock + cell.spec()))
+                    .hasMessageContaining("spec." + cell.row().replaceAll("\\..*", "") + " is")
+                    .message()
+                    .matches(cell::isAdvisedBy, "has the advice");
         }
     }
 

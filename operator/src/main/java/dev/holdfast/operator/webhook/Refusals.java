@@ -100,14 +100,14 @@ final class Refusals {
             throw new Refusal(
                     Reason.BAD_START,
                     "the annotation holdfast.dev/start is WhenHeld, but a lock of mode Mutex is held on demand only; name"
-                            + " locks of mode Leader, or remove the annotation");
+                            + " locks of mode Leader, or remove the annotation and start the program with holdfast-run --key");
         }
         if (start == Start.WhenHeld && locks.stream().anyMatch(WantedLock::isSharded)) {
             throw new Refusal(
                     Reason.BAD_START,
                     "the annotation holdfast.dev/start is WhenHeld, but a pod gets shards only after its application has"
-                            + " asked for them, so it would never start; remove the annotation, and ask"
-                            + " $HOLDFAST_URL/v1/locks/<lock> before each round of work");
+                            + " asked for them, so it would never start; remove the annotation, and run the shards"
+                            + " with a client, or ask $HOLDFAST_URL/v1/locks/<lock> before each round of work");
         }
         return start;
     }

@@ -148,8 +148,10 @@ public final class SharingRules {
                             + " alone, or in mode Leader"));
         }
         if (lock.getSpec().holders() > 1) {
-            return Optional.of(
-                    new Waiting("NotAcrossClusters", "a lock across clusters has one holder; remove holders"));
+            return Optional.of(new Waiting(
+                    "NotAcrossClusters",
+                    "a lock across clusters has one holder; remove holders, or delete the lock, and apply it with"
+                            + " a nodeSet of this cluster alone"));
         }
         return lock.getSpec().exposure().readinessGate() == ReadinessGate.Holder
                 ? Optional.of(new Waiting(

@@ -1,0 +1,69 @@
+package dev.holdfast.operator.webhook;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.holdfast.kit.ModeTable;
+import dev.holdfast.kit.ModeTable.Cell;
+import io.fabric8.kubernetes.api.model.Pod;
+import java.util.stream.Stream;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** Checks the cells of {@code docs/modes.md} that the webhook implements. */
+class ModeTablePodsTest {
+
+    private static final String WHEN_HELD = "holdfast.dev/start: WhenHeld";
+
+    static Stream<Cell> whenHeld() {
+        return ModeTable.cells("setting").stream().filter(cell -> cell.row().equals(WHEN_HELD));
+    }
+
+    static Stream<Cell> fieldsThatChangePods() {
+        return ModeTable.cells("field").stream()
+                .filter(cell -> cell.works() && cell.row().matches("nodeSet|exposure.readinessGate"));
+    }
+
+    @ParameterizedTest
+    @MethodSource("whenHeld")
+    void whenHeldDelaysTheContainersOrIsRejectedWithAdvice(Cell cell) {
+        Injection decision = decide(cell.column().spec(), WHEN_HELD);
+
+        if (cell.works()) {
+            assertThat(patch(decision)).contains("holdfast-wait");
+            assertThat(patch(decide(cell.column().spec(), ""))).doesNotContain("holdfast-wait");
+        } else {
+            assertThat(decision)
+                    .isInstanceOfSatisfying(
+                            Injection.Deny.class,
+                            denial -> assertThat(denial.message()).matches(cell::isAdvisedBy, "has the advice"));
+        }
+    }
+
+    @ParameterizedTest
+    @MethodSource("fieldsThatChangePods")
+    void fieldChangesThePod(Cell cell) {
+        String effect = cell.row().equals("nodeSet") ? "own-login" : "readinessGates";
+
+        assertThat(patch(decide(cell.spec(), ""))).contains(effect);
+        assertThat(patch(decide(cell.column().spec(), ""))).doesNotContain(effect);
+    }
+
+    private static Injection decide(String spec, String annotation) {
+        GivenLocks locks = GivenLocks.parse("""
+                kind: DistributedLock
+                metadata: {name: payments}
+                spec: %s
+                ---
+                kind: RedisNodeSet
+                metadata: {name: own}
+                spec: {external: {endpoints: ["redis:6379"], credentialsSecret: own-login}}
+                """.formatted(spec));
+        Pod pod = TestPod.of(annotation, null, null).model();
+        return new PodInjector(Scenario.SETTINGS, locks).decide(pod, Scenario.NAMESPACE);
+    }
+
+    private static String patch(Injection decision) {
+        assertThat(decision).isInstanceOf(Injection.Inject.class);
+        return decision.toString();
+    }
+}
