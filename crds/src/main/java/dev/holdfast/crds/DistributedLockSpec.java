@@ -259,7 +259,7 @@ public record DistributedLockSpec(
         prefer = prefer == null ? null : List.copyOf(prefer);
     }
 
-    /** A spec without {@code shardHandOverTimeout}. */
+    /** A spec without a timeout for the hand-overs of shards. */
     public DistributedLockSpec(
             Mode mode,
             int holders,
