@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
 import dev.holdfast.e2e.Leaders.Leader;
 import dev.holdfast.kit.CommandLine;
 import dev.holdfast.kit.CommandResult;
@@ -236,6 +237,34 @@ class UpgradesE2eTest {
 
     @Test
     @Order(4)
+    void statusNamesTheReleasedSidecarsThatIgnoreShardHandOverTimeout() {
+        assumeFalse(isBeforeFormat2, "it has no shards");
+        List<Pod> pods = workloads.getFirst().pods();
+        List<String> released = names(pods.stream().filter(older.runsIn()));
+        List<String> upgraded = names(pods.stream().filter(newer.runsIn()));
+
+        patchShardsLock("{\"shardHandOverTimeout\":\"2m\"}");
+
+        await("the condition HandOverTimeoutApplied")
+                .atMost(PATIENCE)
+                .pollInterval(Duration.ofSeconds(1))
+                .untilAsserted(() -> {
+                    // A changed annotation makes the kubelet update the pod's files now, instead of within a minute.
+                    names(pods.stream())
+                            .forEach(pod -> kube.annotate(
+                                    pod, "refreshed", Instant.now().toString()));
+                    JsonNode condition = conditionOfShardsLock("HandOverTimeoutApplied");
+                    assertThat(condition.path("status").asText()).isEqualTo("False");
+                    assertThat(condition.path("reason").asText()).isEqualTo("SidecarsIgnoreIt");
+                    assertThat(condition.path("message").asText())
+                            .contains("shardHandOverTimeout")
+                            .contains(released)
+                            .doesNotContain(upgraded);
+                });
+    }
+
+    @Test
+    @Order(5)
     @Tag("slice-older-formats")
     void redisNodesRestartOneByOne() {
         assertHoldersStay("each Redis node restarts, and an external one is replaced", () -> {
@@ -253,7 +282,7 @@ class UpgradesE2eTest {
 
     /** An operator before format 4 would not raise the bounds of quarantines, so it must erase them. */
     @Test
-    @Order(5)
+    @Order(6)
     void rollbackKeepsTheHoldersAndOnlyBoundsThatTheOperatorKnows() {
         Kube fresh = installation.namespace("bounds");
         fresh.apply("""
@@ -293,8 +322,61 @@ class UpgradesE2eTest {
                 .toList();
     }
 
+    /** The rollback restores the released CRD, which must still accept edits of a lock that had the new field. */
     @Test
-    @Order(6)
+    @Order(7)
+    void shardsLockThatHadShardHandOverTimeoutCanBePausedAndResumedAfterTheRollback() {
+        assumeFalse(isBeforeFormat2 || isFormat2, "it cannot pause shards");
+        Workers workers = workloads.getFirst();
+        List<Leader> before = workers.owners();
+        assertThat(shardsLock().path("spec").fieldNames()).toIterable().doesNotContain("shardHandOverTimeout");
+
+        patchShardsLock("{\"suspend\":true}");
+        try {
+            await("the condition Suspended")
+                    .atMost(PATIENCE)
+                    .until(() -> conditionOfShardsLock("Suspended")
+                            .path("status")
+                            .asText()
+                            .equals("True"));
+        } finally {
+            patchShardsLock("{\"suspend\":null}");
+        }
+
+        assertThat(workers.owners())
+                .zipSatisfy(before, (owner, former) -> assertThat(owner.token()).isGreaterThan(former.token()));
+        workers.awaitSpread();
+        workers.awaitOwnersShown();
+    }
+
+    private JsonNode shardsLock() {
+        return kube.resource("holdfast.dev/v1alpha1", "DistributedLock", "parts");
+    }
+
+    /** Returns a missing node if the lock has no such condition. */
+    private JsonNode conditionOfShardsLock(String type) {
+        return shardsLock()
+                .at("/status/conditions")
+                .valueStream()
+                .filter(condition -> condition.path("type").asText().equals(type))
+                .findFirst()
+                .orElseGet(MissingNode::getInstance);
+    }
+
+    private void patchShardsLock(String spec) {
+        kube.client()
+                .genericKubernetesResources("holdfast.dev/v1alpha1", "DistributedLock")
+                .inNamespace(kube.namespace())
+                .withName("parts")
+                .patch(PatchContext.of(PatchType.JSON_MERGE), "{\"spec\":" + spec + "}");
+    }
+
+    private static List<String> names(Stream<Pod> pods) {
+        return pods.map(pod -> pod.getMetadata().getName()).toList();
+    }
+
+    @Test
+    @Order(8)
     @Tag("slice-older-formats")
     void olderOperatorShowsTheHoldersOfBothVersions() {
         assertWorkGoesOn("hand-overs in both directions", () -> {
@@ -304,7 +386,7 @@ class UpgradesE2eTest {
     }
 
     @Test
-    @Order(7)
+    @Order(9)
     @Tag("slice-older-formats")
     void secondUpgradeKeepsTheHolders() {
         assertHoldersStay("helm upgrade again", this::upgrade);
@@ -312,7 +394,7 @@ class UpgradesE2eTest {
 
     /** If the operator took the empty nodes for new ones, they would vote while their old leases are still valid. */
     @Test
-    @Order(8)
+    @Order(10)
     @Tag("slice-older-formats")
     void nodesThatAllLoseTheirMemoryWaitForTheOldLeases() {
         Instant began = Instant.now();
@@ -336,7 +418,7 @@ class UpgradesE2eTest {
     }
 
     @Test
-    @Order(9)
+    @Order(11)
     @Tag("slice-older-formats")
     @EnabledIf(value = "dev.holdfast.e2e.Plugin#canBeBuilt", disabledReason = "needs Go 1.26 or later on the PATH")
     void pluginUpgradesTheReleasedSidecarsAndRollsAllBack(@TempDir Path scratch) {
