@@ -37,7 +37,8 @@ func (s Shard) Owns(key string) bool { return ShardOf(key, s.of) == s.slot }
 func (s Shard) OwnsID(id int64) bool { return floorMod(id, s.of) == s.slot }
 
 // JoinShards returns when the other pods know this one. Call it before the application reports Ready, so that a rollout
-// moves each shard only once. Then call [Client.RunShards] at once. It returns the cause of ctx, or [ErrRefused].
+// can move the shards of an old pod straight to this one. Then call [Client.RunShards] at once. It returns the cause of
+// ctx, or [ErrRefused].
 func (c *Client) JoinShards(ctx context.Context, lock string) error {
 	_, err := state(ctx, lock, "Shards", func() (response, error) {
 		return c.sendWithin(ctx, requestTimeout, request{method: http.MethodGet, path: lockPath(lock)})

@@ -88,8 +88,8 @@ export class Holdfast {
   }
 
   /**
-   * Resolves when the other pods know this one. Call it before the application reports Ready, so that a rollout moves
-   * each shard only once. Then call `runShards` at once.
+   * Resolves when the other pods know this one. Call it before the application reports Ready, so that a rollout can
+   * move the shards of an old pod straight to this one. Then call `runShards` at once.
    */
   async joinShards(lock: string, options?: Options): Promise<void> {
     await this.#sidecar.state(lock, "Shards", checked("joinShards", ["signal"], options).signal);

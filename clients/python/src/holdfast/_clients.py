@@ -118,7 +118,8 @@ class Client:
     def join_shards(self, lock: str) -> None:
         """Returns when the other pods know this one. Call ``run_shards`` next.
 
-        Call it before the application reports Ready, so that a rollout moves each shard only once.
+        Call it before the application reports Ready, so that a rollout can move the shards of an old pod straight to
+        this one.
         """
         run_blocking(self._sidecar.state(lock, "Shards"))
 

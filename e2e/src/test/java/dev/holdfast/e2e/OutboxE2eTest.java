@@ -31,6 +31,9 @@ class OutboxE2eTest {
     /** A message also waits for the last round of the old sender and the first of the new one, and the cores are busy. */
     private static final Duration TAKEOVER = LEASE.plusSeconds(5);
 
+    /** A sender that has this file stops as the clients do. */
+    private static final String STOP_LIKE_A_CLIENT = "/tmp/stop-like-a-client";
+
     private final Measurements waits = new Measurements();
     private final Installation installation;
     private final Kube kube;
@@ -47,9 +50,26 @@ class OutboxE2eTest {
     @BeforeAll
     void install() {
         installation.install();
-        Example.named("outbox").applyTo(kube);
+        Example.named("outbox").applyTo(kube, OutboxE2eTest::withStopLikeAClient);
         outbox.awaitEven(3, SHARDS);
         outbox.awaitSent();
+    }
+
+    /** The example hands all shards over in one request. A client resigns each shard when its round ends, and then leaves. */
+    private static String withStopLikeAClient(String yaml) {
+        if (!yaml.contains("sender.sh: |")) {
+            return yaml;
+        }
+        String endOfLoop = "\n    done\n";
+        assertThat(yaml).containsOnlyOnce(endOfLoop);
+        String resignEachShard = """
+                if [[ -e %s ]]; then
+                    for shard in $(wget -qO- "$lock?more=false" | grep -oE '"shard":[0-9]+,"fencingToken":[0-9]+'); do
+                        wget -qO /dev/null --post-data "{$shard}" "$lock/resign"
+                    done
+                fi
+                """.formatted(STOP_LIKE_A_CLIENT);
+        return yaml.replace(endOfLoop, endOfLoop + resignEachShard.indent(4));
     }
 
     @AfterAll
@@ -72,11 +92,13 @@ class OutboxE2eTest {
                 .isPositive();
     }
 
+    /** This rollout meets both conditions of docs/shards.md: a new pod joins, and an old one stops right afterwards. */
     @Test
     @Order(2)
     void rolloutMovesEachShardAboutOnce() {
         List<String> old = outbox.names();
         long turns = outbox.turns();
+        old.stream().skip(1).forEach(pod -> kube.exec(pod, SENDER, "touch", STOP_LIKE_A_CLIENT));
 
         try (ShardGaps followed = new ShardGaps(kube, old)) {
             Duration wait = longestWait("rollout of three pods", 3, () -> {

@@ -71,7 +71,7 @@ public final class ShardedLock {
     }
 
     /**
-     * Tells the other pods about this one. Call it before the application reports Ready, so that a rollout moves the
+     * Tells the other pods about this one. Call it before the application reports Ready, so that a rollout can move the
      * shards of an old pod straight to this one. Then call {@link #run} at once, because shards now come to this pod. If
      * you do not, they leave again after ten seconds, or after one lease if that is longer.
      *
