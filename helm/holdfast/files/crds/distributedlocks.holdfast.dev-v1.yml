@@ -327,7 +327,7 @@ spec:
               shardHandOverTimeout:
                 description: "How long a shard that must move waits for its running\
                   \ round, from 10s to 24h. The default is 30s. Set it above your\
-                  \ longest round. A pod's grace period and a pause end the wait sooner.\
+                  \ longest round. A pod's grace period and suspend end the wait sooner.\
                   \ Only for mode Shards, and for applications with a client library."
                 maxLength: 24
                 type: "string"
@@ -342,9 +342,9 @@ spec:
                     \ <= duration('24h'))"
               shards:
                 description: "How many shards the pods divide among them. Choose about\
-                  \ four for each pod. If you change the number, the lock pauses for\
-                  \ some seconds, and no pod restarts. Required in mode Shards, and\
-                  \ not allowed in other modes."
+                  \ four for each pod. If you change the number, the lock pauses until\
+                  \ its running rounds have ended, and no pod restarts. Required in\
+                  \ mode Shards, and not allowed in other modes."
                 format: "int64"
                 maximum: 64.0
                 minimum: 2.0

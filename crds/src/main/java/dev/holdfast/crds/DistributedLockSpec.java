@@ -165,7 +165,7 @@ public record DistributedLockSpec(
         Boolean suspend,
 
         @JsonPropertyDescription("How many shards the pods divide among them. Choose about four for each pod. If you"
-                + " change the number, the lock pauses for some seconds, and no pod restarts. Required in mode"
+                + " change the number, the lock pauses until its running rounds have ended, and no pod restarts. Required in mode"
                 + " Shards, and not allowed in other modes.")
         @Min(2)
         @Max(LockFile.MOST_SHARDS)
@@ -228,7 +228,7 @@ public record DistributedLockSpec(
         // Released definitions reject every edit of a Shards lock with handOverTimeout, but prune an unknown field.
         @JsonPropertyDescription(
                 "How long a shard that must move waits for its running round, from 10s to 24h. The default is 30s. Set"
-                        + " it above your longest round. A pod's grace period and a pause end the wait sooner. Only for"
+                        + " it above your longest round. A pod's grace period and suspend end the wait sooner. Only for"
                         + " mode Shards, and for applications with a client library.")
         @SchemaFrom(type = String.class)
         @DurationField

@@ -98,6 +98,36 @@ class ShardWorkSimulationTest {
         });
     }
 
+    @Test
+    void podThatJoinsAsAnOutageEndsDoesNotKeepAllShards() {
+        inEachSchedule(2, run -> {
+            failEverywhere(ofSeconds(10), run);
+            run.start(1);
+
+            run.nodes.pass(ofSeconds(18));
+
+            assertThat(run.isBalanced()).isTrue();
+        });
+    }
+
+    @Test
+    void shardDoesNotReturnToThePodInWhichItsRoundStillHangs() {
+        inEachSchedule(2, run -> {
+            run.hangs = (pod, _) -> pod.equals(BROKEN);
+            run.nodes.pass(ofSeconds(2));
+            run.hangs = (_, _) -> false;
+            run.start(2);
+            run.nodes.pass(ofMinutes(1));
+            List<Integer> escaped = run.arrivals.stream().map(Arrival::shard).toList();
+            assertThat(escaped).hasSize(4);
+
+            List.copyOf(run.clients.subList(2, 4)).forEach(run::kill);
+            run.nodes.pass(ofSeconds(30));
+
+            assertThat(run.clients.getLast().owned()).isEqualTo(2 + escaped.size());
+        });
+    }
+
     @ParameterizedTest
     @ValueSource(ints = {2, 3})
     void podWhoseWorkKeepsFailingGetsNoShardForAMinuteAlthoughTheOthersHaveHadAnError(int pods) {

@@ -37,6 +37,9 @@ final class ShardWorkSimulation {
     /** Whether a round of this pod on this shard fails if it ends now. */
     BiPredicate<String, Integer> fails = (_, _) -> false;
 
+    /** Whether a round of this pod on this shard never ends if it begins now. */
+    BiPredicate<String, Integer> hangs = (_, _) -> false;
+
     /** Each round takes this long, and up to a tenth more. */
     Duration round = Duration.ofMillis(20);
 
@@ -83,6 +86,13 @@ final class ShardWorkSimulation {
             clients.add(new SimulatedShardClient(this, pod));
             passUpTo(Duration.ofSeconds(2));
         }
+    }
+
+    /** Kills a pod with its application. */
+    void kill(SimulatedShardClient client) {
+        client.pod.process.kill();
+        clients.remove(client);
+        succeededIn.values().removeIf(client::equals);
     }
 
     void setHandOverTimeout(Duration timeout) {
@@ -141,6 +151,10 @@ final class ShardWorkSimulation {
     long onRoundBegun(SimulatedShardClient client, int shard, int of) {
         if (clients.stream().anyMatch(other -> other != client && other.worksOn(shard, of))) {
             overlaps.add(shard);
+        }
+        if (hangs.test(client.pod.name, shard)) {
+            succeededIn.remove(shard);
+            return Duration.ofDays(1).toNanos();
         }
         return round.toNanos() + nodes.random.nextLong(round.toNanos() / 10);
     }

@@ -170,7 +170,7 @@ final class SimulatedPod implements WorkerHost {
     }
 
     @Override
-    public boolean hasHealthyMember() {
+    public boolean hasHealthyMember(Duration minAge) {
         throw new AssertionError("a Leader lock has no roster");
     }
 

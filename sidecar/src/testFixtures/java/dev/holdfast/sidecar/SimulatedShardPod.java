@@ -136,8 +136,8 @@ final class SimulatedShardPod implements WorkerHost {
     }
 
     @Override
-    public boolean hasHealthyMember() {
-        return shards.hasHealthyMember();
+    public boolean hasHealthyMember(Duration minAge) {
+        return shards.hasHealthyMember(minAge);
     }
 
     @Override

@@ -1,5 +1,6 @@
 package dev.holdfast.redlock.election;
 
+import static java.util.concurrent.TimeUnit.MICROSECONDS;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import dev.holdfast.redlock.Environment;
@@ -157,8 +158,10 @@ final class ShardKeeper {
         return others.stream().anyMatch(other -> !thatTakes || other.stance() == Stance.TAKES);
     }
 
-    synchronized boolean hasHealthyMember() {
-        return others.stream().anyMatch(other -> other.stance() == Stance.TAKES && !other.isFailing());
+    synchronized boolean hasHealthyMember(Duration minAge) {
+        long joinedBy = environment.wallMicros() - MICROSECONDS.convert(minAge);
+        return others.stream()
+                .anyMatch(other -> other.stance() == Stance.TAKES && !other.isFailing() && other.since() <= joinedBy);
     }
 
     /** The next write of the roster has the change. */

@@ -173,9 +173,13 @@ public final class Shards implements AutoCloseable {
         return keeper.hasOtherMember(thatTakes);
     }
 
-    /** Whether the roster has shown another process that wants more shards and is not {@linkplain #reportFailing failing}. */
-    public boolean hasHealthyMember() {
-        return keeper.hasHealthyMember();
+    /**
+     * Whether the roster has shown another process that wants more shards and is not {@linkplain #reportFailing failing}.
+     *
+     * @param minAge only a process that has joined at least this long ago counts, by the wall clocks of both
+     */
+    public boolean hasHealthyMember(Duration minAge) {
+        return keeper.hasHealthyMember(minAge);
     }
 
     /** Tells the other processes whether the work of this one fails. It does not change who gets which shard. */

@@ -305,8 +305,8 @@ final class LockWorkers implements WorkerHost {
     }
 
     @Override
-    public boolean hasHealthyMember() {
-        return shards.orElseThrow().hasHealthyMember();
+    public boolean hasHealthyMember(Duration minAge) {
+        return shards.orElseThrow().hasHealthyMember(minAge);
     }
 
     @Override

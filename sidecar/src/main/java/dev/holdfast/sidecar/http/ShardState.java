@@ -185,7 +185,7 @@ final class ShardState {
 
     private String whyNone() {
         if (!workers.state().takesShards()) {
-            return "this pod leaves the shards to other pods for a while, because its work crashes or fails again and again";
+            return "this pod leaves the shards to other pods for a while, because its work crashes or fails again and again, or still runs on a shard that has moved";
         }
         if (workers.state().standsDown()) {
             return "this pod has had workers, and none took its shards, so it has given them back; it joins again when a"

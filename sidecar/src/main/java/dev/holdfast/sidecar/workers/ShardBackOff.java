@@ -20,6 +20,9 @@ final class ShardBackOff {
     /** Within this time, the worker of another pod that had failed earlier polls, and takes shards again. */
     private static final long OTHERS_TRY = Duration.ofSeconds(5).toNanos();
 
+    /** A pod that has joined less than this time before a failure may have missed the outage, so it says nothing about it. */
+    private static final long TIME_TO_FAIL = Duration.ofSeconds(10).toNanos();
+
     /** The longest time for which a client delays the work of a shard that keeps failing. */
     private static final long MAX_CLIENT_BACKOFF = Duration.ofSeconds(30).toNanos();
 
@@ -130,7 +133,9 @@ final class ShardBackOff {
         if (repeated.isEmpty()) {
             return true;
         }
-        boolean isOutage = now < failingUntil && !host.hasHealthyMember();
+        long lastFailure = failingUntil - SHORTEST;
+        boolean isOutage =
+                now < failingUntil && !host.hasHealthyMember(Duration.ofNanos(now - lastFailure + TIME_TO_FAIL));
         return (isOutage && repeated.stream().allMatch(failure -> now >= failure.retryAt()))
                 || !host.hasOtherMember(repeated.stream().allMatch(failure -> now - failure.at >= OTHERS_TRY));
     }

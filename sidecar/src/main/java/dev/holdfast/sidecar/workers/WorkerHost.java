@@ -28,8 +28,12 @@ public interface WorkerHost {
     /** For shards: whether another pod is in the roster, and perhaps also wants more shards. */
     boolean hasOtherMember(boolean thatTakes);
 
-    /** For shards: whether another pod wants more shards, and does not {@linkplain #reportFailing report that it is failing}. */
-    boolean hasHealthyMember();
+    /**
+     * For shards: whether another pod wants more shards, and does not {@linkplain #reportFailing report that it is failing}.
+     *
+     * @param minAge only a pod that has joined at least this long ago counts
+     */
+    boolean hasHealthyMember(Duration minAge);
 
     /** For shards: tells the other pods whether the work of most of this pod's shards has recently failed. */
     void reportFailing(boolean isFailing);

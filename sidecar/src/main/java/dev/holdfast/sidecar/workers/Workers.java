@@ -93,6 +93,9 @@ public class Workers {
         boolean wantsMore;
         boolean hasLeft;
 
+        /** Since when its polls name a term that this pod no longer has. */
+        long overrunsSince = NEVER;
+
         Worker(long number) {
             this.number = number;
         }
@@ -144,6 +147,11 @@ public class Workers {
         Worker worker = worker(poll.worker());
         setWantsMore(poll.worker(), poll.wantsMore());
         worker.hasLeft &= !poll.wantsMore();
+        boolean overruns = assignments.values().stream()
+                        .filter(each -> isNamed(each, poll))
+                        .count()
+                < poll.tokens().size();
+        worker.overrunsSince = overruns ? Math.min(worker.overrunsSince, host.now()) : NEVER;
         long pollAfter = pollPeriod();
         Map<ActiveTerm, Duration> validity = new HashMap<>();
         for (Assignment each : assignments.values()) {
@@ -268,9 +276,13 @@ public class Workers {
                 && assignments.keySet().stream().allMatch(term -> term.worker().isEmpty());
     }
 
-    /** False while this pod leaves further shards to others, because its work crashes or fails. */
+    /**
+     * False while this pod leaves further shards to others, because its work crashes, fails or hangs. A client starts no round
+     * beside an old one of the same shard, so a shard that came back to a round that hangs would get no work.
+     */
     public boolean takesShards() {
-        return backOff.takesShards();
+        boolean hangs = isAnyPresent(worker -> host.now() - GRACE > worker.overrunsSince);
+        return backOff.takesShards() && !(hangs && host.hasOtherMember(true));
     }
 
     /** Call it before {@link #resign}. A worker that gives up a shard unasked, and wants others, has failed at it. */

@@ -112,7 +112,7 @@ final class ModelLock implements WorkerHost {
     }
 
     @Override
-    public boolean hasHealthyMember() {
+    public boolean hasHealthyMember(Duration minAge) {
         return hasOtherMember(true);
     }
 
