@@ -110,21 +110,44 @@ class ShardWorkSimulationTest {
         });
     }
 
+    /** Lets all rounds of the first pod hang, and starts two more pods. Returns the shards that leave the first pod. */
+    private static List<Integer> escapeFromHungRounds(ShardWorkSimulation run) {
+        Set<Integer> hung = new HashSet<>();
+        run.hangs = (pod, shard) -> pod.equals(BROKEN) && hung.add(shard);
+        run.nodes.pass(ofSeconds(2));
+        run.hangs = (_, _) -> false;
+        run.start(2);
+        run.nodes.pass(ofMinutes(1));
+        List<Integer> escaped =
+                run.arrivals.stream().map(Arrival::shard).filter(hung::contains).toList();
+        assertThat(escaped).hasSize(2);
+        run.arrivals.clear();
+        return escaped;
+    }
+
     @Test
     void shardDoesNotReturnToThePodInWhichItsRoundStillHangs() {
         inEachSchedule(2, run -> {
-            run.hangs = (pod, _) -> pod.equals(BROKEN);
-            run.nodes.pass(ofSeconds(2));
-            run.hangs = (_, _) -> false;
-            run.start(2);
-            run.nodes.pass(ofMinutes(1));
-            List<Integer> escaped = run.arrivals.stream().map(Arrival::shard).toList();
-            assertThat(escaped).hasSize(4);
+            List<Integer> escaped = escapeFromHungRounds(run);
 
             List.copyOf(run.clients.subList(2, 4)).forEach(run::kill);
+            run.nodes.pass(ofSeconds(15));
+
+            assertThat(run.arrivals).extracting(Arrival::shard).containsAll(escaped);
+        });
+    }
+
+    @Test
+    void shardThatHadToReturnToAHungRoundLeavesWhenAnotherPodTakesShards() {
+        inEachSchedule(2, run -> {
+            List<Integer> escaped = escapeFromHungRounds(run);
+            List.copyOf(run.clients.subList(1, 4)).forEach(run::kill);
             run.nodes.pass(ofSeconds(30));
 
-            assertThat(run.clients.getLast().owned()).isEqualTo(2 + escaped.size());
+            run.start(1);
+            run.nodes.pass(ofSeconds(20));
+
+            assertThat(run.arrivals).extracting(Arrival::shard).containsAll(escaped);
         });
     }
 

@@ -47,6 +47,7 @@ final class ShardWorkSimulation {
     private final Map<Integer, SimulatedShardClient> succeededIn = new HashMap<>();
 
     private LockConfig config;
+    private int started;
 
     record Arrival(String pod, int shard) {}
 
@@ -81,7 +82,7 @@ final class ShardWorkSimulation {
     /** Starts pods with the names {@code pod-0}, {@code pod-1} and so on. */
     void start(int pods) {
         for (int i = 0; i < pods; i++) {
-            SimulatedShardPod pod = new SimulatedShardPod(nodes, "pod-" + clients.size(), LOCK, config.shards());
+            SimulatedShardPod pod = new SimulatedShardPod(nodes, "pod-" + started++, LOCK, config.shards());
             pod.served.change(config, config);
             clients.add(new SimulatedShardClient(this, pod));
             passUpTo(Duration.ofSeconds(2));

@@ -199,12 +199,28 @@ public class Workers {
         return switch (it.phase) {
             case VACANT -> takes;
             case UNKNOWN -> isNamed(it, poll);
-            case ASSIGNED -> isOwn || replacesCrashed;
+            case ASSIGNED -> isOwn ? !isBlockedByOldRound(it, poll) : replacesCrashed;
             case SILENT -> kind == Kind.WHEN_HELD && isOwn;
             case EXPIRED ->
                 replacesCrashed || (kind == Kind.WHEN_HELD && (isOwn || (takes && untilDelayIsOver(it) <= 0)));
             case ENDED -> false;
         };
+    }
+
+    /**
+     * Whether a worker whose old round hangs has not begun work on this shard, and another pod would take it. The shard may have
+     * come while no other pod took any. Without further validity, it then moves like that of a silent worker.
+     */
+    private boolean isBlockedByOldRound(Assignment it, Poll poll) {
+        return kind == Kind.SHARDS
+                && hangs(worker(poll.worker()))
+                && !isNamed(it, poll)
+                && host.now() - it.assignedAt > GRACE
+                && host.hasOtherMember(true);
+    }
+
+    private boolean hangs(Worker worker) {
+        return host.now() - GRACE > worker.overrunsSince;
     }
 
     long untilDelayIsOver(Assignment it) {
@@ -281,8 +297,7 @@ public class Workers {
      * beside an old one of the same shard, so a shard that came back to a round that hangs would get no work.
      */
     public boolean takesShards() {
-        boolean hangs = isAnyPresent(worker -> host.now() - GRACE > worker.overrunsSince);
-        return backOff.takesShards() && !(hangs && host.hasOtherMember(true));
+        return backOff.takesShards() && !(isAnyPresent(this::hangs) && host.hasOtherMember(true));
     }
 
     /** Call it before {@link #resign}. A worker that gives up a shard unasked, and wants others, has failed at it. */
