@@ -133,6 +133,7 @@ class ShardWorkSimulationTest {
             List.copyOf(run.clients.subList(2, 4)).forEach(run::kill);
             run.nodes.pass(ofSeconds(15));
 
+            assertThat(run.arrivals).extracting(Arrival::pod).doesNotContain(BROKEN);
             assertThat(run.arrivals).extracting(Arrival::shard).containsAll(escaped);
         });
     }
