@@ -65,6 +65,21 @@ func TestHandOverChoosesAsTheOperatorDoes(t *testing.T) {
 	newMock(t, ranked).on("list nodes*", cordoned("node-b")).on("list pods*", items(pods[0], pods[1], starting)).expectChoice("pay-b")
 }
 
+func TestHandOverToAnUnreadyPodSaysWhetherTheLockStays(t *testing.T) {
+	lock, pods := example(t, healthy)
+	// The first pod is pay-c.
+	pods[0] = edited(pods[0], `"status":"True","type":"ContainersReady"`, `"status":"False","type":"ContainersReady"`)
+	withSpec := func(fields string) *mock {
+		return newMock(t, healthy).on("patch*", object{}).on("list pods*", items(pods...), moved(pods, "pay-c")).
+			on("list distributedlocks*", items(edited(lock, `"spec":{`, `"spec":{`+fields))).
+			on("get distributedlocks shop/pay", edited(lock, "pay-a", "pay-c"))
+	}
+	withSpec(`"exposure":{"service":{}},`).expectParts("hand-over pay pay-c", 0,
+		"!! The containers of pay-c are not ready. Unless they become ready, the operator moves the lock on, to a pod such as pay-b.")
+	withSpec(`"exposure":{"service":{}},"keepIdleHolder":true,`).expectParts("hand-over pay pay-c", 0,
+		"!! The containers of pay-c are not ready, so the operator would not choose it.")
+}
+
 func TestHandOverWarnsIfTheOperatorWillUndoIt(t *testing.T) {
 	const (
 		asks  = "\npay-a hands pay over to pay-c. The holder keeps the lock until the validity that its application was given ends.\n"

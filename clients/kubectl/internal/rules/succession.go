@@ -66,16 +66,20 @@ func (s Succession) isOutdated(pod cluster.Pod) bool {
 // Cause is why the operator moves a lock.
 type Cause string
 
-// The causes, the most urgent first.
+// The constants of the operator's HandoverCause.
 const (
+	Unready    Cause = "UNREADY"
 	Cordon     Cause = "CORDON"
 	Rollout    Cause = "ROLLOUT"
 	Preference Cause = "PREFERENCE"
 )
 
+// Causes lists all causes, the most urgent first.
+var Causes = []Cause{Unready, Cordon, Rollout, Preference}
+
 // NextMove says to which standby the operator will move the lock from a holder, and why. The cause is empty if the lock stays.
 func (s Succession) NextMove(holder cluster.Pod, standbys []cluster.Pod) (cluster.Pod, Cause) {
-	for _, cause := range []Cause{Cordon, Rollout, Preference} {
+	for _, cause := range Causes {
 		better := slices.DeleteFunc(slices.Clone(standbys), func(pod cluster.Pod) bool { return !s.IsFit(pod) || !s.isBetter(pod, holder, cause) })
 		if len(better) > 0 && (cause == Rollout || !RunsOnAfterLoss(holder) && !FailsJobAfterLoss(holder)) {
 			return slices.MinFunc(better, s.Compare), cause
@@ -86,13 +90,23 @@ func (s Succession) NextMove(holder cluster.Pod, standbys []cluster.Pod) (cluste
 
 func (s Succession) isBetter(pod, holder cluster.Pod, cause Cause) bool {
 	switch cause {
+	case Unready:
+		return s.Lock.IsExposed() && !s.Lock.Spec.KeepIdleHolder && holder.Condition("ContainersReady").Status == cluster.False &&
+			!s.runsOnlyAsHolder(holder) && !s.runsOnlyAsHolder(pod)
 	case Cordon:
 		return s.isCordoned(holder) && !s.isCordoned(pod)
 	case Rollout:
 		return (s.Lock.IsExposed() || pod.IsSupervised(s.Lock.Metadata.Name)) && s.isOutdated(holder) && !s.isOutdated(pod) &&
 			pod.Workload() == holder.Workload() && (s.isCordoned(holder) || !s.isCordoned(pod))
+	case Preference:
+		return Rank(s.Lock, pod) < Rank(s.Lock, holder) && !s.isOutdated(pod) && !s.isCordoned(pod)
 	}
-	return Rank(s.Lock, pod) < Rank(s.Lock, holder) && !s.isOutdated(pod) && !s.isCordoned(pod)
+	return false
+}
+
+// runsOnlyAsHolder reports whether the pod's program starts only with a term, so that its readiness as a standby says nothing.
+func (s Succession) runsOnlyAsHolder(pod cluster.Pod) bool {
+	return pod.StartsWhenHeld() || pod.IsSupervised(s.Lock.Metadata.Name)
 }
 
 // RunsOnAfterLoss reports whether the pod's application would go on working without the lock.

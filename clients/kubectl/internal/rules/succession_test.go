@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -26,6 +27,7 @@ func TestSuccessionFollowsTheTable(t *testing.T) {
 	if err := json.Unmarshal(read(t, "../../testdata/succession.json"), &table); err != nil || len(table.Cases) == 0 {
 		t.Fatal("no cases", err)
 	}
+	untested := slices.Clone(Causes)
 	for _, each := range table.Cases {
 		each.Metadata.Name = "pay"
 		s := Succession{Lock: each.Lock}
@@ -51,7 +53,20 @@ func TestSuccessionFollowsTheTable(t *testing.T) {
 		assertSame(t, each.Name, successors, each.Successors)
 		assertSame(t, each.Name, strings.TrimSpace(next.Metadata.Name+" "+string(cause)), each.Move)
 		assertSame(t, each.Name, RunsOnAfterLoss(holder) || FailsJobAfterLoss(holder), each.Harmful)
+		untested = slices.DeleteFunc(untested, func(other Cause) bool { return other == cause })
 	}
+	if len(untested) > 0 {
+		t.Errorf("no case in testdata/succession.json moves the lock for %v; add one, with a rule and a warning for hand-over", untested)
+	}
+}
+
+func TestThePluginKnowsTheOperatorsCausesInTheirOrder(t *testing.T) {
+	source := read(t, "../../../../operator/src/main/java/dev/holdfast/operator/lock/handover/HandoverCause.java")
+	var declared []Cause
+	for _, constant := range regexp.MustCompile(`(?m)^    ([A-Z][A-Z0-9_]*)[(,;]`).FindAllSubmatch(source, -1) {
+		declared = append(declared, Cause(constant[1]))
+	}
+	assertSame(t, "Causes must list the constants of HandoverCause", Causes, declared)
 }
 
 func TestNoSuccessorIsFailingOrWouldYield(t *testing.T) {

@@ -43,6 +43,9 @@ func warning(order rules.Succession, next cluster.Pod, standbys []cluster.Pod) s
 	switch better, cause := order.NextMove(next, standbys); {
 	case order.WouldYield(next):
 		return name + " is idle: its application has never asked for the lock, so it hands over to a pod that waits."
+	case cause == rules.Unready:
+		return fmt.Sprintf("The containers of %s are not ready. Unless they become ready, the operator moves the lock on, to a pod such as %s.",
+			name, better.Metadata.Name)
 	case cause == rules.Cordon:
 		return fmt.Sprintf("%s runs on %s, and the operator hands locks over from a cordoned Kubernetes node.", name, next.Spec.NodeName)
 	case cause == rules.Rollout:

@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /** The cases that also test the plugin, which must choose as the operator does. */
@@ -36,15 +37,24 @@ class SuccessionTableTest {
     }
 
     @ParameterizedTest
+    @EnumSource(HandoverCause.class)
+    void eachCauseHasACase(HandoverCause cause) throws IOException {
+        assertThat(cases())
+                .extracting(Case::move)
+                .as("add a case for %s to succession.json, and the rule to the plugin's succession.go", cause)
+                .anyMatch(move -> move.endsWith(" " + cause));
+    }
+
+    @ParameterizedTest
     @MethodSource("cases")
     void theOperatorFollowsTheTable(Case given) {
         String spec = given.spec().toString();
         ContestedLock lock = new ContestedLock(spec.substring(1, spec.length() - 1));
-        given.pods().forEach((pod, traits) -> {
-            lock.add(pod, "c", traits.contains("new") ? 2 : 1);
-            traits.forEach(trait -> apply(lock, pod, trait));
-        });
-        lock.acquire("holder").skip(Duration.ofHours(1));
+        given.pods().forEach((pod, traits) -> lock.add(pod, "c", traits.contains("new") ? 2 : 1));
+        // Acquiring replaces the holder's report, so the traits come afterwards.
+        lock.acquire("holder");
+        given.pods().forEach((pod, traits) -> traits.forEach(trait -> apply(lock, pod, trait)));
+        lock.skip(Duration.ofHours(1));
 
         assertThat(String.join("", lock.due()).replace("holder>", "")).isEqualTo(given.move());
 
@@ -72,8 +82,7 @@ class SuccessionTableTest {
             case "deleted" -> metadata.setDeletionTimestamp("2026-01-01T00:00:30Z");
             case "whenHeld" -> lock.annotate(pod, PodContract.START_ANNOTATION, "WhenHeld");
             case "stop" -> lock.annotate(pod, PodContract.ON_LOST_ANNOTATION, PodContract.STOP_ON_LOSS);
-            case "supervised" ->
-                lock.pod(pod).getStatus().getConditions().getLast().setMessage("with holdfast-run, follows");
+            case "supervised" -> lock.says(pod, Flag.SUPERVISED);
             case "noWorker" ->
                 lock.pod(pod).getStatus().getConditions().getLast().setMessage("without a worker, follows");
             case "failing" -> lock.says(pod, Flag.FAILING);
