@@ -55,6 +55,7 @@ error: the term of pay-a is over, but no pod reports that it has acquired pay. `
 
 func TestStatusDoesNotSayNobodyWhilePodsCannotReport(t *testing.T) {
 	newMock(t, contradicted).expectParts("status dlock/pay -n shop", 0, "pay: no pod reports that it holds it")
+	newMock(t, contradicted).expect("history pay", 0, "\npay: no pod has reported that it holds it; see kubectl holdfast status shop/pay\n")
 }
 
 func TestHandOverOfOneSlot(t *testing.T) {

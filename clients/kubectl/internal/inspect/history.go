@@ -59,7 +59,11 @@ func (c *history) run(_ context.Context, typed string) error {
 	}
 	s.Warn(out)
 	if len(turns) == 0 && lock.Status.Transitions == 0 {
-		text.Linef(out, "%s: no pod has held it yet", lock.Metadata.Name)
+		if isHolderUnknown(lock) {
+			text.Linef(out, "%s: no pod has reported that it holds it; see kubectl holdfast status %v", lock.Metadata.Name, lock)
+		} else {
+			text.Linef(out, "%s: no pod has held it yet", lock.Metadata.Name)
+		}
 		return nil
 	}
 	if c.shard != nil {

@@ -145,7 +145,8 @@ func (j judged) reported() Verdict {
 	cause, text := report.Cause()
 	switch {
 	case j.lock.Contradicts(j.pod.Metadata.Name):
-		return cannot("Redis contradicts its last report; restart the pod", j.kubectl("delete pod "+j.pod.Metadata.Name))
+		// The lock's Service may lead to this pod, so deleting it could end the traffic.
+		return cannot("Redis contradicts its last report, and it may hold the lock; check whether it reaches the API server before you restart it", logs)
 	case report.Type == "" && j.now.Sub(j.pod.SidecarStatus().State.Running.StartedAt) < timeToReport:
 		return Verdict{State: Starts, Why: "its sidecar has not reported yet"}
 	case report.Type == "":

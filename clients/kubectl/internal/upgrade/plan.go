@@ -195,6 +195,8 @@ func (r planner) decideForRunning(m *member, members []*member, locks []cluster.
 			if obstacle != "" {
 				risk(lostKeys, fmt.Sprintf("it loses any keys of %s, because %s", name, obstacle))
 			}
+		case lock.Contradicts(m.Metadata.Name):
+			return skipped(m, fmt.Sprintf("it may hold %s, because Redis contradicts its last report; see kubectl holdfast status %v", name, lock))
 		case m.Report(name).Status == "":
 			return skipped(m, "its sidecar has not said whether it holds "+name+"; run this again, or read the sidecar's log")
 		case lock.IsShards() && m.Report(name).Status == cluster.True:
@@ -278,7 +280,8 @@ func (r planner) successorOf(holder *member, lock cluster.Lock, members []*membe
 	able := slices.DeleteFunc(slices.Clone(members), func(m *member) bool {
 		// For these causes, the operator would return the lock at once.
 		_, cause := order.NextMove(m.Pod, []cluster.Pod{holder.Pod})
-		return !m.campaigns[lock.Metadata.Name] || !order.IsFit(m.Pod) || m.StartsWhenHeld() || cause == rules.Cordon || cause == rules.Rollout
+		return !m.campaigns[lock.Metadata.Name] || lock.Contradicts(m.Metadata.Name) || !order.IsFit(m.Pod) || m.StartsWhenHeld() ||
+			cause == rules.Cordon || cause == rules.Rollout
 	})
 	if len(able) == 0 || holder.StartsWhenHeld() {
 		return nil

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -38,6 +39,24 @@ func TestWithoutWhenHeldOnlyTheNamesOfGVisorCount(t *testing.T) {
 		if got := mayRunInGVisor(pod("a-1", "plain", runtimeClass(name))); got != want {
 			t.Errorf("%s: got %v", name, got)
 		}
+	}
+}
+
+func TestAPodThatRedisContradictsIsNeitherRestartedNorASuccessor(t *testing.T) {
+	var lock cluster.Lock
+	lock.Metadata = cluster.Metadata{Namespace: "shop", Name: "pay"}
+	lock.Spec.Holders, lock.Spec.LeaseDuration, lock.Spec.Exposure.Service = 2, "10s", &cluster.Service{}
+	lock.Status.Conditions = []cluster.Condition{{Type: "Degraded", Status: cluster.True, Reason: cluster.PodNotReporting}}
+	lock.Status.DegradedPods = []string{"a-2"}
+
+	got := planned(planner{}, pods{pod("a-1", "pay", holds("pay")), pod("a-2", "pay")}, []cluster.Lock{lock})
+
+	want := []string{
+		"SKIP a-2: it may hold pay, because Redis contradicts its last report; see kubectl holdfast status shop/pay",
+		"a-1: restart its sidecar; it keeps pay; no Service reaches this holder of pay for some seconds",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
