@@ -266,8 +266,9 @@ final class LeaderElection implements AutoCloseable {
         Future<?> election = CompletableFuture.completedFuture(null);
         wasEtcdRestored = false;
         try (Reconciliation started = loops.apply(client);
-                StandIn standIn = new StandIn(this::readLease, identity, started::newSweep, started::hasCurrentCaches);
+                StandIn standIn = new StandIn(this::readLease, identity, started::newSweep, started::canRoute);
                 Poller standby = new Poller("standby-watch", STANDBY_POLL, () -> {
+                    started.watches.logStale();
                     if (!won.get()) {
                         started.standBy(standIn.mayLeaderBeLost());
                     } else if (leading && isolation.shouldResign(started.isIsolatedFromRedis(), System.nanoTime())) {
@@ -294,7 +295,7 @@ final class LeaderElection implements AutoCloseable {
                     log.atInfo().addKeyValue("identity", identity).log("this replica reconciles");
                 }
                 if (leading) {
-                    if (!started.hasCurrentCaches() && !awaitCaches(started, lost)) {
+                    if (!started.canRoute() && !awaitCaches(started, lost)) {
                         return false;
                     }
                     started.guardRollbacks();
@@ -327,7 +328,7 @@ final class LeaderElection implements AutoCloseable {
         long began = System.nanoTime();
         started.watches.ping();
         while (!lost.get() && !closed && !wasEtcdRestored) {
-            if (started.watches.areCurrentAt(began)) {
+            if (started.watches.haveCaughtUpWith(began)) {
                 return true;
             }
             if (System.nanoTime() - began > VACANT.toNanos()) {

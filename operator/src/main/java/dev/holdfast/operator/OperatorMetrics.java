@@ -53,7 +53,7 @@ final class OperatorMetrics {
     void showLoops(Supplier<@Nullable Reconciliation> newest) {
         count(
                 "holdfast.operator.caches.current",
-                "1 if the caches of this replica are at most six seconds behind the API server",
+                "1 if all watches of this replica have responded within the last six seconds",
                 newest,
                 loops -> loops.hasCurrentCaches() ? 1 : 0);
         count(

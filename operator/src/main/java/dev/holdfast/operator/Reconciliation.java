@@ -55,7 +55,7 @@ final class Reconciliation implements AutoCloseable {
     private static final Duration LAST_WORDS = Duration.ofSeconds(4);
     private static final Duration CACHE_POLL = Duration.ofMillis(100);
 
-    final ReconcileThreads threads = new ReconcileThreads(AT_A_TIME, this::awaitCurrentCaches);
+    final ReconcileThreads threads = new ReconcileThreads(AT_A_TIME, this::awaitRouting);
     final Watches watches = new Watches(System::nanoTime);
     final NamespaceNodeSets namespaces;
     final LockReconciler lockReconciler;
@@ -116,12 +116,13 @@ final class Reconciliation implements AutoCloseable {
                 sharedSets,
                 sources -> new TenantDirectory(sources, patient, namespaces, wallClock, settings),
                 wallClock,
+                watches::areCurrent,
                 settings);
         this.lockReconciler = new LockReconciler(
                 client,
                 wallClock,
                 System::nanoTime,
-                watches::outages,
+                watches,
                 settings,
                 namespaces::provide,
                 namespaces::cover,
@@ -221,14 +222,19 @@ final class Reconciliation implements AutoCloseable {
         areCachesFilled = true;
     }
 
-    /** While this is false, the replica must neither act on its caches nor judge pods by them. */
+    /** While this is false, the replica at most routes, and does not judge pods by its caches. */
     boolean hasCurrentCaches() {
-        return areCachesFilled && !isClosed.get() && watches.areCurrent();
+        return canRoute() && watches.areCurrent();
     }
 
-    private boolean awaitCurrentCaches() {
+    /** While this is false, the replica changes nothing. */
+    boolean canRoute() {
+        return areCachesFilled && !isClosed.get() && watches.canRoute();
+    }
+
+    private boolean awaitRouting() {
         try {
-            while (!isClosed.get() && !hasCurrentCaches()) {
+            while (!isClosed.get() && !canRoute()) {
                 Thread.sleep(CACHE_POLL);
             }
             return !isClosed.get();

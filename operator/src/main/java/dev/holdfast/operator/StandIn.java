@@ -27,7 +27,7 @@ final class StandIn implements AutoCloseable {
     private final Supplier<@Nullable Lease> lease;
     private final LeaderPulse pulse;
     private final Supplier<HolderSweep> sweeps;
-    private final BooleanSupplier hasCurrentCaches;
+    private final BooleanSupplier canRoute;
     private final Thread thread = Thread.ofVirtual().name("stand-in").unstarted(this::run);
     private volatile boolean closed;
     private volatile boolean mayLeaderBeLost = true;
@@ -40,15 +40,11 @@ final class StandIn implements AutoCloseable {
      * @param lease reads the operator's Lease from the API server
      * @param sweeps creates a sweep over filled caches
      */
-    StandIn(
-            Supplier<@Nullable Lease> lease,
-            String identity,
-            Supplier<HolderSweep> sweeps,
-            BooleanSupplier hasCurrentCaches) {
+    StandIn(Supplier<@Nullable Lease> lease, String identity, Supplier<HolderSweep> sweeps, BooleanSupplier canRoute) {
         this.lease = lease;
         this.pulse = new LeaderPulse(identity);
         this.sweeps = sweeps;
-        this.hasCurrentCaches = hasCurrentCaches;
+        this.canRoute = canRoute;
     }
 
     /** Works until {@link #close}, or until this replica's own loops have taken over. */
@@ -99,7 +95,7 @@ final class StandIn implements AutoCloseable {
         long began = System.nanoTime();
         while (!closed && System.nanoTime() - began < time.toNanos()) {
             // An API server that fails must not get the same requests ten times a second.
-            boolean hasFailed = hasCurrentCaches.getAsBoolean() && !running.showChanges();
+            boolean hasFailed = canRoute.getAsBoolean() && !running.showChanges();
             Thread.sleep(hasFailed ? READ : SWEEP);
         }
     }

@@ -1,5 +1,6 @@
 package dev.holdfast.operator.lock;
 
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec.Mode;
 import dev.holdfast.crds.RedisNodeSet;
@@ -14,6 +15,7 @@ import io.javaoperatorsdk.operator.processing.event.source.inbound.SimpleInbound
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -26,8 +28,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks the pods' claims against Redis, because a sidecar that cannot patch its pod leaves its last report there. It only withdraws.
- * The nodes also name holders that have crashed, so no traffic follows them. Thread-safe.
+ * Checks the pods' claims against Redis, because a sidecar that cannot patch its pod leaves its last report there. Thread-safe.
  *
  * <p>Each node set is read on a thread of its own, and all its locks that are due share the reading. A reconciliation never waits for
  * that. {@link ClaimWatch} has the rules. The pod's condition and the lock's history record a withdrawal for later leaders.
@@ -77,14 +78,15 @@ final class ClaimCheck extends SimpleInboundEventSource<DistributedLock> {
      */
     LockHolders check(DistributedLock lock, Optional<UsedNodes> used, LockHolders pods, int slots) {
         ResourceID id = ResourceID.fromResource(lock);
-        LockHolders rest = withoutRecorded(lock, pods);
+        LockHolders rest = asRecorded(lock, pods);
         if (used.isEmpty() || pods.living().isEmpty() || lock.getSpec().mode() == Mode.Mutex) {
             watches.remove(id);
-            return rest;
+            return rest.contradictedBy(_ -> false, Set.of(), Set.of());
         }
         ClaimWatch watch = watches.get(id);
         if (watch == null || !watch.nodes.equals(used.get())) {
-            watch = new ClaimWatch(used.get(), DegradedCondition.namedAsNotReporting(lock));
+            watch = new ClaimWatch(
+                    used.get(), DegradedCondition.namedAsNotReporting(lock), rest.renewing(), nanoClock.getAsLong());
         }
         LockHolders checked = watch.compare(rest, lock.getSpec().leaseDuration(), slots);
         watches.put(id, watch);
@@ -92,15 +94,26 @@ final class ClaimCheck extends SimpleInboundEventSource<DistributedLock> {
         return checked;
     }
 
-    /** The pods without the claims that the lock's history records as contradicted. Such a token is never valid again. */
-    static LockHolders withoutRecorded(DistributedLock lock, LockHolders pods) {
-        return pods.contradictedBy(hold -> TurnEnds.wasContradicted(lock, hold), Set.of());
+    /**
+     * The pods with what the operator's leader has recorded of its checks. A token that the lock's history shows as contradicted is
+     * never valid again. A pod that has the holder's label, although it does not report, was routed to because of Redis.
+     */
+    static LockHolders asRecorded(DistributedLock lock, LockHolders pods) {
+        Set<String> routed = new HashSet<>(DegradedCondition.namedAsNotReporting(lock));
+        routed.removeIf(name -> pods.pod(name)
+                .filter(pod -> pod.getMetadata().getLabels().containsKey(PodContract.holderLabel(pods.lock())))
+                .filter(pod -> LockHolders.tokens(pods.lock(), pod).isEmpty())
+                .isEmpty());
+        return pods.contradictedBy(hold -> TurnEnds.wasContradicted(lock, hold), routed, routed);
     }
 
     private void startReadings() {
         long now = nanoClock.getAsLong();
         Map<ResourceID, List<ResourceID>> dueBySet = new HashMap<>();
         watches.forEach((lock, watch) -> {
+            if (watch.expireRenewals(now) && isRunning()) {
+                propagateEvent(lock);
+            }
             if (watch.isDue(now)) {
                 dueBySet.computeIfAbsent(watch.nodes.set(), _ -> new ArrayList<>())
                         .add(lock);

@@ -32,8 +32,11 @@ final class ClaimWatch {
     /** A sidecar that lacks CPU waits for two seconds between its reports. */
     private static final Duration LEAST_GRACE = Duration.ofMillis(2500);
 
-    /** The first report of a new sidecar needs a TLS connection and a RoleBinding. No traffic goes astray meanwhile. */
+    /** The first report of a new sidecar needs a TLS connection and a RoleBinding. The pod gets no traffic meanwhile. */
     private static final Duration LEAST_GRACE_FOR_SILENCE = Duration.ofSeconds(10);
+
+    /** A reading takes five seconds if one Redis node does not respond, and a route must not end between two readings. */
+    private static final Duration MIN_RENEWAL_LIFETIME = Duration.ofSeconds(6);
 
     final UsedNodes nodes;
 
@@ -51,6 +54,9 @@ final class ClaimWatch {
     private final Map<String, Silence> suspected = new HashMap<>();
 
     private final Set<String> silent = new HashSet<>();
+
+    /** When a reading has last shown that such a pod has renewed its lease. The nodes also name a holder that has crashed. */
+    private final Map<String, Long> renewedAt = new HashMap<>();
 
     private record Claimed(String pod, int slot, long token) {
         static Claimed of(Hold hold) {
@@ -72,10 +78,16 @@ final class ClaimWatch {
      */
     record Reports(Duration lease, int slots, Set<Claimed> claims, Map<String, Said> said) {}
 
-    /** @param silent the pods that the status names, so that a new leader of the operator goes on with the same status */
-    ClaimWatch(UsedNodes nodes, Set<String> silent) {
+    /**
+     * Continues the work of the operator's last leader.
+     *
+     * @param silent the pods that the status names, so that the status stays the same
+     * @param routed those of them that get traffic. They keep it for one lease, in which this replica can see a renewal
+     */
+    ClaimWatch(UsedNodes nodes, Set<String> silent, Set<String> routed, long now) {
         this.nodes = nodes;
         this.silent.addAll(silent);
+        routed.forEach(pod -> renewedAt.put(pod, now));
     }
 
     /**
@@ -99,13 +111,22 @@ final class ClaimWatch {
         Map<String, Said> before = reports.said;
         doubted.keySet().retainAll(claims);
         ended.retainAll(claims);
-        for (Set<String> names : List.of(suspected.keySet(), silent)) {
+        for (Set<String> names : List.of(suspected.keySet(), silent, renewedAt.keySet())) {
             names.removeIf(pod -> !said.containsKey(pod)
                     || (before.containsKey(pod) && !before.get(pod).equals(said.get(pod))));
         }
         int claimed = claims.stream().mapToInt(claim -> claim.slot + 1).max().orElse(0);
         reports = new Reports(lease, Math.max(slots, claimed), claims, Map.copyOf(said));
-        return pods.contradictedBy(hold -> ended.contains(Claimed.of(hold)), silent);
+        return pods.contradictedBy(hold -> ended.contains(Claimed.of(hold)), silent, renewing());
+    }
+
+    private Set<String> renewing() {
+        return silent.stream().filter(renewedAt::containsKey).collect(toUnmodifiableSet());
+    }
+
+    /** Forgets the renewals that are older than a lease. Returns whether {@link #compare} has another result now. */
+    synchronized boolean expireRenewals(long now) {
+        return renewedAt.values().removeIf(at -> now - at >= atLeast(MIN_RENEWAL_LIFETIME, reports.lease));
     }
 
     /** Such a pod leaves the Service at once, but keeps its lease until its application has stopped. */
@@ -158,20 +179,23 @@ final class ClaimWatch {
         }
 
         Map<String, Long> unreported = unreported(before, shown);
+        Set<String> renewed = renewing();
         suspected.keySet().retainAll(unreported.keySet());
+        renewedAt.keySet().retainAll(unreported.keySet());
         hasChanged |= silent.retainAll(unreported.keySet());
         // A holder renews three times in a lease.
         long due = now + atLeast(LEAST_GRACE_FOR_SILENCE, before.lease.dividedBy(2));
         for (var pod : unreported.entrySet()) {
-            Silence first = suspected.get(pod.getKey());
-            if (first == null || (first.due <= began && first.operations == pod.getValue())) {
-                // The nodes also name a holder that has crashed, but it renews nothing.
-                suspected.put(pod.getKey(), new Silence(due, pod.getValue()));
-            } else if (first.due <= began) {
+            Silence last = suspected.getOrDefault(pod.getKey(), new Silence(due, pod.getValue()));
+            suspected.put(pod.getKey(), new Silence(last.due, pod.getValue()));
+            if (last.operations != pod.getValue()) {
+                renewedAt.put(pod.getKey(), now);
+            }
+            if (last.due <= began && renewedAt.containsKey(pod.getKey())) {
                 hasChanged |= silent.add(pod.getKey());
             }
         }
-        return hasChanged;
+        return hasChanged || !renewed.equals(renewing());
     }
 
     /** The {@link Silence#operations} of each pod with a lease that it reported neither before the reading nor since. */

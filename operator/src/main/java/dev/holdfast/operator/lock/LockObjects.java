@@ -113,25 +113,31 @@ final class LockObjects {
     /** Corrects the pods that wrongly say that they hold. */
     void withdrawClaims(LockHolders holders, ApplyErrors errors) {
         holders.claims().forEach(pod -> errors.applyOrThrow("Pod", () -> patches.withdraw(holders.lock(), pod)));
+        holders.contradictedInFull()
+                .forEach(pod -> errors.applyOrThrow("Pod", () -> patches.withdrawContradicted(holders.lock(), pod)));
     }
 
-    /** Leads the Service to the holders, and labels them. */
-    void expose(DistributedLock lock, LockHolders holders, ApplyErrors errors, Context<DistributedLock> context) {
-        errors.applyOrThrow("EndpointSlice", () -> endpoints.apply(lock, endpoints(lock, holders, context), context));
-        List<Pod> leaders = holders.pods();
-        holders.all()
+    /** Leads the Service to some of the lock's pods, and labels them as holders. */
+    void expose(
+            DistributedLock lock,
+            LockHolders pods,
+            List<Pod> targets,
+            ApplyErrors errors,
+            Context<DistributedLock> context) {
+        errors.applyOrThrow("EndpointSlice", () -> endpoints.apply(lock, endpoints(lock, targets, context), context));
+        pods.all()
                 .forEach(pod ->
-                        errors.applyOrThrow("Pod", () -> patches.label(holders.lock(), pod, leaders.contains(pod))));
+                        errors.applyOrThrow("Pod", () -> patches.label(pods.lock(), pod, targets.contains(pod))));
     }
 
     /** Empty if the lock does not own the Service of that name. The holders would get traffic that is not for them. */
     private static List<EndpointSlice> endpoints(
-            DistributedLock lock, LockHolders holders, Context<DistributedLock> context) {
+            DistributedLock lock, List<Pod> holders, Context<DistributedLock> context) {
         LockResources wanted = new LockResources(lock);
         boolean hasService = wanted.services().stream()
                 .flatMap(service -> context.getSecondaryResourcesAsStream(Service.class)
                         .filter(found -> ResourceID.fromResource(found).equals(ResourceID.fromResource(service))))
                 .anyMatch(found -> found.hasOwnerReferenceFor(lock));
-        return hasService ? wanted.endpoints(holders.pods()) : List.of();
+        return hasService ? wanted.endpoints(holders) : List.of();
     }
 }

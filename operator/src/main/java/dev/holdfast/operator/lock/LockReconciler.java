@@ -9,6 +9,7 @@ import dev.holdfast.operator.api.ManagedResources;
 import dev.holdfast.operator.api.MatchingResources;
 import dev.holdfast.operator.api.SpecChanged;
 import dev.holdfast.operator.lock.handover.Handover;
+import dev.holdfast.operator.lock.pods.LiveReads;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.PodPatches;
 import dev.holdfast.operator.nodeset.LockNodes;
@@ -16,6 +17,7 @@ import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.OwnNodeSet;
 import dev.holdfast.operator.nodeset.clusters.SharedSets;
 import dev.holdfast.operator.nodeset.redis.NodeBars;
+import dev.holdfast.operator.watches.Watches;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.client.KubernetesClient;
@@ -30,6 +32,7 @@ import io.javaoperatorsdk.operator.processing.event.source.EventSource;
 import io.javaoperatorsdk.operator.processing.retry.GradualRetry;
 import java.time.Clock;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
@@ -54,13 +57,14 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     private final MatchingResources<DistributedLock> runWithoutLock =
             new MatchingResources<>(DegradedCondition::showsPodsWithoutLock);
     private final LockReconciliation.Tools tools;
+    private final Watches watches;
 
     /**
      * Reconciles all locks, on many threads.
      *
      * @param wallClock for times in a status
      * @param nanoClock monotonic, in nanoseconds
-     * @param cacheOutages rises whenever the caches have been stale
+     * @param watches knows which caches are current
      * @param nodeSets the settings of the node sets
      * @param clusterNodes returns a namespace's nodes on the cluster's Redis; may block
      * @param cover prepares a set on the cluster's Redis, by its uid, for the old and the new Secret of a lock; may block
@@ -72,13 +76,15 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
             KubernetesClient client,
             Clock wallClock,
             LongSupplier nanoClock,
-            LongSupplier cacheOutages,
+            Watches watches,
             NodeSetSettings nodeSets,
             Function<String, LockNodes> clusterNodes,
             BiConsumer<String, List<Secret>> cover,
             OwnNodeSet ownNodeSet,
             NodeBars bars,
             SharedSets sharedSets) {
+        this.watches = watches;
+        LiveReads reads = new LiveReads(client);
         EventRecorder events = new EventRecorder(client, wallClock);
         PodPatches patches = new PodPatches(client, wallClock);
         NodeSetChoice choice = new NodeSetChoice(
@@ -86,23 +92,22 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                 nodeSets,
                 clusterNodes,
                 sharedSets,
-                new NodeSetMigration(new LeaseExpiryWait(nanoClock, cacheOutages)));
+                new NodeSetMigration(new LeaseExpiryWait(nanoClock, watches::outages)));
         this.sources = new LockEventSources(client, wallClock, nanoClock, nodeSets, choice, sharedSets, bars);
         this.withoutWorker = new MatchingResources<>(sources::hasHolderWithoutWorker);
         this.tools = new LockReconciliation.Tools(
                 wallClock,
                 choice,
                 sharedSets,
-                new ShardMigration(new LeaseExpiryWait(nanoClock, cacheOutages)),
+                new ShardMigration(new LeaseExpiryWait(nanoClock, watches::outages)),
                 new Suspension(bars, patches, nanoClock),
                 bars,
                 nodeSets,
                 sources.claims,
-                patches,
                 sources.ended,
                 new LockObjects(ownNodeSet, patches, cover, nodeSets.sidecarImage()),
-                new Handover(client, patches, events, sources.cordoned::of, wallClock),
-                new UnreachablePods(nanoClock, name -> UnreachablePods.isLost(client, name)),
+                new Handover(client, reads, patches, events, sources.cordoned::of, wallClock),
+                new Traffic(reads, nanoClock),
                 new PodNudges(patches, wallClock),
                 new OutageTimers(nanoClock),
                 new LockStatus(client, events, wallClock),
@@ -135,23 +140,25 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         withoutWorker.follow(context.getPrimaryCache()::list);
         runWithoutLock.follow(context.getPrimaryCache()::list);
         UpdateControl<DistributedLock> done = UpdateControl.noUpdate();
-        return new LockReconciliation(tools, lock, context)
-                .run(sources.nodeSets())
-                .map(done::rescheduleAfter)
-                .orElse(done);
+        LockReconciliation steps = new LockReconciliation(tools, lock, context);
+        return watches.areCurrent()
+                ? steps.run(sources.nodeSets()).map(done::rescheduleAfter).orElse(done)
+                : done.rescheduleAfter(steps.routeOnly(sources.nodeSets()));
     }
 
     /**
      * Does only that part of a reconciliation which leads traffic to the holders. A lock without a holder keeps the last
-     * one, because only the status says for how long it has had none.
+     * one, because only the status says for how long it has had none. It reads no Redis node, so it keeps the routes that came from one.
      */
     void showHolders(DistributedLock lock, Context<DistributedLock> context) {
-        LockHolders holders = ClaimCheck.withoutRecorded(
+        LockHolders holders = ClaimCheck.asRecorded(
                 lock, LockHolders.of(lock.getMetadata().getName(), context.getSecondaryResources(Pod.class)));
         ApplyErrors errors = new ApplyErrors();
         tools.objects().withdrawClaims(holders, errors);
         if (!holders.holds().isEmpty()) {
-            tools.objects().expose(lock, holders, errors, context);
+            Routing routing = Routing.decide(
+                    lock.getSpec(), holders, Set.of(), tools.wallClock().instant());
+            tools.objects().expose(lock, holders, routing.targets(), errors, context);
         }
     }
 

@@ -19,7 +19,6 @@ import dev.holdfast.operator.lock.handover.PreferredCondition;
 import dev.holdfast.operator.lock.handover.Succession;
 import dev.holdfast.operator.lock.pods.EndedPods;
 import dev.holdfast.operator.lock.pods.LockHolders;
-import dev.holdfast.operator.lock.pods.PodPatches;
 import dev.holdfast.operator.lock.pods.ShardClaims;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.LockNodes.Waiting;
@@ -39,6 +38,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 
 /**
@@ -58,6 +58,8 @@ final class LockReconciliation {
      */
     private static final Duration POLL_INTERVAL = Duration.ofSeconds(10);
 
+    private static final Duration STALE_CACHE_RETRY = Duration.ofSeconds(5);
+
     /** What the reconciliations of all locks share. */
     record Tools(
             Clock wallClock,
@@ -68,11 +70,10 @@ final class LockReconciliation {
             NodeBars bars,
             NodeSetSettings nodeSets,
             ClaimCheck claims,
-            PodPatches patches,
             EndedPods ended,
             LockObjects objects,
             Handover handover,
-            UnreachablePods unreachable,
+            Traffic traffic,
             PodNudges nudges,
             OutageTimers outages,
             LockStatus status,
@@ -140,14 +141,15 @@ final class LockReconciliation {
             boolean isWritten = writeStatus(nodes, owners, across, new ShardStatus(lock, owners, now, shown));
             resume(nodes, owners, isPaused, pause, isWritten);
         } else {
-            LockHolders reported = LockHolders.of(name, readPods()).supersededBy(AcrossClusters.tokenElsewhere(shared));
-            LockHolders holders = checkClaims(reported, lock.getSpec().holders(), nodes, knownSets);
+            LockHolders holders = readHolders(nodes, knownSets);
             AcrossClusters across = AcrossClusters.of(lock, tools.choice.clusterIn(set), shared, holders, notNamed);
             configure(division, holders, across);
-            expose(holders, across);
+            route(
+                    holders,
+                    marker(nodes),
+                    across.elsewhere().isEmpty() && holders.isChangingHands(lock, tools.wallClock.instant()));
             Succession succession = tools.handover.plan(lock, holders, errors);
             Optional<PreferredCondition> preferred = handOver(succession, across, pause);
-            markUnreachable(nodes, holders);
             nudgeSidecars(nodes, () -> tools.nudges.send(lock, holders, across.isPausedElsewhere()));
             Suspension.Shown shown = tools.suspension.shown(lock, isPaused, nodes, pause, holders);
             HolderStatus status =
@@ -157,6 +159,25 @@ final class LockReconciliation {
             resume(nodes, holders, isPaused, pause, isWritten);
         }
         return requeues.stream().min(Comparator.naturalOrder());
+    }
+
+    /**
+     * Takes only the steps that keep a holder reachable, which need no caches but those of {@code Watches.canRoute}. They use the
+     * Redis nodes that were last known. Returns when to reconcile again.
+     */
+    Duration routeOnly(ResourceCache<RedisNodeSet> knownSets) {
+        if (lock.getSpec().mode() == Mode.Leader) {
+            LockHolders holders = readHolders(new Waiting("Unknown", "a cache is stale"), knownSets);
+            tools.objects.withdrawClaims(holders, errors);
+            route(holders, Optional.empty(), false);
+            errors.applyOrThrow("Pod", () -> requestHandover(tools.handover.plan(lock, holders, errors)));
+        }
+        return STALE_CACHE_RETRY;
+    }
+
+    private LockHolders readHolders(LockNodes nodes, ResourceCache<RedisNodeSet> knownSets) {
+        LockHolders reported = LockHolders.of(name, readPods()).supersededBy(AcrossClusters.tokenElsewhere(shared));
+        return checkClaims(reported, lock.getSpec().holders(), nodes, knownSets);
     }
 
     private Set<Pod> readPods() {
@@ -213,16 +234,33 @@ final class LockReconciliation {
     private void configure(Division division, LockHolders holders, AcrossClusters across) {
         tools.objects.apply(lock, secret, division, holders, across.isPausedElsewhere(), errors, context);
         tools.objects.withdrawClaims(holders, errors);
-        holders.contradictedInFull()
-                .forEach(pod -> errors.applyOrThrow("Pod", () -> tools.patches.withdrawContradicted(name, pod)));
     }
 
-    private void expose(LockHolders holders, AcrossClusters across) {
-        if (across.elsewhere().isEmpty() && holders.isChangingHands(lock, tools.wallClock.instant())) {
-            requeues.add(LockHolders.HANDOVER);
+    /** @param isChangingHands whether the last holder keeps its endpoint for a moment, unless there is a new one */
+    private void route(LockHolders holders, Optional<Traffic.Marker> marker, boolean isChangingHands) {
+        BiConsumer<LockHolders, List<Pod>> expose = (pods, targets) -> {
+            if (isChangingHands && targets.isEmpty()) {
+                requeues.add(LockHolders.HANDOVER);
+            } else {
+                tools.objects.expose(lock, pods, targets, errors, context);
+            }
+        };
+        if (lock.getSpec().mode() == Mode.Leader) {
+            tools.traffic
+                    .update(lock, holders, tools.wallClock.instant(), marker, expose)
+                    .ifPresent(requeues::add);
         } else {
-            tools.objects.expose(lock, holders, errors, context);
+            expose.accept(holders, holders.pods());
         }
+    }
+
+    /** Marks never go to the nodes that the lock's Secret names, because users can edit that. */
+    private Optional<Traffic.Marker> marker(LockNodes nodes) {
+        NodeBars bars = tools.bars;
+        String lockName = name; // The marker outlives this reconciliation, and must not keep it in memory.
+        return nodes instanceof LockNodes.Ready ready && ready.quorum()
+                ? set.map(it -> (pod, ttl) -> bars.markUnreachable(it, ready.nodes(), lockName, pod, ttl))
+                : Optional.empty();
     }
 
     private Optional<PreferredCondition> handOver(
@@ -250,21 +288,6 @@ final class LockReconciliation {
         holders.holds().stream()
                 .filter(hold -> hold.token() == asked.get().token())
                 .forEach(hold -> tools.suspension.ask(holders.lock(), hold.pod(), asked.get()));
-    }
-
-    private void markUnreachable(LockNodes nodes, LockHolders holders) {
-        if (lock.getSpec().mode() == Mode.Leader
-                && nodes instanceof LockNodes.Ready ready
-                && ready.quorum()
-                && set.isPresent()) {
-            tools.unreachable
-                    .update(
-                            lock,
-                            holders,
-                            tools.wallClock.instant(),
-                            (pod, stays) -> tools.bars.markUnreachable(set.get(), ready.nodes(), name, pod, stays))
-                    .ifPresent(requeues::add);
-        }
     }
 
     private void nudgeSidecars(LockNodes nodes, Supplier<Optional<Duration>> nudges) {

@@ -22,6 +22,7 @@ import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.nodeset.redis.NodeFiles;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.client.KubernetesClient;
+import io.fabric8.kubernetes.client.KubernetesClientException;
 import io.javaoperatorsdk.operator.api.config.informer.Informer;
 import io.javaoperatorsdk.operator.api.reconciler.Context;
 import io.javaoperatorsdk.operator.api.reconciler.ControllerConfiguration;
@@ -38,8 +39,11 @@ import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
@@ -56,6 +60,11 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     private final NodeSetReconciliation.Tools tools;
     private final Function<Tenants.Sources, Tenants.Directory> openDirectory;
     private final EventRecorder events;
+    private final BooleanSupplier hasCurrentCaches;
+
+    /** The last known credentials of each external set, for when its Secret cannot be read. */
+    private final Map<ResourceID, NodeClient.Credentials> externalLogins = new ConcurrentHashMap<>();
+
     private final MatchingResources<RedisNodeSet> crowded =
             new MatchingResources<>(SpreadCondition::showsMajorityOnOneMachine);
     private final MatchingResources<RedisNodeSet> exhausted = new MatchingResources<>(Capacity::isExhaustedIn);
@@ -77,7 +86,9 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
             SharedSets sharedSets,
             Function<Tenants.Sources, Tenants.Directory> openDirectory,
             Clock wallClock,
+            BooleanSupplier hasCurrentCaches,
             NodeSetSettings settings) {
+        this.hasCurrentCaches = hasCurrentCaches;
         this.openDirectory = openDirectory;
         this.events = new EventRecorder(client, wallClock);
         NodeObjects objects = new NodeObjects(client);
@@ -156,6 +167,9 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         // Only here, because the cache cannot be read before it has started.
         crowded.follow(context.getPrimaryCache()::list);
         exhausted.follow(context.getPrimaryCache()::list);
+        if (!hasCurrentCaches.getAsBoolean()) {
+            return UpdateControl.<RedisNodeSet>noUpdate().rescheduleAfter(Duration.ofSeconds(1));
+        }
         Optional<String> unknown = UnknownValues.in(set);
         if (unknown.isPresent()) {
             events.warning(set, "UnknownValue", "", unknown.get() + "; until then, it leaves this node set as it is");
@@ -170,7 +184,13 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     public NodeClient.Credentials credentials(RedisNodeSet set) {
         SecretStore secrets = Objects.requireNonNull(store);
         if (set.getSpec().external() != null) {
-            return ExternalLogin.of(set, secrets).credentials();
+            ResourceID id = ResourceID.fromResource(set);
+            try {
+                externalLogins.put(id, ExternalLogin.of(set, secrets).credentials());
+            } catch (IllegalStateException | KubernetesClientException e) {
+                return Optional.ofNullable(externalLogins.get(id)).orElseThrow(() -> e);
+            }
+            return Objects.requireNonNull(externalLogins.get(id));
         }
         NodeSetNames names = NodeSetNames.of(set);
         return Optional.of(secrets.cache())

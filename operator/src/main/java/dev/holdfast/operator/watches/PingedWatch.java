@@ -10,11 +10,15 @@ import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Pings the WebSocket of a watch, and fails it if the API server is silent. The informer then resumes at its last version,
  * without a list. A busy API server still sends pongs, because they need neither etcd nor a place in its queues.
+ *
+ * <p>So does an API server that has lost etcd, and delivers no events. Therefore each watch lasts only 30 to 40 seconds, after which a
+ * load balancer can send the next one to another server. The API server sends a bookmark before that end, so no list follows.
  */
 public final class PingedWatch implements WebSocket.Listener {
 
@@ -37,7 +41,9 @@ public final class PingedWatch implements WebSocket.Listener {
 
     public static CompletableFuture<WebSocket> open(
             WebSocket.Builder builder, URI uri, WebSocket.Listener reader, Watches watches) {
-        return builder.buildAsync(uri, new PingedWatch(watches, uri.getPath(), reader))
+        return builder.buildAsync(
+                        TimedBody.endingAfter(ThreadLocalRandom.current().nextInt(30, 41), uri),
+                        new PingedWatch(watches, uri.getPath(), reader))
                 .whenComplete((_, failure) -> {
                     if (failure != null
                             && failure.getCause() instanceof WebSocketHandshakeException refusal
@@ -91,6 +97,8 @@ public final class PingedWatch implements WebSocket.Listener {
             // Fabric8 would try to send this status back, and list again if the watch was young.
             socket.abort();
             onError(socket, new EOFException("the connection of a watch was closed"));
+        } else {
+            Objects.requireNonNull(watch).confirm(watches.now());
         }
         return idle.stop() ? reader.onClose(socket, status, reason) : null;
     }

@@ -37,12 +37,15 @@ public final class TimedBody<T> implements BodySubscriber<T> {
         if (!isOfInformer(request)) {
             return request;
         }
-        String uri =
-                request.uri().toString().replaceFirst("timeoutSeconds=\\d+", "timeoutSeconds=" + WATCH.toSeconds());
         return HttpRequest.newBuilder(request, (_, _) -> true)
-                .uri(URI.create(uri))
+                .uri(endingAfter(WATCH.toSeconds(), request.uri()))
                 .timeout(WATCH.multipliedBy(2))
                 .build();
+    }
+
+    /** The same watch, which the API server ends after this many seconds. */
+    static URI endingAfter(long seconds, URI watch) {
+        return URI.create(watch.toString().replaceFirst("timeoutSeconds=\\d+", "timeoutSeconds=" + seconds));
     }
 
     private static boolean isOfInformer(HttpRequest request) {

@@ -6,6 +6,10 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Knows until when each watch of one client has delivered its events. An informer resumes a watch that has ended, so that
@@ -13,15 +17,21 @@ import java.util.function.LongSupplier;
  */
 public final class Watches {
 
+    private static final Logger log = LoggerFactory.getLogger(Watches.class);
+
     /** Long enough for the routine renewal of a watch, and shorter than the time after which a pod counts as not reporting. */
     static final Duration MAX_AGE = Duration.ofSeconds(6);
 
     /** A resumed watch first gets the events that it has missed, and a pong could overtake them. */
     static final Duration CATCH_UP = Duration.ofSeconds(1);
 
+    /** The kinds that routing reads. A broken watch of any other kind must not stop it. */
+    private static final Pattern FOR_ROUTING = Pattern.compile(".*/(distributedlocks|pods|services|endpointslices)");
+
     private final LongSupplier nanoClock;
     private final List<Watch> watches = new ArrayList<>();
     private long outages;
+    private List<String> logged = List.of();
 
     public Watches(LongSupplier nanoClock) {
         this.nanoClock = nanoClock;
@@ -41,11 +51,15 @@ public final class Watches {
             this.ping = ping;
         }
 
+        private boolean isStale() {
+            return now() - currentAt > MAX_AGE.toNanos();
+        }
+
         /** The watch has delivered all that the API server had sent at this time. */
         void confirm(long time) {
             synchronized (Watches.this) {
                 if (time - caughtUpAt >= 0 && time - currentAt > 0) {
-                    outages += now() - currentAt > MAX_AGE.toNanos() ? 1 : 0;
+                    outages += isStale() ? 1 : 0;
                     currentAt = time;
                 }
             }
@@ -72,23 +86,46 @@ public final class Watches {
     }
 
     /**
-     * A deleted namespace takes the operator's rights with it, and must not stop the work for the others. But an API server
-     * that starts refuses all requests, so a refusal counts only while another watch is open.
+     * A deleted namespace takes the operator's rights with it, and must not stop the work for the others. The right to
+     * watch Kubernetes nodes is optional. But an API server that starts refuses all requests, so a refusal counts only while another watch is open.
      */
     synchronized void onForbidden(String path) {
-        if (watches.stream().anyMatch(it -> it.isOpen.getAsBoolean())) {
+        boolean isDispensable = path.contains("/namespaces/") || path.endsWith("/nodes");
+        if (isDispensable && watches.stream().anyMatch(it -> it.isOpen.getAsBoolean())) {
             watches.removeIf(it -> it.path.equals(path) && !it.isOpen.getAsBoolean());
         }
     }
 
-    /** Whether no cache is more than six seconds behind the API server. */
-    public boolean areCurrent() {
-        return areCurrentAt(now() - MAX_AGE.toNanos());
+    /** Whether all watches have responded within the last six seconds. */
+    public synchronized boolean areCurrent() {
+        return stale().findAny().isEmpty();
     }
 
-    /** Whether the caches have all that the API server had sent at this time. */
-    public synchronized boolean areCurrentAt(long time) {
-        return watches.stream().allMatch(it -> it.currentAt - time >= 0);
+    /** Like {@link #areCurrent}, but only for the watches that routing needs. */
+    public synchronized boolean canRoute() {
+        return stale().noneMatch(it -> FOR_ROUTING.matcher(it.path).matches());
+    }
+
+    /** Whether routing is possible, and all watches that are current have all that the API server had sent at this time. */
+    public synchronized boolean haveCaughtUpWith(long time) {
+        return canRoute() && watches.stream().allMatch(it -> it.currentAt - time >= 0 || it.isStale());
+    }
+
+    private Stream<Watch> stale() {
+        return watches.stream().filter(Watch::isStale);
+    }
+
+    /** Names the stale watches in the log, if they have changed since the last call. */
+    public synchronized void logStale() {
+        List<String> paths = stale().map(it -> it.path).distinct().sorted().toList();
+        if (!paths.isEmpty() && !paths.equals(logged)) {
+            log.atWarn()
+                    .addKeyValue("paths", String.join(",", paths))
+                    .log("these watches do not respond, so this replica "
+                            + (canRoute() ? "only keeps Services and labels up to date" : "changes nothing")
+                            + "; check the API server's log, and the operator's rights");
+        }
+        logged = paths;
     }
 
     /** Rises before caches that were not current become current again. */

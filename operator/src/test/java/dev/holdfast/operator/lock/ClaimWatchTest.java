@@ -179,8 +179,48 @@ class ClaimWatchTest {
         assertThat(pass(lease).notReporting()).isEmpty();
     }
 
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void podCountsAsRenewingOnlyForALeaseAfterTheLastRenewalThatWasSeen(boolean hasCrashed) {
+        report("b", "Campaigning", "follows pod a");
+        holder = "b";
+        assertThat(pass(lease.multipliedBy(2)).renewing()).containsExactly("b");
+
+        renews = !hasCrashed;
+        hasQuorum = hasCrashed;
+        LockHolders later = pass(lease.plus(lease.dividedBy(2)).plus(TICK));
+
+        assertThat(later.renewing()).isEmpty();
+        assertThat(later.notReporting()).containsExactly("b");
+    }
+
+    @Test
+    void podThatOnlyTheStatusNamesCountsAsRenewingAfterARenewal() {
+        watch = watch(Optional.empty(), Set.of("b"));
+        report("b", "Superseded", "Redis shows that its lease has ended");
+        holder = "b";
+        renews = false;
+        assertThat(compare().renewing()).isEmpty();
+        assertThat(pass(Duration.ofMinutes(1)).renewing()).isEmpty();
+
+        renews = true;
+        assertThat(pass(lease).renewing()).containsExactly("b");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void newLeaderKeepsARouteForALeaseUnlessItSeesARenewal(boolean isRenewed) {
+        watch = new ClaimWatch(watch.nodes, Set.of("b"), Set.of("b"), now);
+        report("b", "Campaigning", "follows pod a");
+        holder = "b";
+        renews = isRenewed;
+
+        assertThat(pass(lease.minus(TICK)).renewing()).containsExactly("b");
+        assertThat(pass(TICK).renewing().contains("b")).isEqualTo(isRenewed);
+    }
+
     private static ClaimWatch watch(Optional<String> cluster, Set<String> silent) {
-        return new ClaimWatch(new UsedNodes(new ResourceID("nodes", "shop"), "uid", cluster), silent);
+        return new ClaimWatch(new UsedNodes(new ResourceID("nodes", "shop"), "uid", cluster), silent, Set.of(), 0);
     }
 
     /** Like the operator, it compares again only when the watch says that something has changed. */
@@ -188,6 +228,9 @@ class ClaimWatchTest {
         LockHolders shown = compare();
         for (long tick = 0; tick < time.dividedBy(TICK); tick++) {
             now += TICK.toNanos();
+            if (watch.expireRenewals(now)) {
+                shown = compare();
+            }
             if (watch.isDue(now)) {
                 readings++;
                 ClaimWatch.Reports before = watch.beginReading(now);

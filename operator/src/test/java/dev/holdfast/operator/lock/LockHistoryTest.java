@@ -213,7 +213,7 @@ class LockHistoryTest {
 
     private List<Turn> fold() {
         LockHolders present = LockHolders.of("books", List.copyOf(pods.values()))
-                .contradictedBy(hold -> hold.token() == contradicted, Set.of());
+                .contradictedBy(hold -> hold.token() == contradicted, Set.of(), Set.of());
         List<Holder> holders = present.holds().stream()
                 .map(hold -> new Holder(
                         hold.pod().getMetadata().getName(),

@@ -22,7 +22,7 @@ class ReleasedReportsTest {
         LockHolders pods = LockHolders.of("web", List.of(pod("stale-claim")));
 
         assertThat(pods.holds()).hasSize(1);
-        assertThat(ClaimCheck.withoutRecorded(lock, pods).holds()).isEmpty();
+        assertThat(ClaimCheck.asRecorded(lock, pods).holds()).isEmpty();
     }
 
     @Test

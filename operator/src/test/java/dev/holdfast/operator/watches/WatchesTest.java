@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class WatchesTest {
 
@@ -66,19 +68,41 @@ class WatchesTest {
         pass(1);
         pods.confirm(pinged);
 
-        assertThat(watches.areCurrentAt(pinged)).isTrue();
-        assertThat(watches.areCurrentAt(now)).isFalse();
+        assertThat(watches.haveCaughtUpWith(pinged)).isTrue();
+        assertThat(watches.haveCaughtUpWith(now)).isFalse();
     }
 
-    @Test
-    void aForbiddenWatchIsLeftOutUnlessAllWatchesAreDown() {
-        isOpen.set(false);
+    @ParameterizedTest
+    @CsvSource({"/api/v1/namespaces/shop/pods, true", "/api/v1/nodes, true", "/api/v1/pods, false"})
+    void aForbiddenWatchOfOneNamespaceIsLeftOutUnlessAllWatchesAreDown(String path, boolean isLeftOut) {
+        Watches own = new Watches(() -> now);
+        own.add(path, () -> false, () -> {});
         pass(60);
-        watches.onForbidden("pods");
-        open("locks");
-        assertThat(watches.areCurrent()).isFalse();
+        own.onForbidden(path);
+        own.add("locks", () -> true, () -> {});
+        assertThat(own.areCurrent()).isFalse();
 
-        watches.onForbidden("pods");
-        assertThat(watches.areCurrent()).isTrue();
+        own.onForbidden(path);
+        assertThat(own.areCurrent()).isEqualTo(isLeftOut);
+    }
+
+    @ParameterizedTest
+    @CsvSource({
+        "/api/v1/secrets, true",
+        "/apis/holdfast.dev/v1alpha1/redisnodesets, true",
+        "/api/v1/namespaces/pods/secrets, true",
+        "/api/v1/pods, false",
+        "/api/v1/namespaces/shop/services, false",
+        "/apis/discovery.k8s.io/v1/endpointslices, false",
+        "/apis/holdfast.dev/v1alpha1/distributedlocks, false"
+    })
+    void routingAndANewLeaderWaitOnlyForTheWatchesThatRoutingReads(String broken, boolean canRoute) {
+        open(broken);
+        pass(7);
+        pods.confirm(now);
+
+        assertThat(watches.areCurrent()).isFalse();
+        assertThat(watches.canRoute()).isEqualTo(canRoute);
+        assertThat(watches.haveCaughtUpWith(now)).isEqualTo(canRoute);
     }
 }

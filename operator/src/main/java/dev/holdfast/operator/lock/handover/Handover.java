@@ -7,6 +7,7 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.LeaseExpiryWait;
+import dev.holdfast.operator.lock.pods.LiveReads;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.LockHolders.Hold;
 import dev.holdfast.operator.lock.pods.PodPatches;
@@ -27,6 +28,7 @@ import java.util.stream.Stream;
 public final class Handover {
 
     private final KubernetesClient client;
+    private final LiveReads reads;
     private final PodPatches patches;
     private final EventRecorder events;
     private final Function<Pod, Cordon> cordons;
@@ -35,11 +37,13 @@ public final class Handover {
 
     public Handover(
             KubernetesClient client,
+            LiveReads reads,
             PodPatches patches,
             EventRecorder events,
             Function<Pod, Cordon> cordons,
             Clock wallClock) {
         this.client = client;
+        this.reads = reads;
         this.patches = patches;
         this.events = events;
         this.cordons = cordons;
@@ -54,11 +58,16 @@ public final class Handover {
      * @param errors gets a refusal to show the pods' owners, so that the lock still gets its status
      */
     public Succession plan(DistributedLock lock, LockHolders pods, ApplyErrors errors) {
+        return plan(lock, pods, cordons, errors);
+    }
+
+    private Succession plan(
+            DistributedLock lock, LockHolders pods, Function<Pod, Cordon> cordonOf, ApplyErrors errors) {
         return Succession.of(
                 lock.getSpec(),
                 pods,
                 RecentTerms.historyOf(lock),
-                cordons,
+                cordonOf,
                 () -> revisions(pods, errors),
                 wallClock.instant());
     }
@@ -68,10 +77,32 @@ public final class Handover {
                 .orElse(Revisions.UNREADABLE);
     }
 
-    /** Requests the hand-overs that are due. Blocks for round trips. */
+    /** Requests the hand-overs that are due, and that the API server confirms. Blocks for round trips. */
     public void request(DistributedLock lock, Succession succession) {
         review(lock, succession);
-        succession.transfers().forEach(transfer -> request(lock, succession, transfer));
+        confirm(lock, succession)
+                .ifPresent(confirmed -> confirmed.transfers().forEach(transfer -> request(lock, confirmed, transfer)));
+    }
+
+    /** Plans again without the caches, because a stale one must not move a lock. Empty if there is nothing to request. */
+    Optional<Succession> confirm(DistributedLock lock, Succession cached) {
+        if (cached.transfers().stream()
+                .allMatch(it -> isRequested(cached, it) && !IgnoredHandovers.mayBeIgnored(cached, it))) {
+            return Optional.empty();
+        }
+        Function<Pod, Cordon> confirmedCordons = pod -> Optional.of(cordons.apply(pod))
+                .filter(cordon -> !cordon.isSet()
+                        || reads.node(pod.getSpec().getNodeName())
+                                .filter(node ->
+                                        Boolean.TRUE.equals(node.getSpec().getUnschedulable()))
+                                .isPresent())
+                .orElse(Cordon.NONE);
+        return reads.lock(lock)
+                .map(current -> plan(current, reads.pods(cached.pods()), confirmedCordons, new ApplyErrors()));
+    }
+
+    private static boolean isRequested(Succession succession, Transfer transfer) {
+        return succession.request(transfer.hold()).equals(Optional.of(transfer.request()));
     }
 
     /** When to plan again although no pod changes. */
@@ -96,7 +127,7 @@ public final class Handover {
         String name = succession.pods().lock();
         Hold hold = transfer.hold();
         ResignRequest request = transfer.request();
-        if (succession.request(hold).equals(Optional.of(request))) {
+        if (isRequested(succession, transfer)) {
             if (IgnoredHandovers.mayBeIgnored(succession, transfer)) {
                 ignored.onPending(lock, hold);
             }

@@ -44,7 +44,8 @@ import org.jspecify.annotations.Nullable;
  * @param living the lock's pods that have not ended
  * @param all also those that have ended
  * @param contradicted what pods still report, although Redis has shown its end
- * @param silent the names of pods that renew a lease on Redis, and do not report it
+ * @param silent the names of pods that have a lease on Redis, and do not report it
+ * @param renewing those of them that this replica has seen renew that lease within the last lease duration
  */
 public record LockHolders(
         String lock,
@@ -53,7 +54,8 @@ public record LockHolders(
         List<Pod> living,
         Collection<Pod> all,
         List<Hold> contradicted,
-        Set<String> silent) {
+        Set<String> silent,
+        Set<String> renewing) {
 
     /** The message of a pod's condition after Redis has contradicted it. Later leaders of the operator look for it. */
     static final String CONTRADICTED = "Redis shows that its lease has ended, and its sidecar has not reported that";
@@ -75,7 +77,7 @@ public record LockHolders(
 
     /** The pods' reports, before a comparison with Redis. */
     LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<Pod> living, Collection<Pod> all) {
-        this(lock, holds, claims, living, all, List.of(), Set.of());
+        this(lock, holds, claims, living, all, List.of(), Set.of(), Set.of());
     }
 
     public static LockHolders of(String lock, Collection<Pod> pods) {
@@ -108,11 +110,12 @@ public record LockHolders(
                 living,
                 all,
                 contradicted,
-                silent);
+                silent,
+                renewing);
     }
 
     /** The same pods, after Redis has shown that some of their leases have ended, and that some pods hold in silence. */
-    public LockHolders contradictedBy(Predicate<Hold> hasEnded, Set<String> silentPods) {
+    public LockHolders contradictedBy(Predicate<Hold> hasEnded, Set<String> silentPods, Set<String> renewingPods) {
         return new LockHolders(
                 lock,
                 holds.stream().filter(hasEnded.negate()).toList(),
@@ -121,7 +124,23 @@ public record LockHolders(
                 all,
                 Stream.concat(contradicted.stream(), holds.stream().filter(hasEnded))
                         .toList(),
-                Set.copyOf(silentPods));
+                Set.copyOf(silentPods),
+                Set.copyOf(renewingPods));
+    }
+
+    /** The same lock with newer versions of its pods. What Redis has shown still counts for the pods whose report is unchanged. */
+    LockHolders withPods(Collection<Pod> current) {
+        Set<String> unchanged = current.stream()
+                .filter(pod -> pod(pod.getMetadata().getName())
+                        .flatMap(old -> condition(lock, old))
+                        .equals(condition(lock, pod)))
+                .map(pod -> pod.getMetadata().getName())
+                .collect(toSet());
+        return of(lock, current)
+                .contradictedBy(
+                        hold -> unchanged.contains(hold.pod.getMetadata().getName()) && !isAmong(holds, hold.pod),
+                        silent.stream().filter(unchanged::contains).collect(toSet()),
+                        renewing.stream().filter(unchanged::contains).collect(toSet()));
     }
 
     /** The contradicted pods that hold nothing. The condition of a pod that keeps other shards is right. */

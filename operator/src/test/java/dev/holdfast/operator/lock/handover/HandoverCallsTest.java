@@ -9,6 +9,7 @@ import dev.holdfast.operator.ApiServer;
 import dev.holdfast.operator.RealApiServer;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.EventRecorder;
+import dev.holdfast.operator.lock.pods.LiveReads;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import dev.holdfast.operator.lock.pods.PodPatches;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -44,7 +45,12 @@ class HandoverCallsTest {
         try (KubernetesClient client = recording(server.operatorClient())) {
             Clock clock = Clock.systemUTC();
             Handover handover = new Handover(
-                    client, new PodPatches(client, clock), new EventRecorder(client, clock), _ -> Cordon.NONE, clock);
+                    client,
+                    new LiveReads(client),
+                    new PodPatches(client, clock),
+                    new EventRecorder(client, clock),
+                    _ -> Cordon.NONE,
+                    clock);
             handover.request(lock, handover.plan(lock, LockHolders.of("payments", pods), new ApplyErrors()));
         }
 

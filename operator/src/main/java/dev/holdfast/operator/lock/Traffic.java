@@ -1,0 +1,126 @@
+package dev.holdfast.operator.lock;
+
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.operator.lock.pods.LiveReads;
+import dev.holdfast.operator.lock.pods.LockHolders;
+import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.client.KubernetesClientException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.BiConsumer;
+import java.util.function.LongSupplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Carries out the {@link Routing} of a lock. Cached pods are enough to follow their own reports. Before it routes by Redis or
+ * marks a pod, it decides again with pods that it reads from the API server. Thread-safe.
+ */
+final class Traffic {
+
+    private static final Logger log = LoggerFactory.getLogger(Traffic.class);
+
+    /** TTL of a mark in Redis. It exceeds the resync period, so the leader refreshes its marks in time, and those of a former leader expire. */
+    static final Duration MARK_TTL = Duration.ofMinutes(3);
+
+    /** A mark is written again after this time, because the Redis nodes or the pod may have missed it. */
+    private static final Duration REPEAT = Duration.ofSeconds(10);
+
+    /**
+     * After an outage of the API server, all Kubernetes nodes can count as lost, and they return one by one. The marks of all pods
+     * then stay for this time, so that the lock does not move to the first pod that returns.
+     */
+    private static final Duration RECOVERY = Duration.ofSeconds(40);
+
+    /** Writes the mark of a pod to the lock's Redis nodes, without blocking. A TTL of zero removes the mark. */
+    interface Marker {
+        void mark(String pod, Duration ttl);
+    }
+
+    /** Times are on the monotonic clock, in nanoseconds. */
+    private record Marks(Marker marker, Set<String> pods, long written, long keptUntil) {}
+
+    private final LiveReads reads;
+    private final LongSupplier nanoClock;
+    private final Map<String, Marks> byUid = new HashMap<>();
+
+    Traffic(LiveReads reads, LongSupplier nanoClock) {
+        this.reads = reads;
+        this.nanoClock = nanoClock;
+    }
+
+    /**
+     * Returns when to call it again. May block for round trips.
+     *
+     * @param marker empty to use the last one
+     * @param expose leads the lock's Service and label to some of its pods
+     */
+    Optional<Duration> update(
+            DistributedLock lock,
+            LockHolders cached,
+            Instant now,
+            Optional<Marker> marker,
+            BiConsumer<LockHolders, List<Pod>> expose) {
+        LockHolders pods = cached;
+        Routing routing = Routing.decide(lock.getSpec(), pods, Set.of(), now);
+        boolean routesByRedis = !cached.renewing().isEmpty();
+        if (!routesByRedis) {
+            expose.accept(pods, routing.targets());
+        }
+        try {
+            if (routesByRedis
+                    || routing.doubtsHolder()
+                    || !routing.unreachable().isEmpty()) {
+                pods = reads.pods(cached);
+                routing = Routing.decide(lock.getSpec(), pods, Set.of(), now);
+            }
+            if (routesByRedis) {
+                expose.accept(pods, routing.targets());
+            }
+            if (routing.doubtsHolder()) {
+                routing = Routing.decide(lock.getSpec(), pods, reads.lostNodes(pods.living()), now);
+            }
+        } catch (KubernetesClientException e) {
+            log.atWarn()
+                    .addKeyValue("cause", String.valueOf(e.getMessage()))
+                    .log(
+                            "cannot check or show the pods of a lock through the API server, so the lock stays where it is; the operator tries again");
+            return Optional.of(REPEAT);
+        }
+        mark(
+                lock.getMetadata().getUid(),
+                marker,
+                routing.unreachable(),
+                routing.unreachable().size() == pods.living().size());
+        return routing.needsTimer() ? Optional.of(REPEAT) : Optional.empty();
+    }
+
+    private synchronized void mark(String uid, Optional<Marker> given, List<Pod> unreachable, boolean areAll) {
+        long now = nanoClock.getAsLong();
+        if (given.isPresent() && !byUid.containsKey(uid)) {
+            byUid.values().removeIf(marks -> now - marks.written > MARK_TTL.toNanos());
+            byUid.put(uid, new Marks(given.get(), Set.of(), now, now));
+        }
+        Marks last = byUid.get(uid);
+        if (last == null) {
+            return;
+        }
+        Marker marker = given.orElse(last.marker);
+        long keptUntil = areAll && !unreachable.isEmpty() ? now + RECOVERY.toNanos() : last.keptUntil;
+        Set<String> pods = new HashSet<>(unreachable.stream().map(Routing::name).toList());
+        if (!unreachable.isEmpty() && keptUntil - now > 0) {
+            pods.addAll(last.pods);
+        }
+        if (!last.pods.equals(pods) || now - last.written >= REPEAT.toNanos()) {
+            last.pods.stream().filter(pod -> !pods.contains(pod)).forEach(pod -> marker.mark(pod, Duration.ZERO));
+            pods.forEach(pod -> marker.mark(pod, MARK_TTL));
+            byUid.put(uid, new Marks(marker, pods, now, keptUntil));
+        }
+    }
+}
