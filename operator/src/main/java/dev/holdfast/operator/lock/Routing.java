@@ -117,7 +117,7 @@ record Routing(List<Pod> targets, List<Pod> unreachable, boolean doubtsHolder, b
                 .map(PodCondition::getLastTransitionTime);
     }
 
-    private static boolean isReady(Pod pod) {
+    static boolean isReady(Pod pod) {
         return readiness(pod).anyMatch(ready -> "True".equals(ready.getStatus()));
     }
 

@@ -19,8 +19,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Carries out the {@link Routing} of a lock. Cached pods are enough to follow their own reports. Before it routes by Redis or
- * marks a pod, it decides again with pods that it reads from the API server. Thread-safe.
+ * Carries out the {@link Routing} of a lock. Cached pods are enough to follow their own reports. Before it routes by Redis,
+ * acts on an unready holder or marks a pod, it decides again with pods that it reads from the API server. Thread-safe.
  */
 final class Traffic {
 
@@ -33,8 +33,8 @@ final class Traffic {
     private static final Duration REPEAT = Duration.ofSeconds(10);
 
     /**
-     * After an outage of the API server, all Kubernetes nodes can count as lost, and they return one by one. The marks of all pods
-     * then stay for this time, so that the lock does not move to the first pod that returns.
+     * After an outage of the API server, all Kubernetes nodes can count as lost, and they return one by one. The marks of the
+     * standbys then stay for this time, so that the lock does not move to the first pod that returns or reports again.
      */
     private static final Duration RECOVERY = Duration.ofSeconds(40);
 
@@ -70,17 +70,16 @@ final class Traffic {
         LockHolders pods = cached;
         Routing routing = Routing.decide(lock.getSpec(), pods, Set.of(), now);
         boolean routesByRedis = !cached.renewing().isEmpty();
-        if (!routesByRedis) {
+        boolean readsFirst = routesByRedis || routing.doubtsHolder();
+        if (!readsFirst) {
             expose.accept(pods, routing.targets());
         }
         try {
-            if (routesByRedis
-                    || routing.doubtsHolder()
-                    || !routing.unreachable().isEmpty()) {
+            if (readsFirst || !routing.unreachable().isEmpty()) {
                 pods = reads.pods(cached);
                 routing = Routing.decide(lock.getSpec(), pods, Set.of(), now);
             }
-            if (routesByRedis) {
+            if (readsFirst) {
                 expose.accept(pods, routing.targets());
             }
             if (routing.doubtsHolder()) {
@@ -91,17 +90,18 @@ final class Traffic {
                     .addKeyValue("cause", String.valueOf(e.getMessage()))
                     .log(
                             "cannot check or show the pods of a lock through the API server, so the lock stays where it is; the operator tries again");
+            if (readsFirst && !routesByRedis) {
+                expose.accept(pods, routing.targets());
+            }
             return Optional.of(REPEAT);
         }
-        mark(
-                lock.getMetadata().getUid(),
-                marker,
-                routing.unreachable(),
-                routing.unreachable().size() == pods.living().size());
-        return routing.needsTimer() ? Optional.of(REPEAT) : Optional.empty();
+        boolean isRecovering =
+                mark(lock.getMetadata().getUid(), marker, routing, pods.living().size());
+        return routing.needsTimer() || isRecovering ? Optional.of(REPEAT) : Optional.empty();
     }
 
-    private synchronized void mark(String uid, Optional<Marker> given, List<Pod> unreachable, boolean areAll) {
+    /** Returns whether a mark stays only for the {@link #RECOVERY}. */
+    private synchronized boolean mark(String uid, Optional<Marker> given, Routing routing, int living) {
         long now = nanoClock.getAsLong();
         if (given.isPresent() && !byUid.containsKey(uid)) {
             byUid.values().removeIf(marks -> now - marks.written > MARK_TTL.toNanos());
@@ -109,18 +109,22 @@ final class Traffic {
         }
         Marks last = byUid.get(uid);
         if (last == null) {
-            return;
+            return false;
         }
         Marker marker = given.orElse(last.marker);
-        long keptUntil = areAll && !unreachable.isEmpty() ? now + RECOVERY.toNanos() : last.keptUntil;
-        Set<String> pods = new HashSet<>(unreachable.stream().map(Routing::name).toList());
-        if (!unreachable.isEmpty() && keptUntil - now > 0) {
-            pods.addAll(last.pods);
-        }
+        List<Pod> unreachable = routing.unreachable();
+        long keptUntil = living > 1 && unreachable.size() == living ? now + RECOVERY.toNanos() : last.keptUntil;
+        // A holder that has returned unready needs a successor, and a marked one would pass the lock back.
+        boolean keepsMarks = keptUntil - now > 0
+                && routing.targets().stream().allMatch(pod -> Routing.isReady(pod) || unreachable.contains(pod));
+        Set<String> pods = new HashSet<>(keepsMarks ? last.pods : Set.of());
+        routing.targets().forEach(pod -> pods.remove(Routing.name(pod)));
+        unreachable.forEach(pod -> pods.add(Routing.name(pod)));
         if (!last.pods.equals(pods) || now - last.written >= REPEAT.toNanos()) {
             last.pods.stream().filter(pod -> !pods.contains(pod)).forEach(pod -> marker.mark(pod, Duration.ZERO));
             pods.forEach(pod -> marker.mark(pod, MARK_TTL));
             byUid.put(uid, new Marks(marker, pods, now, keptUntil));
         }
+        return pods.size() > unreachable.size();
     }
 }

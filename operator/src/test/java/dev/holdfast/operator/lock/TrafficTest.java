@@ -123,6 +123,33 @@ class TrafficTest {
     }
 
     @Test
+    void readOfAnUnreadyHolderAlsoDecidesTheRoute() {
+        update(SERVICE, "holds unready, waits", "waits, holds");
+
+        assertThat(targets).isEqualTo("1");
+    }
+
+    @Test
+    void holderThatReturnsLosesItsMarkBeforeTheStandbys() {
+        update("holds noKubelet onLost, waits onLost");
+
+        assertThat(update("holds, waits")).isPresent();
+        assertThat(marked).containsExactly("1");
+
+        clock.addAndGet(Duration.ofSeconds(40).toNanos());
+        assertThat(update("holds, waits")).isEmpty();
+        assertThat(marked).isEmpty();
+    }
+
+    @Test
+    void standbysLoseTheirMarksIfTheHolderReturnsUnready() {
+        update("holds noKubelet onLost, waits onLost");
+        update("holds unready, waits");
+
+        assertThat(marked).isEmpty();
+    }
+
+    @Test
     void holderThatReportsCostsNoRead() {
         update(SERVICE, "holds, waits", "holds, waits");
 

@@ -17,7 +17,9 @@ import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
+import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
@@ -98,7 +100,30 @@ public final class Handover {
                                 .isPresent())
                 .orElse(Cordon.NONE);
         return reads.lock(lock)
-                .map(current -> plan(current, reads.pods(cached.pods()), confirmedCordons, new ApplyErrors()));
+                .map(current -> plan(
+                        current, withoutLostStandbys(reads.pods(cached.pods())), confirmedCordons, new ApplyErrors()));
+    }
+
+    /** A standby with a readiness gate is not Ready anyway, so only its Kubernetes node shows that it is lost. */
+    private LockHolders withoutLostStandbys(LockHolders pods) {
+        List<Pod> gated = pods.living().stream()
+                .filter(pod ->
+                        LockHolders.hasGate(pods.lock(), pod) && !pods.pods().contains(pod))
+                .toList();
+        Set<String> lost = reads.lostNodes(gated);
+        List<Pod> rest = pods.living().stream()
+                .filter(pod ->
+                        !gated.contains(pod) || !lost.contains(pod.getSpec().getNodeName()))
+                .toList();
+        return new LockHolders(
+                pods.lock(),
+                pods.holds(),
+                pods.claims(),
+                rest,
+                pods.all(),
+                pods.contradicted(),
+                pods.silent(),
+                pods.renewing());
     }
 
     private static boolean isRequested(Succession succession, Transfer transfer) {

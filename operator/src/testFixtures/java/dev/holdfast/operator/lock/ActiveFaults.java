@@ -1,0 +1,54 @@
+package dev.holdfast.operator.lock;
+
+import dev.holdfast.operator.lock.FaultSchedule.Fault;
+import dev.holdfast.operator.lock.FaultSchedule.Kind;
+import java.util.ArrayList;
+import java.util.List;
+
+/** The faults that have begun and not healed, with the pods or replicas that they hit. Each pod has a Kubernetes node of its own name. */
+final class ActiveFaults {
+
+    private record Hit(Fault fault, List<String> victims) {}
+
+    private final List<Hit> hits = new ArrayList<>();
+
+    void begin(Fault fault, List<String> victims) {
+        hits.add(new Hit(fault, victims));
+    }
+
+    void heal(Fault fault) {
+        hits.removeIf(hit -> hit.fault.equals(fault));
+    }
+
+    boolean has(String victim, Kind kind) {
+        return has(victim, kind, "");
+    }
+
+    /** @param resource empty for any */
+    boolean has(String victim, Kind kind, String resource) {
+        for (Hit hit : hits) {
+            if (hit.fault.kind() == kind
+                    && hit.victims.contains(victim)
+                    && (resource.isEmpty() || hit.fault.resources().contains(resource))) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    boolean runs(String pod) {
+        return !has(pod, Kind.CRASHED_POD) && !has(pod, Kind.DEAD_NODE);
+    }
+
+    boolean areContainersReady(String pod) {
+        return runs(pod) && !has(pod, Kind.UNREADY_POD);
+    }
+
+    boolean isKubeletConnected(String pod) {
+        return !has(pod, Kind.CUT_OFF_NODE) && !has(pod, Kind.DEAD_NODE);
+    }
+
+    boolean canReport(String pod) {
+        return runs(pod) && isKubeletConnected(pod) && !has(pod, Kind.POD_WITHOUT_API_SERVER);
+    }
+}

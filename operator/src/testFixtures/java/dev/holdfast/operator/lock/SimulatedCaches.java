@@ -1,0 +1,102 @@
+package dev.holdfast.operator.lock;
+
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.operator.lock.FaultSchedule.Kind;
+import dev.holdfast.operator.watches.UnconnectedWatch;
+import dev.holdfast.operator.watches.Watches;
+import io.fabric8.kubernetes.api.model.Pod;
+import java.util.List;
+import java.util.Map;
+
+/** The informers of one replica, from their first list on. The real {@link Watches} judges whether they are current. */
+final class SimulatedCaches {
+
+    /** In seconds. A watch is renewed after a random time between the two. */
+    private static final int MIN_WATCH_TIMEOUT = 30;
+
+    private static final int MAX_WATCH_TIMEOUT = 40;
+
+    final Watches watches;
+    DistributedLock lock;
+    List<Pod> pods;
+    long podsVersion;
+
+    /** Whether the watch of pods has delivered its events in the last second. */
+    boolean seesPods = true;
+
+    /** The Operator SDK also puts the replica's own writes into this cache. */
+    Map<String, Boolean> endpoints;
+
+    private final SimulatedWorld world;
+    private final String replica;
+    private final List<Informer> informers;
+
+    private final class Informer {
+        private final String resource;
+        private final UnconnectedWatch watch;
+        private int renewAt;
+        private boolean isOnBadServer = true;
+
+        Informer(String resource) {
+            this.resource = resource;
+            this.watch = new UnconnectedWatch(watches, resource);
+        }
+
+        /** The fault hits the server that the watch is on. Each renewal then picks one of two servers. */
+        boolean delivers() {
+            boolean hasBadServer = world.faults().has(replica, Kind.STALE_WATCH, resource);
+            if (world.now() >= renewAt) {
+                renewAt = world.now() + world.random().nextInt(MIN_WATCH_TIMEOUT, MAX_WATCH_TIMEOUT + 1);
+                isOnBadServer = world.random().nextBoolean();
+                if (hasBadServer && resource.equals("pods")) {
+                    world.note(replica + " watches pods on the " + (isOnBadServer ? "bad" : "good") + " server");
+                }
+            }
+            isOnBadServer |= !hasBadServer;
+            if (world.faults().has(replica, Kind.BROKEN_WATCH, resource)) {
+                return false;
+            }
+            watch.pong();
+            return !(hasBadServer && isOnBadServer);
+        }
+    }
+
+    SimulatedCaches(SimulatedWorld world, String replica) {
+        this.world = world;
+        this.replica = replica;
+        this.watches = new Watches(world.time()::nanos);
+        this.informers = FaultSchedule.WATCHED.stream().map(Informer::new).toList();
+        this.lock = world.api().lock();
+        this.pods = world.api().pods();
+        this.podsVersion = world.api().podsVersion();
+        this.endpoints = world.api().endpoints();
+    }
+
+    boolean canRoute() {
+        return world.bug() == PlantedBug.WAITS_FOR_ALL_WATCHES ? watches.areCurrent() : watches.canRoute();
+    }
+
+    /** Delivers the events of the watches that work. Returns whether one starts a reconciliation, which a new status does not. */
+    boolean receive() {
+        SimulatedApi api = world.api();
+        boolean hasEvent = false;
+        seesPods = false;
+        for (Informer informer : informers) {
+            switch (informer.delivers() ? informer.resource : "") {
+                case "distributedlocks" -> lock = api.lock();
+                case "pods" -> {
+                    hasEvent |= podsVersion != api.podsVersion();
+                    podsVersion = api.podsVersion();
+                    pods = api.pods();
+                    seesPods = true;
+                }
+                case "endpointslices" -> {
+                    hasEvent |= !endpoints.equals(api.endpoints());
+                    endpoints = api.endpoints();
+                }
+                default -> {}
+            }
+        }
+        return hasEvent;
+    }
+}

@@ -1,0 +1,58 @@
+package dev.holdfast.operator.lock;
+
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+
+/** The election among the sidecars, as the engine and {@code Priority} decide it. It tells the invariants of each move of the lock. */
+final class SimulatedElection {
+
+    private final SimulatedWorld world;
+    private final List<SimulatedSidecar> sidecars;
+    private final TrafficInvariants invariants;
+
+    SimulatedElection(SimulatedWorld world, List<SimulatedSidecar> sidecars, TrafficInvariants invariants) {
+        this.world = world;
+        this.sidecars = sidecars;
+        this.invariants = invariants;
+    }
+
+    void step() {
+        for (int slot = 0; slot < world.schedule().holders(); slot++) {
+            fill(slot);
+        }
+        sidecars.stream().filter(it -> it.hold().isPresent()).forEach(this::handOverIfDue);
+    }
+
+    /** A named successor goes first, then the better priority, then the pod that has waited longest. */
+    private void fill(int slot) {
+        SimulatedRedis.Entry entry = world.redis().slots.get(slot);
+        if (entry != null && world.now() - entry.renewedAt() <= world.schedule().lease()) {
+            return;
+        }
+        String successor = world.redis().successors.getOrDefault(slot, "");
+        sidecars.stream()
+                .filter(SimulatedSidecar::waits)
+                .min(Comparator.comparing((SimulatedSidecar it) -> !it.pod.equals(successor))
+                        .thenComparing(SimulatedSidecar::isUnreachable)
+                        .thenComparingInt(SimulatedSidecar::since))
+                .ifPresent(next -> {
+                    next.acquire(slot);
+                    world.note(next.pod + " acquires slot " + slot);
+                    invariants.onTerm(next.pod);
+                });
+    }
+
+    private void handOverIfDue(SimulatedSidecar holder) {
+        Optional<String> successor = holder.request().map(request -> request.successor());
+        if (successor.isPresent()) {
+            world.note(holder.pod + " hands over to " + successor.get() + ", as requested");
+            world.redis().successors.put(holder.hold().orElseThrow().slot(), successor.get());
+            holder.release();
+        } else if (holder.isUnreachable() && sidecars.stream().anyMatch(it -> it.waits() && !it.isUnreachable())) {
+            world.note(holder.pod + " hands over because of its mark");
+            invariants.onEviction(holder.pod);
+            holder.release();
+        }
+    }
+}

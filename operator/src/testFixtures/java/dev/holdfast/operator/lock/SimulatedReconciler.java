@@ -1,0 +1,196 @@
+package dev.holdfast.operator.lock;
+
+import static dev.holdfast.operator.lock.SimulatedApi.LOCK;
+
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.operator.lock.FaultSchedule.Exposed;
+import dev.holdfast.operator.lock.FaultSchedule.Kind;
+import dev.holdfast.operator.lock.clusters.AcrossClusters;
+import dev.holdfast.operator.lock.handover.Succession;
+import dev.holdfast.operator.lock.handover.UnconnectedHandover;
+import dev.holdfast.operator.lock.pods.LockHolders;
+import io.fabric8.kubernetes.client.KubernetesClientException;
+import io.javaoperatorsdk.operator.processing.event.ResourceID;
+import java.time.Duration;
+import java.util.Optional;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Calls the operator's real decisions in the order of {@link LockReconciliation}, {@link ClaimCheck} and
+ * {@link LockReconciler#showHolders}, and only when the operator would. Change it when their order changes.
+ */
+final class SimulatedReconciler {
+
+    private static final UsedNodes NODES = new UsedNodes(new ResourceID("nodes"), "nodes", Optional.empty());
+    private static final Duration RESYNC = Duration.ofMinutes(2);
+    private static final Duration POLL_INTERVAL = Duration.ofSeconds(10);
+    private static final Duration STALE_CACHE_RETRY = Duration.ofSeconds(5);
+    private static final Duration ERROR_RETRY = Duration.ofSeconds(1);
+
+    private final SimulatedWorld world;
+    private final String replica;
+    private final SimulatedCaches caches;
+    private final SimulatedWrites writes;
+    private final Traffic traffic;
+    private final UnconnectedHandover handover;
+    private final OutageTimers outages;
+    private @Nullable ClaimWatch claims;
+
+    /** When the next reconciliation is due, in nanoseconds. */
+    private long dueAt;
+
+    /** What the status of the node set says. */
+    private boolean hasQuorum = true;
+
+    private long sweptVersion = -1;
+
+    SimulatedReconciler(SimulatedWorld world, String replica, SimulatedCaches caches, TrafficInvariants invariants) {
+        this.world = world;
+        this.replica = replica;
+        this.caches = caches;
+        this.writes = new SimulatedWrites(world, replica, caches, invariants);
+        SimulatedReads reads = new SimulatedReads(world, replica);
+        this.traffic = new Traffic(reads, world.time()::nanos);
+        this.handover = new UnconnectedHandover(reads, world.time());
+        this.outages = new OutageTimers(world.time()::nanos);
+    }
+
+    void onEvent() {
+        dueAt = 0;
+    }
+
+    boolean hasQuorum() {
+        return hasQuorum;
+    }
+
+    /** One second of the leader's work. */
+    void lead() {
+        if (caches.watches.areCurrent() && hasQuorum != reachesRedis()) {
+            hasQuorum = reachesRedis();
+            onEvent();
+        }
+        readRedis();
+        if (dueAt > world.time().nanos() || !caches.canRoute()) {
+            return;
+        }
+        dueAt = world.time().nanos() + RESYNC.toNanos();
+        try {
+            if (caches.watches.areCurrent()) {
+                run(caches.lock);
+            } else {
+                routeOnly(caches.lock);
+            }
+        } catch (KubernetesClientException _) {
+            requeue(ERROR_RETRY);
+        }
+    }
+
+    private boolean reachesRedis() {
+        return !world.faults().has(replica, Kind.REPLICA_WITHOUT_REDIS);
+    }
+
+    private void requeue(Duration delay) {
+        dueAt = Math.min(dueAt, world.time().nanos() + delay.toNanos());
+    }
+
+    private void readRedis() {
+        ClaimWatch watch = claims;
+        long now = world.time().nanos();
+        if (watch != null && watch.expireRenewals(now)) {
+            onEvent();
+        }
+        if (watch != null && watch.isDue(now)) {
+            ClaimWatch.Reports reports = watch.beginReading(now);
+            if (reachesRedis() && watch.endReading(reports, world.redis(), now)) {
+                onEvent();
+            }
+        }
+    }
+
+    private void run(DistributedLock lock) {
+        LockHolders holders = readHolders(lock);
+        writes.withdrawClaims(holders);
+        Traffic.Marker marker = this::mark;
+        route(
+                lock,
+                holders,
+                Optional.of(marker).filter(_ -> hasQuorum),
+                holders.isChangingHands(lock, world.time().instant()));
+        Succession succession = handover.plan(lock, holders);
+        handover.request(lock, succession, writes::annotate);
+        handover.untilNextStep(succession).ifPresent(this::requeue);
+
+        AcrossClusters alone = AcrossClusters.of(lock, Optional.empty(), Optional.empty(), holders, Optional.empty());
+        Optional<Outage> outage = Outage.of(lock.getSpec(), holders, alone, succession::whyUnreadyHolderStays);
+        Optional<Duration> grace = outages.remainingGrace(lock, outage);
+        grace.ifPresent(this::requeue);
+        var degraded = DegradedCondition.of(lock.getSpec(), holders, outage.filter(_ -> grace.isEmpty()));
+        if (!writes.writeStatus(lock, holders, hasQuorum, degraded)) {
+            requeue(LockStatus.CACHE_DELAY);
+        }
+        if (!hasQuorum) {
+            requeue(POLL_INTERVAL);
+        }
+    }
+
+    private void routeOnly(DistributedLock lock) {
+        LockHolders holders = readHolders(lock);
+        writes.withdrawClaims(holders);
+        route(lock, holders, Optional.empty(), false);
+        handover.request(lock, handover.plan(lock, holders), writes::annotate);
+        requeue(STALE_CACHE_RETRY);
+    }
+
+    private LockHolders readHolders(DistributedLock lock) {
+        LockHolders rest = ClaimCheck.asRecorded(lock, LockHolders.of(LOCK, caches.pods));
+        if (claims == null) {
+            claims = new ClaimWatch(
+                    NODES,
+                    DegradedCondition.namedAsNotReporting(lock),
+                    rest.renewing(),
+                    world.time().nanos());
+        }
+        LockHolders checked = claims.compare(
+                rest, lock.getSpec().leaseDuration(), lock.getSpec().holders());
+        return world.bug() == PlantedBug.NO_ROUTE_BY_REDIS
+                ? checked.contradictedBy(_ -> false, checked.silent(), Set.of())
+                : checked;
+    }
+
+    private void route(
+            DistributedLock lock, LockHolders holders, Optional<Traffic.Marker> marker, boolean isChangingHands) {
+        traffic.update(lock, holders, world.time().instant(), marker, (pods, targets) -> {
+                    if (isChangingHands && targets.isEmpty()) {
+                        requeue(LockHolders.HANDOVER);
+                    } else {
+                        writes.expose(pods, targets);
+                    }
+                })
+                .ifPresent(this::requeue);
+        if (world.bug() == PlantedBug.MARKS_SILENT_HOLDER && world.schedule().exposed() != Exposed.NONE) {
+            holders.renewing().stream().sorted().forEach(pod -> mark(pod, POLL_INTERVAL));
+        }
+    }
+
+    private void mark(String pod, Duration ttl) {
+        if (reachesRedis()) {
+            world.redis().mark(pod, ttl);
+        }
+    }
+
+    /** One second of a stand-in's work. Like {@link HolderSweep}, it acts only if a pod has changed. */
+    void sweep() {
+        if (sweptVersion == caches.podsVersion || !caches.canRoute()) {
+            return;
+        }
+        sweptVersion = caches.podsVersion;
+        LockHolders holders = ClaimCheck.asRecorded(caches.lock, LockHolders.of(LOCK, caches.pods));
+        writes.withdrawClaims(holders);
+        if (!holders.holds().isEmpty()) {
+            Routing routing = Routing.decide(
+                    caches.lock.getSpec(), holders, Set.of(), world.time().instant());
+            writes.expose(holders, routing.targets());
+        }
+    }
+}

@@ -1,0 +1,57 @@
+package dev.holdfast.operator.lock;
+
+import dev.holdfast.operator.nodeset.redis.NodeEntries;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/** What a quorum of Redis nodes has of one lock: its leases, and the marks of unreachable pods. A lease has no TTL, so that of a crashed holder stays. */
+final class SimulatedRedis implements NodeEntries.OfLock {
+
+    /** @param renewedAt in seconds */
+    record Entry(String pod, long token, int renewedAt) {}
+
+    final Map<Integer, Entry> slots = new TreeMap<>();
+
+    /** The pod that a hand-over has named, by slot. */
+    final Map<Integer, String> successors = new HashMap<>();
+
+    private final Timeline time;
+    private final Map<String, Long> markedUntil = new HashMap<>();
+    private long lastToken;
+
+    SimulatedRedis(Timeline time) {
+        this.time = time;
+    }
+
+    long acquire(int slot, String pod) {
+        successors.remove(slot);
+        slots.put(slot, new Entry(pod, ++lastToken, time.second()));
+        return lastToken;
+    }
+
+    /** As in {@code unreachable.lua}, a TTL of zero removes the mark. */
+    void mark(String pod, Duration ttl) {
+        if (isMarked(pod) != ttl.isPositive()) {
+            time.note("the operator " + (ttl.isPositive() ? "marks " : "unmarks ") + pod);
+        }
+        markedUntil.put(pod, time.second() + ttl.toSeconds());
+    }
+
+    boolean isMarked(String pod) {
+        return markedUntil.getOrDefault(pod, 0L) > time.second();
+    }
+
+    @Override
+    public boolean hasEnded(int slot, String pod, long token) {
+        Entry entry = slots.get(slot);
+        return entry == null || entry.token > token;
+    }
+
+    @Override
+    public Optional<NodeEntries.StoredLease> lease(int slot) {
+        return Optional.ofNullable(slots.get(slot)).map(it -> new NodeEntries.StoredLease(it.pod, it.renewedAt));
+    }
+}

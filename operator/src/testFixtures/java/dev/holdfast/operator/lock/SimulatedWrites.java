@@ -1,0 +1,120 @@
+package dev.holdfast.operator.lock;
+
+import static dev.holdfast.operator.lock.SimulatedApi.LOCK;
+
+import dev.holdfast.contract.ConditionReasons;
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.DistributedLockStatus;
+import dev.holdfast.crds.DistributedLockStatus.Holder;
+import dev.holdfast.operator.api.Conditions;
+import dev.holdfast.operator.lock.FaultSchedule.Exposed;
+import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.Withdrawals;
+import io.fabric8.kubernetes.api.model.Pod;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/** The writes of one replica, as in {@link LockObjects}, {@code PodPatches} and {@link LockStatus}. It skips those that its caches show as done. */
+record SimulatedWrites(SimulatedWorld world, String replica, SimulatedCaches caches, TrafficInvariants invariants) {
+
+    /** The reason of the condition {@code Ready} while the leader reaches no Redis. */
+    static final String NO_QUORUM = "NoQuorum";
+
+    void withdrawClaims(LockHolders holders) {
+        holders.claims().forEach(pod -> withdraw(pod, "superseded"));
+        holders.contradictedInFull().forEach(pod -> withdraw(pod, Withdrawals.CONTRADICTED));
+    }
+
+    private void withdraw(Pod cached, String message) {
+        String name = Routing.name(cached);
+        String version = world.api().pod(name).getMetadata().getResourceVersion();
+        if (!version.equals(cached.getMetadata().getResourceVersion())) {
+            return;
+        }
+        world.note(replica + " withdraws the claim of " + name);
+        world.api().patch(name, pod -> {
+            pod.getMetadata().getAnnotations().remove(PodContract.fencingTokenAnnotation(LOCK));
+            SimulatedApi.setCondition(
+                    pod, SimulatedApi.REPORT, false, ConditionReasons.SUPERSEDED, message, world.now());
+            if (LockHolders.hasGate(LOCK, pod)) {
+                SimulatedApi.setCondition(pod, "Ready", false, "ReadinessGatesNotReady", "", world.now());
+            }
+        });
+    }
+
+    void expose(LockHolders pods, List<Pod> targets) {
+        Map<String, Boolean> endpoints = new TreeMap<>();
+        targets.forEach(pod -> endpoints.put(
+                Routing.name(pod),
+                SimulatedApi.isTrue(pod, "Ready") && pod.getMetadata().getDeletionTimestamp() == null));
+        if (world.schedule().exposed() == Exposed.SERVICE && !endpoints.equals(caches.endpoints)) {
+            world.note(replica + " writes the endpoints " + endpoints);
+            world.api().writeEndpoints(endpoints);
+            caches.endpoints = endpoints;
+        }
+        for (Pod pod : pods.all()) {
+            boolean isTarget = targets.contains(pod);
+            if (SimulatedApi.hasHolderLabel(pod) != isTarget) {
+                world.api()
+                        .patch(
+                                Routing.name(pod),
+                                it -> it.getMetadata()
+                                        .getLabels()
+                                        .compute(PodContract.holderLabel(LOCK), (_, _) -> isTarget ? "true" : null));
+            }
+        }
+    }
+
+    void annotate(Pod pod, Map<String, String> annotations) {
+        String name = Routing.name(pod);
+        String resign = PodContract.resignAnnotation(LOCK);
+        if (annotations.containsKey(resign)) {
+            world.note(replica + " requests a hand-over of " + name + ": " + annotations.get(resign));
+            invariants.onRequest(name);
+        }
+        world.api().patch(name, it -> it.getMetadata().getAnnotations().putAll(annotations));
+    }
+
+    /** Returns false if the lock has changed since it was cached. */
+    boolean writeStatus(
+            DistributedLock lock, LockHolders pods, boolean hasQuorum, Optional<DegradedCondition> degraded) {
+        Optional<DistributedLockStatus> before = Optional.ofNullable(lock.getStatus());
+        Conditions conditions = new Conditions(
+                        before.map(DistributedLockStatus::conditions).orElse(List.of()), 1, world.time())
+                .set("Ready", hasQuorum, hasQuorum ? "Ready" : NO_QUORUM, "")
+                .set("Held", !pods.holds().isEmpty(), "Held", "");
+        degraded.ifPresent(it -> it.addTo(conditions));
+        List<Holder> holders = pods.holds().stream()
+                .map(hold -> new Holder(
+                        Routing.name(hold.pod()),
+                        hold.pod().getMetadata().getUid(),
+                        hold.slot(),
+                        hold.token(),
+                        hold.since(),
+                        null))
+                .toList();
+        var history = LockHistory.next(
+                before.map(DistributedLockStatus::history).orElse(List.of()),
+                before.map(LockStatus::holders).orElse(List.of()),
+                holders,
+                new TurnEnds(lock.getSpec(), pods, world.time().instant()));
+        List<String> named = degraded.map(DegradedCondition::pods).orElse(List.of());
+        DistributedLockStatus status = new DistributedLockStatus(
+                conditions.list(), null, holders, null, 0, 0, 1, history, null, null, null, null, null, named);
+        if (status.equals(lock.getStatus())) {
+            return true;
+        }
+        if (!lock.getMetadata().equals(world.api().lock().getMetadata())) {
+            return false;
+        }
+        world.note(replica + " writes the status: holders "
+                + holders.stream().map(Holder::pod).toList()
+                + degraded.map(it -> ", " + it.reason() + " " + it.pods()).orElse("")
+                + (hasQuorum ? "" : ", " + NO_QUORUM));
+        world.api().writeStatus(status);
+        return true;
+    }
+}

@@ -1,0 +1,58 @@
+package dev.holdfast.operator.lock;
+
+import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneId;
+import java.time.ZoneOffset;
+import java.util.ArrayList;
+import java.util.List;
+
+/** The fake clock of a {@link TrafficSimulation}, and the story of what happened when. It advances in whole seconds. */
+final class Timeline extends Clock {
+
+    private static final Instant START = Instant.parse("2026-01-01T01:00:00Z");
+
+    private final List<String> story = new ArrayList<>();
+    private int second;
+
+    void advance() {
+        second++;
+    }
+
+    int second() {
+        return second;
+    }
+
+    long nanos() {
+        return Duration.ofSeconds(second).toNanos();
+    }
+
+    /** A second of the simulation as Kubernetes writes it. */
+    static String timestamp(int second) {
+        return START.plusSeconds(second).toString();
+    }
+
+    void note(String event) {
+        story.add(second + " s: " + event);
+    }
+
+    String story() {
+        return String.join("\n", story);
+    }
+
+    @Override
+    public Instant instant() {
+        return START.plusSeconds(second);
+    }
+
+    @Override
+    public ZoneId getZone() {
+        return ZoneOffset.UTC;
+    }
+
+    @Override
+    public Clock withZone(ZoneId zone) {
+        throw new UnsupportedOperationException();
+    }
+}

@@ -1,0 +1,40 @@
+package dev.holdfast.operator.lock.handover;
+
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.operator.api.ApplyErrors;
+import dev.holdfast.operator.lock.pods.LiveReads;
+import dev.holdfast.operator.lock.pods.LockHolders;
+import io.fabric8.kubernetes.api.model.Pod;
+import java.time.Clock;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.BiConsumer;
+
+/** The decisions of {@link Handover} without a client, for simulations in other packages. No Kubernetes node is cordoned. */
+public final class UnconnectedHandover {
+
+    private final Handover handover;
+
+    @SuppressWarnings("NullAway") // Only the writes need a client.
+    public UnconnectedHandover(LiveReads reads, Clock wallClock) {
+        this.handover = new Handover(null, reads, null, null, _ -> Cordon.NONE, wallClock);
+    }
+
+    public Succession plan(DistributedLock lock, LockHolders pods) {
+        return handover.plan(lock, pods, new ApplyErrors());
+    }
+
+    /** Like {@link Handover#request}, but passes the annotations to the caller, and records no Event. */
+    public void request(DistributedLock lock, Succession cached, BiConsumer<Pod, Map<String, String>> annotate) {
+        handover.confirm(lock, cached)
+                .ifPresent(confirmed -> confirmed.transfers().stream()
+                        .filter(it -> !confirmed.request(it.hold()).equals(Optional.of(it.request())))
+                        .flatMap(it -> it.patches(confirmed.pods().lock(), confirmed.now()).stream())
+                        .forEach(patch -> annotate.accept(patch.pod(), patch.annotations())));
+    }
+
+    public Optional<Duration> untilNextStep(Succession succession) {
+        return handover.untilNextStep(succession);
+    }
+}
