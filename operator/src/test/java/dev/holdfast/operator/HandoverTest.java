@@ -8,9 +8,13 @@ import io.fabric8.kubernetes.api.model.Event;
 import io.fabric8.kubernetes.api.model.apps.Deployment;
 import io.fabric8.kubernetes.api.model.apps.ReplicaSet;
 import io.fabric8.kubernetes.api.model.apps.StatefulSet;
+import io.fabric8.kubernetes.client.http.BasicBuilder;
+import io.fabric8.kubernetes.client.http.HttpRequest;
+import io.fabric8.kubernetes.client.http.Interceptor;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -93,6 +97,31 @@ class HandoverTest {
 
         namespace.awaitHolder("payments", "web-new:200");
         assertThat(pods.handover("web-new", "payments")).isEmpty();
+    }
+
+    @Test
+    void aHandoverThatTheApiServerContradictsIsNotRequested(ApiServer server) {
+        // The new pod fails just before the operator reads it, so the cached pod that led to the plan is stale.
+        AtomicBoolean hasFailed = new AtomicBoolean();
+        loops.close();
+        loops = Loops.start(server, namespace, server.operatorConfig(Chart.NAMESPACE), new Interceptor() {
+            @Override
+            public void before(BasicBuilder builder, HttpRequest request, RequestTags tags) {
+                if (request.method().equals("GET")
+                        && request.uri().getPath().endsWith("/pods/web-new")
+                        && !hasFailed.getAndSet(true)) {
+                    pods.setContainersReady("web-new", false);
+                }
+            }
+        });
+        rollOut(GATED);
+
+        pods.setContainersReady("web-new", true);
+
+        await().atMost(SOON).untilTrue(hasFailed);
+        assertNoHandoverIsRequested();
+        pods.setContainersReady("web-new", true);
+        await().atMost(SOON).until(() -> pods.handover("web-old", "payments").equals("100 web-new"));
     }
 
     @Test

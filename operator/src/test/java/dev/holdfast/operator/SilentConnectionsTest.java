@@ -74,7 +74,7 @@ class SilentConnectionsTest {
 
         await().atMost(SOON).until(() -> !hasCurrentCaches(leader));
         awaitEndpoint("10.1.1.2");
-        assertThat(hasCurrentCaches(leader)).isTrue();
+        await().atMost(SOON).until(() -> hasCurrentCaches(leader));
         assertThat(leader.log()).doesNotContain("stopped reconciling");
         assertThat(server.audit().callsOfAgent(namespace.name()))
                 .filteredOn(call -> call.at().isAfter(forgotten))
@@ -88,6 +88,7 @@ class SilentConnectionsTest {
         OperatorProcess leader = start(server.client().getMasterUrl().toString());
         awaitEndpoint("10.1.1.1");
         OperatorProcess standby = start("https://" + proxy.endpoint());
+        Instant forgotten = Instant.now();
 
         proxy.forget();
         namespace.pods().hold("app-2", "payments", 200);
@@ -100,8 +101,16 @@ class SilentConnectionsTest {
                 .delete();
 
         await().atMost(SOON).until(() -> !hasCurrentCaches(standby));
-        assertThat(await().atMost(TIMEOUT).until(standby::metrics, it -> it.contains("holdfast_operator_leading 1.0")))
-                .contains("holdfast_operator_caches_current 1.0");
+        await().atMost(TIMEOUT).until(standby::metrics, it -> it.contains("holdfast_operator_leading 1.0"));
+        Instant led = Instant.now();
+        assertThat(server.audit().callsOfAgent(namespace.name()))
+                .filteredOn(call -> call.verb().equals("watch")
+                        && call.at().isAfter(forgotten)
+                        && call.at().isBefore(led))
+                .extracting(ApiCall::resource)
+                .as("the watches that it has resumed before it leads")
+                .contains("distributedlocks", "pods", "services", "endpointslices");
+        await().atMost(SOON).until(() -> hasCurrentCaches(standby));
         namespace.pods().hold("app-1", "payments", 300);
         awaitEndpoint("10.1.1.1");
     }
@@ -119,13 +128,14 @@ class SilentConnectionsTest {
             await().during(Duration.ofSeconds(7)).atMost(SOON).until(loops.reconciliation::hasCurrentCaches);
 
             proxy.forget();
-            await().atMost(SOON).until(() -> !loops.reconciliation.hasCurrentCaches());
-            List<Boolean> sawCurrentCaches = new CopyOnWriteArrayList<>();
-            loops.reconciliation.threads.executor.execute(
-                    () -> sawCurrentCaches.add(loops.reconciliation.hasCurrentCaches()));
+            await().atMost(SOON).until(() -> !loops.reconciliation.canRoute());
+            assertThat(loops.reconciliation.hasCurrentCaches()).isFalse();
+            List<Boolean> couldRoute = new CopyOnWriteArrayList<>();
+            loops.reconciliation.threads.executor.execute(() -> couldRoute.add(loops.reconciliation.canRoute()));
 
-            await().atMost(TIMEOUT).until(() -> !sawCurrentCaches.isEmpty());
-            assertThat(sawCurrentCaches).containsExactly(true);
+            await().atMost(TIMEOUT).until(() -> !couldRoute.isEmpty());
+            assertThat(couldRoute).containsExactly(true);
+            await().atMost(TIMEOUT).until(loops.reconciliation::hasCurrentCaches);
         }
     }
 

@@ -4,6 +4,7 @@ import static dev.holdfast.operator.TestNamespace.SOON;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.holdfast.contract.CandidateReport;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.contract.ShardReport;
 import dev.holdfast.contract.ShardReport.OwnedShard;
@@ -81,11 +82,13 @@ class StaleClaimsTest {
         team.createReadyLock("jobs", "{leaseDuration: 3s, mode: Shards, shards: 2}");
         run("web-1", "web", "10.1.1.1");
         run("web-2", "web", "10.1.1.2");
+        run("web-3", "web", "10.1.1.4");
         run("jobs-1", "jobs", "10.1.1.3");
         Lock web = Lock.named("web", LEASE);
         Lease first = acquire(engine(team.nodes("web"), "web-1"), web);
         pods.acquire("web-1", "web", first.fencingToken());
         pods.campaign("web-2", "web");
+        pods.campaign("web-3", "web");
         Redlock owner = engine(team.nodes("jobs"), "jobs-1");
         Lease kept = acquire(owner, Lock.named("jobs", LEASE).shard(0));
         Lease lost = acquire(owner, Lock.named("jobs", LEASE).shard(1));
@@ -100,6 +103,10 @@ class StaleClaimsTest {
 
         awaitNamed("jobs", "jobs-1");
         awaitNamed("web", "web-1, web-2");
+        // The holder's gate cannot open. It is marked only once a standby shows that it reaches the API server.
+        assertThat(unreachableFor(silent)).isEmpty();
+        String follows = CandidateReport.campaigning(Optional.of("web-2")).conditionMessage();
+        pods.report("web-3", "web", "Campaigning", follows);
         await().atMost(SOON).until(() -> unreachableFor(silent), Set.of("web")::equals);
         assertThat(shop.status("jobs").orElseThrow().degradedPods()).containsExactly("jobs-1");
         assertThat(shop.status("web").orElseThrow().degradedPods()).containsExactly("web-1", "web-2");
@@ -201,7 +208,7 @@ class StaleClaimsTest {
     }
 
     /** The locks that the operator asks this pod to leave to others. */
-    private static Set<String> unreachableFor(Redlock engine) {
+    static Set<String> unreachableFor(Redlock engine) {
         CompletableFuture<Optional<Map<String, Long>>> read = new CompletableFuture<>();
         engine.unreachable().enlist("", Duration.ZERO, read::complete);
         return read.join().map(Map::keySet).orElse(Set.of("no quorum"));

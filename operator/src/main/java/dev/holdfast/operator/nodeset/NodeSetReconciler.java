@@ -63,7 +63,10 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     private final BooleanSupplier hasCurrentCaches;
 
     /** The last known credentials of each external set, for when its Secret cannot be read. */
-    private final Map<ResourceID, NodeClient.Credentials> externalLogins = new ConcurrentHashMap<>();
+    private final Map<ResourceID, KnownLogin> externalLogins = new ConcurrentHashMap<>();
+
+    /** @param version the set's uid and generation. Another spec may name servers that must not get this password */
+    private record KnownLogin(String version, NodeClient.Credentials credentials) {}
 
     private final MatchingResources<RedisNodeSet> crowded =
             new MatchingResources<>(SpreadCondition::showsMajorityOnOneMachine);
@@ -170,6 +173,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         if (!hasCurrentCaches.getAsBoolean()) {
             return UpdateControl.<RedisNodeSet>noUpdate().rescheduleAfter(Duration.ofSeconds(1));
         }
+        externalLogins.keySet().removeIf(id -> !context.getPrimaryCache().contains(id));
         Optional<String> unknown = UnknownValues.in(set);
         if (unknown.isPresent()) {
             events.warning(set, "UnknownValue", "", unknown.get() + "; until then, it leaves this node set as it is");
@@ -185,12 +189,18 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         SecretStore secrets = Objects.requireNonNull(store);
         if (set.getSpec().external() != null) {
             ResourceID id = ResourceID.fromResource(set);
+            String version =
+                    set.getMetadata().getUid() + '/' + set.getMetadata().getGeneration();
             try {
-                externalLogins.put(id, ExternalLogin.of(set, secrets).credentials());
+                NodeClient.Credentials read = ExternalLogin.of(set, secrets).credentials();
+                externalLogins.put(id, new KnownLogin(version, read));
+                return read;
             } catch (IllegalStateException | KubernetesClientException e) {
-                return Optional.ofNullable(externalLogins.get(id)).orElseThrow(() -> e);
+                return Optional.ofNullable(externalLogins.get(id))
+                        .filter(known -> known.version.equals(version))
+                        .orElseThrow(() -> e)
+                        .credentials;
             }
-            return Objects.requireNonNull(externalLogins.get(id));
         }
         NodeSetNames names = NodeSetNames.of(set);
         return Optional.of(secrets.cache())
