@@ -1256,9 +1256,9 @@ spec:
             team: platform
         - alert: HoldfastOperatorCachesStale
           annotations:
-            description: For minutes, the watches of this replica have mostly been down, so
-              it changes nothing. Pods still acquire locks and hand them over. If all replicas
-              are affected, Services and the status of locks do not follow the holders. Check
+            description: For minutes, a watch of this replica has mostly been down, and its
+              log names it. Pods still acquire locks and hand them over. If all replicas are
+              affected, no status is updated, and Services may not follow the holders. Check
               the API server, and the network between it and this pod.
             runbook_url: https://wiki.example/holdfast/alerts#holdfastoperatorcachesstale
             summary: The operator's replica {{ $labels.pod }} does not see changes in the
