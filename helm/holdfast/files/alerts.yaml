@@ -389,7 +389,7 @@ groups:
           summary: The operator's replica {{ $labels.pod }} does not see changes in the cluster
           description: >-
             For minutes, a watch of this replica has mostly been down, and its log names it. Pods still acquire locks and hand them
-            over. If all replicas are affected, no status is updated, and Services may not follow the holders. Check the API server, and the
+            over. If all replicas are affected, changes take no effect, and Services may not follow the holders. Check the API server, and the
             network between it and this pod.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastoperatorcachesstale
       - alert: HoldfastAdmissionsFail

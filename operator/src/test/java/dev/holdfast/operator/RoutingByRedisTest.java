@@ -148,13 +148,13 @@ class RoutingByRedisTest {
         long token = acquire(engine("web-1"), WEB).fencingToken();
         pods.acquire("web-1", "web", token);
         awaitTraffic(1);
+        namespace.awaitHolder("web", "web-1:" + token);
+        assertThat(namespace.lockCondition("web", "Ready").getStatus()).isEqualTo("True");
         assertThat(leader.hasCurrentCaches()).isFalse();
-        assertThat(namespace.holderOf("web")).isEmpty();
 
         namespace.createLock("later", "{nodeSet: own, leaseDuration: 3s}");
         secrets.areBroken = false;
 
-        namespace.awaitHolder("web", "web-1:" + token);
         await().atMost(SOON).until(() -> namespace.configuration("later") != null);
         assertThat(leader.failure).isNotDone();
     }

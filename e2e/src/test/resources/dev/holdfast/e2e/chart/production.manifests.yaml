@@ -1258,7 +1258,7 @@ spec:
           annotations:
             description: For minutes, a watch of this replica has mostly been down, and its
               log names it. Pods still acquire locks and hand them over. If all replicas are
-              affected, no status is updated, and Services may not follow the holders. Check
+              affected, changes take no effect, and Services may not follow the holders. Check
               the API server, and the network between it and this pod.
             runbook_url: https://wiki.example/holdfast/alerts#holdfastoperatorcachesstale
             summary: The operator's replica {{ $labels.pod }} does not see changes in the

@@ -162,15 +162,31 @@ final class LockReconciliation {
     }
 
     /**
-     * Takes only the steps that keep a holder reachable, which need no caches but those of {@code Watches.canRoute}. They use the
-     * Redis nodes that were last known. Returns when to reconcile again.
+     * Takes only the steps that keep a holder reachable and show it, which need no caches but those of {@code Watches.canRoute}.
+     * They use the Redis nodes that were last known. Returns when to reconcile again.
      */
     Duration routeOnly(ResourceCache<RedisNodeSet> knownSets) {
+        LockNodes unknown = new Waiting("Unknown", "a cache is stale");
+        Integer shards = lock.getStatus() == null ? null : lock.getStatus().shards();
         if (lock.getSpec().mode() == Mode.Leader) {
-            LockHolders holders = readHolders(new Waiting("Unknown", "a cache is stale"), knownSets);
+            LockHolders holders = readHolders(unknown, knownSets);
+            AcrossClusters across =
+                    AcrossClusters.of(lock, tools.choice.clusterIn(set), shared, holders, Optional.empty());
             tools.objects.withdrawClaims(holders, errors);
             route(holders, Optional.empty(), false);
-            errors.applyOrThrow("Pod", () -> requestHandover(tools.handover.plan(lock, holders, errors)));
+            Succession succession = tools.handover.plan(lock, holders, errors);
+            Optional<PreferredCondition> preferred = handOver(succession, across, Optional.empty());
+            HolderStatus status = new HolderStatus(
+                    lock, holders, across, Suspension.Shown.NOTHING, preferred, degraded(succession, across));
+            tools.status.writeHolders(lock, holders, across, status);
+        } else if (shards != null) {
+            LockHolders owners = checkClaims(ShardClaims.of(lock, shards, readPods()), shards, unknown, knownSets);
+            Division division = new Division(
+                    unknown, shards, Optional.empty(), lock.getSpec().leaseDuration());
+            AcrossClusters across =
+                    AcrossClusters.of(lock, Optional.empty(), Optional.empty(), owners, Optional.empty());
+            tools.status.writeHolders(
+                    lock, owners, across, new ShardStatus(lock, owners, division, Suspension.Shown.NOTHING));
         }
         return STALE_CACHE_RETRY;
     }

@@ -21,6 +21,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /** Writes the status of a lock of any mode, which shows whether pods can acquire the lock and which pods hold it. */
@@ -66,6 +68,39 @@ final class LockStatus {
             LockHolders pods,
             AcrossClusters across,
             ModeStatus mode) {
+        String restart = secret.map(it -> OutdatedSidecars.advice(it, pods)).orElse("");
+        return write(
+                lock,
+                pods,
+                across,
+                mode,
+                conditions -> describeNodes(
+                        nodes, pods, mode.flaw().or(across::notNamed), mode.advice(), restart, conditions));
+    }
+
+    /** Updates only what the status says about the holders. It keeps a status that a pause or a change of the spec would outdate. */
+    void writeHolders(DistributedLock lock, LockHolders pods, AcrossClusters across, ModeStatus mode) {
+        DistributedLockStatus before = Objects.requireNonNullElse(lock.getStatus(), NO_STATUS);
+        if (before.observedGeneration() == lock.getMetadata().getGeneration()
+                && !Boolean.TRUE.equals(before.barred())) {
+            write(
+                    lock,
+                    pods,
+                    across,
+                    mode,
+                    conditions -> before.conditions().stream()
+                            .filter(it -> Set.of("Ready", "NodeSetReady").contains(it.getType()))
+                            .forEach(it -> conditions.set(
+                                    it.getType(), "True".equals(it.getStatus()), it.getReason(), it.getMessage())));
+        }
+    }
+
+    private boolean write(
+            DistributedLock lock,
+            LockHolders pods,
+            AcrossClusters across,
+            ModeStatus mode,
+            Consumer<Conditions> describeNodes) {
         DistributedLockStatus before = Objects.requireNonNullElse(lock.getStatus(), NO_STATUS);
         List<Turn> history = Objects.requireNonNullElse(before.history(), List.of());
         List<Holder> known = holders(before);
@@ -79,8 +114,7 @@ final class LockStatus {
 
         long generation = lock.getMetadata().getGeneration();
         Conditions conditions = new Conditions(before.conditions(), generation, wallClock);
-        String restart = secret.map(it -> OutdatedSidecars.advice(it, pods)).orElse("");
-        describeNodes(nodes, pods, mode.flaw().or(across::notNamed), mode.advice(), restart, conditions);
+        describeNodes.accept(conditions);
         mode.describeHolders(conditions);
         across.addTo(conditions);
         Optional<SuspendedCondition> suspended = mode.pause().condition();

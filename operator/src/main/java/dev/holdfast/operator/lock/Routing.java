@@ -103,7 +103,15 @@ record Routing(List<Pod> targets, List<Pod> unreachable, boolean doubtsHolder, b
         if (LockHolders.hasGate(pods.lock(), holder)) {
             String follows =
                     CandidateReport.campaigning(Optional.of(name(holder))).conditionMessage();
-            return LockHolders.message(pods.lock(), standby).report().equals(follows);
+            // A report names only one of several holders, so there a standby also counts that has just started or
+            // handed over.
+            Duration recently = spec.leaseDuration().plus(UNREADY_GRACE.multipliedBy(2));
+            return LockHolders.message(pods.lock(), standby).report().equals(follows)
+                    || (spec.holders() > 1
+                            && LockHolders.condition(pods.lock(), standby)
+                                    .map(PodCondition::getLastTransitionTime)
+                                    .filter(time -> !isOlder(time, recently, now))
+                                    .isPresent());
         }
         return isReady(standby)
                 && spec.idleUntil().equals(Optional.of(IdleUntil.Ready))

@@ -120,6 +120,11 @@ final class Traffic {
         Set<String> pods = new HashSet<>(keepsMarks ? last.pods : Set.of());
         routing.targets().forEach(pod -> pods.remove(Routing.name(pod)));
         unreachable.forEach(pod -> pods.add(Routing.name(pod)));
+        if (!last.pods.containsAll(pods)) {
+            log.atWarn()
+                    .addKeyValue("pods", String.join(",", pods))
+                    .log("Kubernetes cannot reach these pods, so they leave the lock to others");
+        }
         if (!last.pods.equals(pods) || now - last.written >= REPEAT.toNanos()) {
             last.pods.stream().filter(pod -> !pods.contains(pod)).forEach(pod -> marker.mark(pod, Duration.ZERO));
             pods.forEach(pod -> marker.mark(pod, MARK_TTL));

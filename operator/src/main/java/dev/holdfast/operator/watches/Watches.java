@@ -122,7 +122,7 @@ public final class Watches {
             log.atWarn()
                     .addKeyValue("paths", String.join(",", paths))
                     .log("these watches do not respond, so this replica "
-                            + (canRoute() ? "only keeps Services and labels up to date" : "changes nothing")
+                            + (canRoute() ? "only shows and routes to the holders" : "changes nothing")
                             + "; check the API server's log, and the operator's rights");
         }
         logged = paths;

@@ -163,6 +163,16 @@ class TrafficTest {
         assertThat(targets).isEqualTo("1 0");
     }
 
+    @ParameterizedTest
+    @CsvSource({"waits gated, 0", "waits gated forLong, ''"})
+    void oneOfSeveralHoldersWithAClosedGateLeavesForAStandbyThatHasJustReported(String standby, String unreachable) {
+        String pods = "renews gated, holds, " + standby;
+
+        update("{holders: 2}", pods, pods);
+
+        assertThat(String.join(" ", marked)).isEqualTo(unreachable);
+    }
+
     @Test
     void repeatsAMarkRarelyAndRemovesItOnce() {
         Duration again = update("holds noKubelet").orElseThrow();
@@ -252,6 +262,8 @@ class TrafficTest {
                     report.setReason("Held");
                 }
                 case "follows" -> report.setMessage("asking, follows pod 0");
+                case "forLong" ->
+                    report.setLastTransitionTime(NOW.minusSeconds(41).toString());
                 case "handsOver" -> report.setReason("NotHeld");
                 case "new" ->
                     (ready.getStatus().equals("False") && !traits.contains("holds") ? ready : report)

@@ -117,6 +117,10 @@ final class SimulatedReconciler {
                 holders,
                 Optional.of(marker).filter(_ -> hasQuorum),
                 holders.isChangingHands(lock, world.time().instant()));
+        handOverAndWriteStatus(lock, holders);
+    }
+
+    private void handOverAndWriteStatus(DistributedLock lock, LockHolders holders) {
         Succession succession = handover.plan(lock, holders);
         handover.request(lock, succession, writes::annotate);
         handover.untilNextStep(succession).ifPresent(this::requeue);
@@ -138,7 +142,7 @@ final class SimulatedReconciler {
         LockHolders holders = readHolders(lock);
         writes.withdrawClaims(holders);
         route(lock, holders, Optional.empty(), false);
-        handover.request(lock, handover.plan(lock, holders), writes::annotate);
+        handOverAndWriteStatus(lock, holders);
         requeue(STALE_CACHE_RETRY);
     }
 

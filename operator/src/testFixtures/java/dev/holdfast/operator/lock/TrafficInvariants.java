@@ -167,7 +167,7 @@ final class TrafficInvariants {
     /** The known cases in which traffic does not follow, and the status may not say why. */
     private boolean isException(SimulatedSidecar sidecar) {
         String pod = sidecar.pod;
-        // A leader with a broken watch writes no status. Its log names the watch.
+        // A leader with a broken watch does not update the condition Ready. Its log names the watch.
         if (!leader.hasAllWatches && !leader.reachesRedis) {
             return true;
         }
