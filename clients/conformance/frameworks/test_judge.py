@@ -37,7 +37,7 @@ def planted(name, kind, scenario, verdict, code):
             Command,
             "slow",
             "lost work",
-            f"import socket; socket.setdefaulttimeout(4)\n{KEY}",
+            KEY.replace("step(7)", "step(7, timeout=4)"),
         ),
         planted(
             "sigterm-exits-with-0",
