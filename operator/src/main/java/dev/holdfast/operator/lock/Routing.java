@@ -54,8 +54,8 @@ record Routing(List<Pod> targets, List<Pod> unreachable, boolean doubtsHolder, b
         renewing.stream().filter(Routing::isReady).limit(unreportedSlots).forEach(targets::add);
 
         // A mark outlasts the outage in a sidecar that cannot report. So a former holder gets one only while the
-        // present
-        // holders show that pods can reach the API server. The mark also makes it report again after a restore of etcd.
+        // present holders show that pods can reach the API server. The mark also makes it report again after a
+        // restore of etcd.
         Predicate<Pod> isSuperseded =
                 pod -> unreportedSlots == 0 && supersededAt(pods, pod).isPresent();
         Predicate<Pod> isLost = pod -> LockHolders.isOnLostKubernetesNode(pod)
@@ -103,8 +103,8 @@ record Routing(List<Pod> targets, List<Pod> unreachable, boolean doubtsHolder, b
         if (LockHolders.hasGate(pods.lock(), holder)) {
             String follows =
                     CandidateReport.campaigning(Optional.of(name(holder))).conditionMessage();
-            // A report names only one of several holders, so there a standby also counts that has just started or
-            // handed over.
+            // A standby's report names only one holder. So with several holders, a standby also counts if it has
+            // recently reported its start or a hand-over.
             Duration recently = spec.leaseDuration().plus(UNREADY_GRACE.multipliedBy(2));
             return LockHolders.message(pods.lock(), standby).report().equals(follows)
                     || (spec.holders() > 1
