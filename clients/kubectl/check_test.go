@@ -45,6 +45,12 @@ Everything is in order in all namespaces.
 `)
 }
 
+func TestCheckIgnoresTheLeaseOfAnEarlierInstallation(t *testing.T) {
+	earlier := lease("11:00:00")["items"].([]object)[0]
+	current := edited(lease("12:00:00")["items"].([]object)[0], "holdfast-system", "platform", "operator-1", "operator-2")
+	newMock(t, healthy).on("list leases*", items(earlier, current)).expectParts("check -A", 0, "operator-2 leads")
+}
+
 func TestCheckCallsNothingFineThatItCouldNotRead(t *testing.T) {
 	lock, _ := example(t, "no pods")
 	f := newMock(t, "no pods").on("*", forbidden).on("list distributedlocks*", items(lock))

@@ -98,9 +98,14 @@ func (a API) ClusterNodeSets() ([]NodeSet, error) {
 	return ofOperator[NodeSet](a, holdfast, "redisnodesets", query{fields: "metadata.name=" + ClusterNodeSet})
 }
 
-// OperatorLeases lists one Lease for each installation.
+// OperatorLeases lists the Lease of the current installation, if there is one. Uninstalling leaves a Lease behind, so of the
+// Leases in several namespaces, only the one that was renewed last counts.
 func (a API) OperatorLeases() ([]Lease, error) {
-	return ofOperator[Lease](a, "apis/coordination.k8s.io/v1", "leases", query{fields: "metadata.name=holdfast-operator"})
+	leases, err := ofOperator[Lease](a, "apis/coordination.k8s.io/v1", "leases", query{fields: "metadata.name=holdfast-operator"})
+	if len(leases) > 1 {
+		leases = []Lease{slices.MaxFunc(leases, func(x, y Lease) int { return x.Spec.RenewTime.Compare(y.Spec.RenewTime) })}
+	}
+	return leases, err
 }
 
 // Operators lists one Deployment for each installation.

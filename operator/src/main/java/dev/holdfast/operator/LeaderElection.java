@@ -86,6 +86,7 @@ final class LeaderElection implements AutoCloseable {
     private volatile boolean hasReadLocks;
     private volatile boolean leading;
     private volatile boolean isUnauthorized;
+    private volatile Optional<String> conflict = Optional.empty();
     private volatile long leaseVersion;
     private volatile boolean wasEtcdRestored;
     private volatile BooleanSupplier lacksQuorum = () -> false;
@@ -196,9 +197,9 @@ final class LeaderElection implements AutoCloseable {
         }
     }
 
-    /** Why the API server refuses all requests of this replica; empty unless it does. */
+    /** Why this replica cannot campaign: the API server refuses its token, or it waits for a {@link PreviousInstallation}. */
     Optional<String> refusal() {
-        return isUnauthorized ? Optional.of(UNAUTHORIZED) : Optional.empty();
+        return isUnauthorized ? Optional.of(UNAUTHORIZED) : conflict;
     }
 
     boolean isLeading() {
@@ -277,6 +278,9 @@ final class LeaderElection implements AutoCloseable {
                 })) {
             standby.start();
             started.fillCaches();
+            if (!awaitPreviousInstallation(started)) {
+                return false;
+            }
             election = elector(won, lost).start();
             standIn.start();
             hasReadLocks = true;
@@ -315,6 +319,27 @@ final class LeaderElection implements AutoCloseable {
             release();
         }
         return resigned.get();
+    }
+
+    /**
+     * Waits while pods use the Redis nodes of a {@link PreviousInstallation}, unless a replica has ever led in this namespace.
+     * Meanwhile this replica is not ready.
+     *
+     * @return false if this replica was closed meanwhile
+     */
+    private boolean awaitPreviousInstallation(Reconciliation started) {
+        while (!closed) {
+            Optional<String> found = started.conflictWithPreviousInstallation().filter(_ -> readLease() == null);
+            if (conflict.isEmpty()) {
+                found.ifPresent(reason -> log.error("the operator does not start, because " + reason));
+            }
+            conflict = found;
+            if (found.isEmpty()) {
+                return true;
+            }
+            awaitNews(RETRY);
+        }
+        return false;
     }
 
     /**

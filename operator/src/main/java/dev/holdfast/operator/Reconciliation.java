@@ -261,6 +261,14 @@ final class Reconciliation implements AutoCloseable {
         return lockReconciler.hasPodsOnClusterRedis(namespace, lock);
     }
 
+    /** See {@link PreviousInstallation#conflict}. Call it after {@link #fillCaches}. */
+    Optional<String> conflictWithPreviousInstallation() {
+        return PreviousInstallation.conflict(
+                settings.operatorNamespace(),
+                nodeSets.getEventSourceManager().getControllerEventSource().list(),
+                new LivingPods().cached());
+    }
+
     /** Shows holders without these loops. Call it after {@link #fillCaches}. */
     HolderSweep newSweep() {
         return new HolderSweep(locks, lockReconciler);

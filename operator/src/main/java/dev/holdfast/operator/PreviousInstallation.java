@@ -1,0 +1,48 @@
+package dev.holdfast.operator;
+
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.crds.RedisNodeSet;
+import io.fabric8.kubernetes.api.model.Pod;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * Detects that pods still use the cluster's Redis of an installation in another namespace. An operator that reconciled then would
+ * replace the users of those Redis nodes, and the pods would lose their locks.
+ *
+ * <p>Helm refuses such an installation, but Argo CD only renders the chart, so the operator checks too. It does so only until it
+ * has led for the first time in its namespace. Any team can create a node set named {@code cluster}, and that must not stop an
+ * operator that already works.
+ */
+final class PreviousInstallation {
+
+    private PreviousInstallation() {}
+
+    /**
+     * Says why a new operator must not reconcile yet, and what to do. Empty if it may.
+     *
+     * @param pods the injected pods that have not terminated
+     */
+    static Optional<String> conflict(String operatorNamespace, Stream<RedisNodeSet> sets, Stream<Pod> pods) {
+        List<String> namespaces = sets.map(RedisNodeSet::getMetadata)
+                .filter(set -> set.getName().equals(PodContract.CLUSTER_NODE_SET))
+                .map(set -> set.getNamespace())
+                .toList();
+        if (namespaces.isEmpty() || namespaces.contains(operatorNamespace)) {
+            return Optional.empty();
+        }
+        return pods.filter(PreviousInstallation::usesClusterRedis)
+                .map(Pod::getMetadata)
+                .findAny()
+                .map(pod -> "pod " + pod.getNamespace() + '/' + pod.getName()
+                        + " still uses the Redis nodes of an earlier installation in namespace "
+                        + String.join(" or ", namespaces) + ", and would lose its lock;"
+                        + " install Holdfast in that namespace, or scale all pods that use those nodes to zero");
+    }
+
+    private static boolean usesClusterRedis(Pod pod) {
+        String nodeSets = pod.getMetadata().getAnnotations().getOrDefault(PodContract.NODE_SETS_ANNOTATION, "");
+        return Stream.of(nodeSets.split(",", -1)).anyMatch(it -> it.endsWith('=' + PodContract.CLUSTER_NODE_SET));
+    }
+}
