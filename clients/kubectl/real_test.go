@@ -24,6 +24,8 @@ func TestWithARealAPIServer(t *testing.T) {
 	t.Run("habits", s.hasTheHabitsOfKubectl)
 	t.Run("findings", s.findsWhatListsHide)
 	t.Run("upgrade", s.upgradeStopsAtTheFirstBrokenPod)
+	t.Run("locks from Git", s.worksWithLocksFromGit)
+	t.Run("field managers", s.writesNothingAsKubectl)
 	t.Run("ui", s.servesThePage)
 }
 

@@ -20,6 +20,7 @@ var (
 const (
 	jsonPatch  = "application/json-patch+json"
 	mergePatch = "application/merge-patch+json"
+	applyPatch = "application/apply-patch+yaml"
 )
 
 // Object is a manifest, or a part of one.
@@ -140,7 +141,7 @@ func (a API) setRequest(pod Pod, lock string, value any) error {
 }
 
 func (a API) patch(pod Pod, kind string, patch any, dryRun bool) error {
-	_, err := change[any](a, a.requestFor(http.MethodPatch, core, "pods", pod.Metadata), kind, patch, dryRun)
+	_, err := change[any](a, a.patchRequest(core, "pods", pod.Metadata), kind, patch, dryRun)
 	return a.classify(err, pod, http.MethodPatch)
 }
 
@@ -154,7 +155,8 @@ func change[T any](a API, request *rest.Request, contentType string, body any, d
 
 // Create returns the pod as the API server has admitted it.
 func (a API) Create(namespace string, manifest Object, dryRun bool) (Pod, error) {
-	return change[Pod](a, a.request(http.MethodPost, core, Scope{Namespace: namespace}, "pods"), "application/json", manifest, dryRun)
+	request := a.request(http.MethodPost, core, Scope{Namespace: namespace}, "pods").Param("fieldManager", fieldManager)
+	return change[Pod](a, request, "application/json", manifest, dryRun)
 }
 
 // Delete deletes a pod, unless it has changed since it was read.

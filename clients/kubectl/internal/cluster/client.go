@@ -127,6 +127,10 @@ func (a API) requestFor(method, group, resource string, object Metadata) *rest.R
 	return a.request(method, group, Scope{Namespace: object.Namespace}, resource).Name(object.Name)
 }
 
+func (a API) patchRequest(group, resource string, object Metadata) *rest.Request {
+	return a.requestFor(http.MethodPatch, group, resource, object).Param("fieldManager", fieldManager)
+}
+
 func do[T any](a API, request *rest.Request) (result T, err error) {
 	ctx := a.ctx
 	if a.grace > 0 {

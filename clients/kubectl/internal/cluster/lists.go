@@ -157,7 +157,12 @@ func (a API) RereadLock(lock Lock) (Lock, error) {
 // SetSuspend sets or removes spec.suspend, and returns what the API server has stored. An older definition drops the field.
 func (a API) SetSuspend(lock Lock, suspend bool) (Lock, error) {
 	spec := Object{"suspend": nil}
-	if suspend {
+	if suspend && lock.fluxWouldEndPause() {
+		// A patch that changes nothing gains no ownership, but a server-side apply does. The UID keeps it from creating a lock.
+		metadata := Object{"name": lock.Metadata.Name, "uid": lock.Metadata.UID}
+		manifest := Object{"apiVersion": "holdfast.dev/v1alpha1", "kind": LockKind, "metadata": metadata, "spec": Object{"suspend": true}}
+		return change[Lock](a, a.patchRequest(holdfast, locks, lock.Metadata).Param("force", "true"), applyPatch, manifest, false)
+	} else if suspend {
 		spec["suspend"] = true
 	}
 	return a.patchLock(lock, Object{"spec": spec})
@@ -169,10 +174,8 @@ func (a API) RequestCluster(lock Lock, request string) error {
 	return err
 }
 
-// patchLock uses the field manager of "kubectl patch", because rules in Argo CD or Flux may name it.
 func (a API) patchLock(lock Lock, patch Object) (Lock, error) {
-	request := a.requestFor(http.MethodPatch, holdfast, locks, lock.Metadata).Param("fieldManager", "kubectl-patch")
-	return change[Lock](a, request, mergePatch, patch, false)
+	return change[Lock](a, a.patchRequest(holdfast, locks, lock.Metadata), mergePatch, patch, false)
 }
 
 // KnowsSuspend reports whether the definition of locks has spec.suspend. Every user may ask that.

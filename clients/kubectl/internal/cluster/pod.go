@@ -30,6 +30,7 @@ type Metadata struct {
 	CreationTimestamp                     time.Time
 	DeletionTimestamp                     *time.Time
 	OwnerReferences                       []Owner
+	ManagedFields                         []ManagedFields
 }
 
 // Owner refers to the object that created another.

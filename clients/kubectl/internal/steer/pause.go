@@ -50,7 +50,7 @@ func (c *suspension) pause(ctx context.Context, typed string) error {
 		return fmt.Errorf("%s has mode Mutex, which cannot pause; scale its workloads to zero, and see kubectl holdfast keys %v", lock.Metadata.Name, lock)
 	}
 	s.Warn(out)
-	stored, err := setSuspend(api, s, lock, true)
+	stored, err := c.setSuspend(s, lock, true)
 	if err != nil {
 		return err
 	} else if !stored.Spec.Suspend {
@@ -137,7 +137,7 @@ func (c *suspension) resume(ctx context.Context, typed string) error {
 		text.Linef(out, "%s is not paused.", name)
 		return nil
 	}
-	if _, err := setSuspend(api, s, lock, false); err != nil {
+	if _, err := c.setSuspend(s, lock, false); err != nil {
 		return err
 	}
 	if lock.IsShared() {
@@ -179,10 +179,17 @@ func (c *suspension) resume(ctx context.Context, typed string) error {
 	return nil
 }
 
-func setSuspend(api cluster.API, s *survey.Survey, lock cluster.Lock, suspend bool) (cluster.Lock, error) {
-	stored, err := api.SetSuspend(lock, suspend)
+func (c *suspension) setSuspend(s *survey.Survey, lock cluster.Lock, suspend bool) (cluster.Lock, error) {
+	stored, err := c.API.SetSuspend(lock, suspend)
 	if cluster.LacksRight(err) {
 		return stored, fmt.Errorf("you may not patch DistributedLocks in %s; ask for that right", s.Where())
+	}
+	if tool := lock.SuspendUndoneBy(suspend); err == nil && tool != "" {
+		effect := "pause %s again"
+		if suspend {
+			effect = "end the pause of %s"
+		}
+		warnOfManifest(c.Out, tool, fmt.Sprintf("spec.suspend: %t", !suspend), fmt.Sprintf(effect, lock.Metadata.Name))
 	}
 	return stored, err
 }

@@ -57,6 +57,11 @@ func (p patience) until(ctx context.Context, clock survey.Clock, look func() err
 	}
 }
 
+// warnOfManifest says that a tool may undo the command, because its manifest sets the same field.
+func warnOfManifest(out io.Writer, tool, field, effect string) {
+	text.Linef(out, "!! The manifest that %s applies sets %s, so its next apply may %s. Change or remove that in the manifest.", text.Line(tool), field, effect)
+}
+
 // consent is the option --accept, with the word that upgrade has for the same harm.
 type consent struct{ isUnguardedAccepted bool }
 

@@ -35,6 +35,9 @@ func (c *handOver) moveToCluster(ctx context.Context, api cluster.API, s *survey
 	} else if err != nil {
 		return fmt.Errorf("%s cannot be asked to move: %w", name, err)
 	}
+	if tool := lock.HandOverUndoneBy(); tool != "" {
+		warnOfManifest(out, tool, "the annotation "+cluster.HandOverAnnotation, "move "+name+" again")
+	}
 	withdraw := fmt.Sprintf("To withdraw the request, run kubectl -n %s annotate dlock %s %s-", lock.Metadata.Namespace, name, cluster.HandOverAnnotation)
 	if c.isUnguardedAccepted {
 		// The operator never asks a pod whose application would run on.

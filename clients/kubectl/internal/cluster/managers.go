@@ -1,0 +1,106 @@
+package cluster
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+)
+
+const (
+	// fieldManager owns the fields that the plugin writes. It must not start with "kubectl": in each reconciliation, Flux
+	// removes the fields of all such managers.
+	fieldManager = "holdfast-plugin"
+	fluxManager  = "kustomize-controller"
+	lastApplied  = "kubectl.kubernetes.io/last-applied-configuration"
+)
+
+// ManagedFields is an entry of metadata.managedFields, with only the fields of a lock that the plugin writes.
+type ManagedFields struct {
+	Manager, Operation string
+	FieldsV1           struct {
+		Metadata struct {
+			Annotations struct {
+				HandOver *struct{} `json:"f:holdfast.dev/hand-over"`
+			} `json:"f:annotations"`
+		} `json:"f:metadata"`
+		Spec struct {
+			Suspend *struct{} `json:"f:suspend"`
+		} `json:"f:spec"`
+	}
+}
+
+func (m ManagedFields) ownsSuspend() bool  { return m.FieldsV1.Spec.Suspend != nil }
+func (m ManagedFields) ownsHandOver() bool { return m.FieldsV1.Metadata.Annotations.HandOver != nil }
+
+// tool names the program whose manifest has these fields. It is empty for a single change, such as one by kubectl edit.
+func (m ManagedFields) tool() string {
+	switch {
+	case m.Manager == fluxManager || m.Manager == "helm-controller":
+		return "Flux"
+	case strings.HasPrefix(m.Manager, "argocd"):
+		return "Argo CD"
+	case m.Manager == "helm":
+		return "Helm"
+	case m.Operation == "Apply" && m.Manager != fieldManager:
+		return m.Manager
+	}
+	return ""
+}
+
+// SuspendUndoneBy names a tool whose manifest sets spec.suspend to the opposite value, or is empty.
+func (l Lock) SuspendUndoneBy(suspend bool) string {
+	if tool := l.toolThat(ManagedFields.ownsSuspend); tool != "" && l.Spec.Suspend != suspend {
+		return tool
+	} else if applied := l.lastApplied().Spec.Suspend; applied != nil && *applied != suspend {
+		return l.clientSideTool()
+	}
+	return ""
+}
+
+// HandOverUndoneBy names a tool whose manifest sets the annotation holdfast.dev/hand-over, or is empty.
+func (l Lock) HandOverUndoneBy() string {
+	if tool := l.toolThat(ManagedFields.ownsHandOver); tool != "" {
+		return tool
+	} else if l.lastApplied().Metadata.Annotations[HandOverAnnotation] != "" {
+		return l.clientSideTool()
+	}
+	return ""
+}
+
+func (l Lock) toolThat(matches func(ManagedFields) bool) string {
+	for _, entry := range l.Metadata.ManagedFields {
+		if matches(entry) && entry.tool() != "" {
+			return entry.tool()
+		}
+	}
+	return ""
+}
+
+// clientSideTool names the writer of the last-applied annotation.
+func (l Lock) clientSideTool() string {
+	if tool := l.toolThat(func(m ManagedFields) bool { return strings.HasPrefix(m.Manager, "argocd") }); tool != "" {
+		return tool
+	}
+	return "kubectl"
+}
+
+type appliedLock struct {
+	Metadata struct{ Annotations map[string]string }
+	Spec     struct{ Suspend *bool }
+}
+
+// lastApplied returns the manifest of the last client-side apply. It is empty if the annotation is missing or invalid.
+func (l Lock) lastApplied() (manifest appliedLock) {
+	if json.Unmarshal([]byte(l.Metadata.Annotations[lastApplied]), &manifest) != nil {
+		return appliedLock{}
+	}
+	return manifest
+}
+
+// fluxWouldEndPause reports whether Flux applies the lock, and only kubectl or a plugin of 0.0.7 or older has paused it.
+func (l Lock) fluxWouldEndPause() bool {
+	entries := l.Metadata.ManagedFields
+	return l.Spec.Suspend &&
+		slices.ContainsFunc(entries, func(m ManagedFields) bool { return m.Manager == fluxManager }) &&
+		!slices.ContainsFunc(entries, func(m ManagedFields) bool { return m.ownsSuspend() && !strings.HasPrefix(m.Manager, "kubectl") })
+}
