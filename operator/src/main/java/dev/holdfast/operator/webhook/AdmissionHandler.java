@@ -157,8 +157,8 @@ public final class AdmissionHandler {
                 .addKeyValue("decision", injection.decision())
                 .addKeyValue("reason", injection.reasonName())
                 .log("pod admission decided");
-        if (injection instanceof Inject inject) {
-            // Most pods are created by controllers, which show a warning to nobody.
+        if (injection instanceof Inject inject && !request.path("dryRun").asBoolean()) {
+            // Most pods are created by controllers, which show a warning to nobody. A dry run creates no pod.
             inject.warnings()
                     .forEach(warning -> log.atWarn()
                             .addKeyValue("namespace", namespace)
