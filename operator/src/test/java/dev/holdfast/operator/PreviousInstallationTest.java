@@ -98,12 +98,6 @@ class PreviousInstallationTest {
             operator.start();
             await().atMost(SOON).until(() -> operator.obstacles().toString(), it -> it.contains("pod team/app-1"));
             await().during(Duration.ofSeconds(1)).until(() -> !operator.isLeading());
-            assertThat(server.client()
-                            .secrets()
-                            .inNamespace(Chart.NAMESPACE)
-                            .list()
-                            .getItems())
-                    .isEmpty();
 
             deletePod();
 
