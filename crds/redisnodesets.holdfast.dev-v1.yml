@@ -284,6 +284,72 @@ spec:
                   rule: "self in [1, 3, 5, 7, 9]"
                 - message: "nodes never changes; make a new node set"
                   rule: "self == oldSelf"
+              podAnnotations:
+                additionalProperties:
+                  maxLength: 8192
+                  type: "string"
+                description: "Further annotations of the Redis pods, with at most\
+                  \ 8192 characters in all. A change replaces the pods, one at a time."
+                maxProperties: 50
+                type: "object"
+                x-kubernetes-validations:
+                - message: "write a key such as team or example.com/team: an optional\
+                    \ DNS name and '/', then at most 63 letters, digits and, between\
+                    \ them, '-', '_' and '.'"
+                  rule: "self.all(key, key.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')\
+                    \ && key.indexOf('/') <= 253)"
+                - message: "the keys of holdfast.dev belong to the operator; remove\
+                    \ them"
+                  rule: "!self.exists(key, key.matches('(^|[.])holdfast[.]dev/'))"
+                - message: "keys and values have at most 8192 characters in all"
+                  rule: "self.map(key, size(key) + size(self[key])).sum() <= 8192"
+                - message: "Redis pods stay out of service meshes; remove linkerd.io/inject"
+                  rule: "self[?'linkerd.io/inject'].orValue('disabled') == 'disabled'"
+                - message: "a name has at most 317 characters"
+                  rule: "self.all(name, size(name) <= 317)"
+              podDisruptionBudget:
+                description: "Whether a PodDisruptionBudget lets drains evict only\
+                  \ one Redis node at a time. Absent means true. With false, a drain\
+                  \ can evict a majority of the Redis nodes, which stops all locks."
+                type: "boolean"
+              podLabels:
+                additionalProperties:
+                  maxLength: 317
+                  type: "string"
+                description: "Further labels of the Redis pods. A change replaces\
+                  \ the pods, one at a time."
+                maxProperties: 50
+                type: "object"
+                x-kubernetes-validations:
+                - message: "write a key such as team or example.com/team: an optional\
+                    \ DNS name and '/', then at most 63 letters, digits and, between\
+                    \ them, '-', '_' and '.'"
+                  rule: "self.all(key, key.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')\
+                    \ && key.indexOf('/') <= 253)"
+                - message: "the keys of holdfast.dev belong to the operator; remove\
+                    \ them"
+                  rule: "!self.exists(key, key.matches('(^|[.])holdfast[.]dev/'))"
+                - message: "a label's value has at most 63 letters, digits and, between\
+                    \ them, '-', '_' and '.'"
+                  rule: "self.all(key, self[key].matches('^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$'))"
+                - message: "the operator selects Redis pods by app.kubernetes.io/name,\
+                    \ /instance and /managed-by; remove these labels"
+                  rule: "!self.exists(key, key in ['app.kubernetes.io/name', 'app.kubernetes.io/instance',\
+                    \ 'app.kubernetes.io/managed-by'])"
+                - message: "Kubernetes sets controller-revision-hash, statefulset.kubernetes.io/pod-name\
+                    \ and apps.kubernetes.io/pod-index; remove these labels"
+                  rule: "!self.exists(key, key in ['controller-revision-hash', 'statefulset.kubernetes.io/pod-name',\
+                    \ 'apps.kubernetes.io/pod-index'])"
+                - message: "Redis pods stay out of service meshes; remove istio.io/dataplane-mode\
+                    \ and sidecar.istio.io/inject"
+                  rule: "self[?'istio.io/dataplane-mode'].orValue('none') == 'none'\
+                    \ && self[?'sidecar.istio.io/inject'].orValue('false') == 'false'"
+                - message: "a Redis node must never be restored from a backup; remove\
+                    \ velero.io/exclude-from-backup"
+                  rule: "self[?'velero.io/exclude-from-backup'].orValue('true') ==\
+                    \ 'true'"
+                - message: "a name has at most 317 characters"
+                  rule: "self.all(name, size(name) <= 317)"
               pods:
                 default: 1000
                 description: "How many pods may use the locks of this node set. This\

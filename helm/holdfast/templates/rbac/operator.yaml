@@ -49,10 +49,10 @@ rules:
   - apiGroups: [apps]
     resources: [replicasets, statefulsets]
     verbs: [get]
-  # Drains evict at most one Redis node at a time.
+  # Drains evict at most one Redis node at a time. delete: when a node set has podDisruptionBudget: false.
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
-    verbs: [list, watch, create, patch]
+    verbs: [list, watch, create, patch, delete]
   # Limit access to Redis nodes.
   - apiGroups: [networking.k8s.io]
     resources: [networkpolicies]

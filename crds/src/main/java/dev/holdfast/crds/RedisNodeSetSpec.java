@@ -103,7 +103,66 @@ public record RedisNodeSetSpec(
         Scheduling scheduling,
 
         @JsonPropertyDescription("Redis nodes that exist already, or that several clusters share.") @Nullable
-        External external) {
+        External external,
+
+        @JsonPropertyDescription("Further labels of the Redis pods. A change replaces the pods, one at a time.")
+        @JsonInclude(JsonInclude.Include.NON_EMPTY)
+        @ValidationRule(value = HAS_VALID_KEYS, message = KEY_ADVICE)
+        @ValidationRule(value = HAS_NO_OWN_KEYS, message = OWN_KEY_ADVICE)
+        @ValidationRule(
+                value = "self.all(key, self[key].matches('^(" + KEY_NAME + ")?$'))",
+                message = "a label's value has at most 63 letters, digits and, between them, '-', '_' and '.'")
+        @ValidationRule(
+                value = "!self.exists(key, key in ['app.kubernetes.io/name', 'app.kubernetes.io/instance',"
+                        + " 'app.kubernetes.io/managed-by'])",
+                message = "the operator selects Redis pods by app.kubernetes.io/name, /instance and /managed-by; remove"
+                        + " these labels")
+        @ValidationRule(
+                value = "!self.exists(key, key in ['controller-revision-hash', 'statefulset.kubernetes.io/pod-name',"
+                        + " 'apps.kubernetes.io/pod-index'])",
+                message = "Kubernetes sets controller-revision-hash, statefulset.kubernetes.io/pod-name and"
+                        + " apps.kubernetes.io/pod-index; remove these labels")
+        @ValidationRule(
+                value = "self[?'istio.io/dataplane-mode'].orValue('none') == 'none'"
+                        + " && self[?'sidecar.istio.io/inject'].orValue('false') == 'false'",
+                message = "Redis pods stay out of service meshes; remove istio.io/dataplane-mode and"
+                        + " sidecar.istio.io/inject")
+        @ValidationRule(
+                value = "self[?'velero.io/exclude-from-backup'].orValue('true') == 'true'",
+                message = "a Redis node must never be restored from a backup; remove velero.io/exclude-from-backup")
+        Map<String, String> podLabels,
+
+        @JsonPropertyDescription("Further annotations of the Redis pods, with at most " + MAX_ANNOTATION_CHARS
+                + " characters in all. A change replaces the pods, one at a time.")
+        @JsonInclude(JsonInclude.Include.NON_EMPTY)
+        @ValidationRule(value = HAS_VALID_KEYS, message = KEY_ADVICE)
+        @ValidationRule(value = HAS_NO_OWN_KEYS, message = OWN_KEY_ADVICE)
+        @ValidationRule(
+                value = "self.map(key, size(key) + size(self[key])).sum() <= " + MAX_ANNOTATION_CHARS,
+                message = "keys and values have at most " + MAX_ANNOTATION_CHARS + " characters in all")
+        @ValidationRule(
+                value = "self[?'linkerd.io/inject'].orValue('disabled') == 'disabled'",
+                message = "Redis pods stay out of service meshes; remove linkerd.io/inject")
+        Map<String, String> podAnnotations,
+
+        @JsonPropertyDescription("Whether a PodDisruptionBudget lets drains evict only one Redis node at a time. Absent"
+                + " means true. With false, a drain can evict a majority of the Redis nodes, which stops all locks.")
+        @Nullable
+        Boolean podDisruptionBudget) {
+
+    /** Limits the size of the sets and StatefulSets that the operator caches. */
+    static final int MAX_ANNOTATION_CHARS = 8192;
+
+    /** The part of a label's or an annotation's key after its prefix. A label's value has the same form. */
+    private static final String KEY_NAME = "[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?";
+
+    private static final String DNS_LABEL = "[a-z0-9]([-a-z0-9]*[a-z0-9])?";
+    private static final String HAS_VALID_KEYS = "self.all(key, key.matches('^(" + DNS_LABEL + "([.]" + DNS_LABEL
+            + ")*/)?" + KEY_NAME + "$') && key.indexOf('/') <= 253)";
+    private static final String KEY_ADVICE = "write a key such as team or example.com/team: an optional DNS name and"
+            + " '/', then at most 63 letters, digits and, between them, '-', '_' and '.'";
+    private static final String HAS_NO_OWN_KEYS = "!self.exists(key, key.matches('(^|[.])holdfast[.]dev/'))";
+    private static final String OWN_KEY_ADVICE = "the keys of holdfast.dev belong to the operator; remove them";
 
     /** A rule's term for a spec with {@code external}: whether an operator runs any of its nodes. */
     static final String RUNS_ANY =
@@ -141,6 +200,41 @@ public record RedisNodeSetSpec(
         imagePullSecrets = imagePullSecrets == null ? List.of() : List.copyOf(imagePullSecrets);
         resources = resources == null ? Resources.NONE : resources;
         scheduling = scheduling == null ? Scheduling.NONE : scheduling;
+        podLabels = podLabels == null ? Map.of() : Map.copyOf(podLabels);
+        podAnnotations = podAnnotations == null ? Map.of() : Map.copyOf(podAnnotations);
+    }
+
+    /** A spec without {@code podLabels}, {@code podAnnotations} and {@code podDisruptionBudget}. */
+    public RedisNodeSetSpec(
+            int nodes,
+            int pods,
+            String image,
+            List<PullSecret> imagePullSecrets,
+            Duration maxLeaseDuration,
+            @Nullable Storage storage,
+            Resources resources,
+            Tls tls,
+            Scheduling scheduling,
+            @Nullable External external) {
+        this(
+                nodes,
+                pods,
+                image,
+                imagePullSecrets,
+                maxLeaseDuration,
+                storage,
+                resources,
+                tls,
+                scheduling,
+                external,
+                Map.of(),
+                Map.of(),
+                null);
+    }
+
+    /** Whether the Redis pods get a PodDisruptionBudget. */
+    public boolean wantsDisruptionBudget() {
+        return !Boolean.FALSE.equals(podDisruptionBudget);
     }
 
     public static RedisNodeSetSpec ofNodes(int nodes) {

@@ -96,6 +96,11 @@ final class CrdGenerator {
         // As in the conditions of Kubernetes.
         property(conditions.getItems().getSchema(), "message").setMaxLength(32_768L);
         property(conditions.getItems().getSchema(), "reason").setMaxLength(1024L);
+        Optional.ofNullable(spec.getProperties().get("podAnnotations"))
+                .ifPresent(annotations -> annotations
+                        .getAdditionalProperties()
+                        .getSchema()
+                        .setMaxLength((long) RedisNodeSetSpec.MAX_ANNOTATION_CHARS));
         limit(spec);
         limit(status);
         DURATIONS.forEach((name, otherwise) -> {

@@ -58,6 +58,16 @@ class CrdRulesTest {
     }
 
     @Test
+    void annotationsOfRedisPodsAreLimitedInAll(KubernetesClient client) {
+        String value = "x".repeat(5000);
+        apply(client, "RedisNodeSet", "annotated", "podAnnotations: {a: " + value + "}");
+
+        assertThatThrownBy(() -> apply(
+                        client, "RedisNodeSet", "annotated", "podAnnotations: {a: %1$s, b: %1$s}".formatted(value)))
+                .hasMessageContaining("at most 8192 characters in all");
+    }
+
+    @Test
     void aFileWithoutASpecCanBeAppliedAgain(KubernetesClient client) {
         GenericKubernetesResource file = Serialization.unmarshal("""
                 apiVersion: holdfast.dev/v1alpha1
@@ -102,6 +112,20 @@ class CrdRulesTest {
                     tls: true                           | must be of type string
                     external: {endpoints: [a:1, b:1]}   | list 1, 3, 5, 7 or 9 endpoints
                     storage: {size: 1Gi, storageClassName: Fast SSD} | write the name of a StorageClass
+                    podLabels: {my team: a}             | write a key such as team or example.com/team
+                    podLabels: {Example.com/team: a}    | write a key such as team or example.com/team
+                    podAnnotations: {a/b/c: a}          | write a key such as team or example.com/team
+                    podLabels: {team: a b}              | value has at most 63 letters
+                    podLabels: {team: 1}                | must be of type string
+                    podLabels: {holdfast.dev/slot: "1"} | the keys of holdfast.dev belong to the operator
+                    podLabels: {holder.holdfast.dev/a: b} | the keys of holdfast.dev belong to the operator
+                    podAnnotations: {holdfast.dev/locks: a} | the keys of holdfast.dev belong to the operator
+                    podLabels: {app.kubernetes.io/name: a} | the operator selects Redis pods by
+                    podLabels: {controller-revision-hash: a} | Kubernetes sets controller-revision-hash
+                    podLabels: {sidecar.istio.io/inject: "true"} | Redis pods stay out of service meshes
+                    podLabels: {istio.io/dataplane-mode: ambient} | Redis pods stay out of service meshes
+                    podAnnotations: {linkerd.io/inject: enabled} | Redis pods stay out of service meshes
+                    podLabels: {velero.io/exclude-from-backup: "false"} | must never be restored from a backup
                     storage: {size: big}                | size is an amount of bytes, such as 1Gi
                     resources: {limits: {memory: lots}} | write amounts such as 100m for cpu and 128Mi for memory
                     resources: {requests: {cpu: 1 core}} | write amounts such as 100m for cpu and 128Mi for memory

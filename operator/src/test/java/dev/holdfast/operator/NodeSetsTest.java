@@ -9,7 +9,9 @@ import dev.holdfast.contract.LockFile.AppHealth;
 import dev.holdfast.operator.api.Json;
 import dev.holdfast.sidecar.config.LockConfig;
 import dev.holdfast.sidecar.config.SidecarConfig;
+import io.fabric8.kubernetes.api.model.PodTemplateSpec;
 import io.fabric8.kubernetes.api.model.apps.StatefulSet;
+import io.fabric8.kubernetes.api.model.policy.v1.PodDisruptionBudget;
 import io.fabric8.kubernetes.client.utils.Serialization;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -120,6 +122,57 @@ class NodeSetsTest {
                         .getIntVal())
                 .isEqualTo(1);
         namespace.awaitLock("payments", "Ready", "NodeSetStarting");
+    }
+
+    @Test
+    void labelsAndAnnotationsReachTheTemplatesAndLeaveThemAgain() {
+        namespace.bringUpNodes();
+        PodTemplateSpec plain = template();
+
+        namespace.createNodeSet("default", """
+                {podLabels: {example.com/team: a, empty: "", sidecar.istio.io/inject: "false"},
+                 podAnnotations: {karpenter.sh/do-not-disrupt: "true"}}""");
+
+        await().atMost(SOON).until(() -> template().getMetadata().getLabels().containsKey("example.com/team"));
+        assertThat(template().getMetadata().getAnnotations()).containsEntry("karpenter.sh/do-not-disrupt", "true");
+
+        namespace.createNodeSet("default", "{}");
+
+        await().atMost(SOON).until(this::template, plain::equals);
+    }
+
+    private PodTemplateSpec template() {
+        return server.client()
+                .apps()
+                .statefulSets()
+                .inNamespace(namespace.name())
+                .withName("holdfast-default-2")
+                .require()
+                .getSpec()
+                .getTemplate();
+    }
+
+    @Test
+    void theBudgetCanBeSwitchedOffAndOn() {
+        namespace.bringUpNodes();
+        namespace.awaitNodeSet("default", "Ready", "Ready");
+        assertThat(hasBudget()).isTrue();
+
+        namespace.createNodeSet("default", "{podDisruptionBudget: false}");
+
+        await().atMost(SOON).until(() -> !hasBudget());
+        namespace.createNodeSet("default", "{podDisruptionBudget: false, pods: 2000}");
+        await().atMost(SOON)
+                .until(() -> namespace.nodeSet("default").getStatus().observedGeneration() == 3);
+        assertThat(hasBudget()).isFalse();
+
+        namespace.createNodeSet("default", "{}");
+
+        await().atMost(SOON).until(this::hasBudget);
+    }
+
+    private boolean hasBudget() {
+        return namespace.exists(PodDisruptionBudget.class, "holdfast-default");
     }
 
     @Test

@@ -94,6 +94,19 @@ class NodeSpreadTest {
     }
 
     @Test
+    void aNodeAlsoMovesWithoutABudget() {
+        crowd("{}");
+        machines.allowEvictions("data", 0);
+        namespace.createNodeSet("data", "{podDisruptionBudget: false}");
+        namespace.bringUpNodes("data", 3);
+
+        machines.change("c", "{}");
+        reconcile();
+
+        assertThat(evictions()).containsExactly(SECOND + "-0");
+    }
+
+    @Test
     void aNodeThatReturnsMovesAgainAfterAPauseButNotForever() {
         crowd("{}");
         machines.change("c", "{}");

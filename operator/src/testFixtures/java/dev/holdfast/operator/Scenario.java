@@ -11,6 +11,7 @@ import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.SecretBuilder;
 import io.fabric8.kubernetes.api.model.Service;
 import io.fabric8.kubernetes.api.model.discovery.v1.EndpointSlice;
+import io.fabric8.kubernetes.api.model.policy.v1.PodDisruptionBudget;
 import io.fabric8.kubernetes.api.model.rbac.RoleBinding;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -31,6 +32,7 @@ record Scenario(ApiServer server, TestNamespace namespace, ClusterRedis redis) {
         scenario.changeALeaseDuration();
         scenario.changeANodeTemplate();
         scenario.moveANode();
+        scenario.switchABudgetOff();
         scenario.deleteExposureAndPods();
         scenario.callTheWebhook(replica);
     }
@@ -155,6 +157,11 @@ record Scenario(ApiServer server, TestNamespace namespace, ClusterRedis redis) {
             machines.run("crowded", "a", "a", "b");
             await().atMost(SOON).until(() -> machines.isEvicted("holdfast-crowded-1"));
         }
+    }
+
+    private void switchABudgetOff() {
+        namespace.createNodeSet("default", "{podDisruptionBudget: false}");
+        await().atMost(SOON).until(() -> !namespace.exists(PodDisruptionBudget.class, "holdfast-default"));
     }
 
     private void deleteExposureAndPods() {

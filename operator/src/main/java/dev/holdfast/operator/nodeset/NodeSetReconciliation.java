@@ -185,7 +185,7 @@ final class NodeSetReconciliation {
         // The nodes work without these, so a quota that refuses them must not show as a fault.
         new ApplyErrors().collect("Service", () -> objects.services.apply(set, wanted.clusterIpServices(), context));
         errors.collect("NetworkPolicy", () -> objects.networkPolicies.apply(set, List.of(policy), context));
-        errors.collect("PodDisruptionBudget", () -> objects.budgets.apply(set, List.of(wanted.budget()), context));
+        errors.collect("PodDisruptionBudget", () -> objects.budgets.apply(set, wanted.budgets(), context));
         errors.collect(
                 "StatefulSet",
                 () -> objects.statefulSets.apply(

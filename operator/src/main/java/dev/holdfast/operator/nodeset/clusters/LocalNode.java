@@ -65,7 +65,10 @@ record LocalNode(RedisNodeSet set, String name, int place, NamedNode entry) {
                 spec.resources(),
                 NodeSetNames.usesTls(set) ? Tls.On : Tls.Off,
                 spec.scheduling(),
-                null);
+                null,
+                spec.podLabels(),
+                spec.podAnnotations(),
+                spec.podDisruptionBudget());
     }
 
     /** It leads to the pod before that is Ready, because the node votes only after all clusters have reached it. */
@@ -91,8 +94,8 @@ record LocalNode(RedisNodeSet set, String name, int place, NamedNode entry) {
         return policy;
     }
 
-    PodDisruptionBudget budget() {
-        return resources("").budget();
+    List<PodDisruptionBudget> budgets() {
+        return resources("").budgets();
     }
 
     /**

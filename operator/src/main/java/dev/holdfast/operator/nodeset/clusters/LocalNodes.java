@@ -65,7 +65,7 @@ public final class LocalNodes {
             errors.collect("Service", () -> owned.services.apply(set, List.of(node.service()), context));
             errors.collect(
                     "NetworkPolicy", () -> owned.networkPolicies.apply(set, List.of(node.networkPolicy()), context));
-            errors.collect("PodDisruptionBudget", () -> owned.budgets.apply(set, List.of(node.budget()), context));
+            errors.collect("PodDisruptionBudget", () -> owned.budgets.apply(set, node.budgets(), context));
             Optional<String> defect = Optional.empty();
             try {
                 LocalNodeFiles files = LocalNodeFiles.of(node, login, wallClock.instant());

@@ -24,7 +24,7 @@ public final class NodeObjects {
     public final ManagedResources<Service, RedisNodeSet> services = new ManagedResources<>(Service.class);
     public final ManagedResources<StatefulSet, RedisNodeSet> statefulSets;
     public final ManagedResources<PodDisruptionBudget, RedisNodeSet> budgets =
-            new ManagedResources<>(PodDisruptionBudget.class);
+            new ManagedResources<>(PodDisruptionBudget.class, NodeObjects::isBudgetOf);
     public final ManagedResources<NetworkPolicy, RedisNodeSet> networkPolicies =
             new ManagedResources<>(NetworkPolicy.class);
 
@@ -50,13 +50,16 @@ public final class NodeObjects {
                 .toList();
     }
 
-    /** Whether the disruption budget allows an eviction now. */
+    /** Whether the disruption budget allows an eviction now, or the set has switched it off. */
     public static boolean allowsEviction(RedisNodeSet set, Context<RedisNodeSet> context) {
-        return context.getSecondaryResourcesAsStream(PodDisruptionBudget.class)
-                .filter(budget -> budget.getMetadata()
-                        .getName()
-                        .equals(NodeSetNames.of(set).all()))
-                .anyMatch(budget -> budget.getStatus() != null
-                        && Objects.requireNonNullElse(budget.getStatus().getDisruptionsAllowed(), 0) > 0);
+        return !set.getSpec().wantsDisruptionBudget()
+                || context.getSecondaryResourcesAsStream(PodDisruptionBudget.class)
+                        .filter(budget -> isBudgetOf(set, budget))
+                        .anyMatch(budget -> budget.getStatus() != null
+                                && Objects.requireNonNullElse(budget.getStatus().getDisruptionsAllowed(), 0) > 0);
+    }
+
+    private static boolean isBudgetOf(RedisNodeSet set, PodDisruptionBudget budget) {
+        return budget.getMetadata().getName().equals(NodeSetNames.of(set).all());
     }
 }

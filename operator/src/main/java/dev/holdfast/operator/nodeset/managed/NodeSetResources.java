@@ -149,13 +149,17 @@ public final class NodeSetResources {
                 .toList();
     }
 
-    public PodDisruptionBudget budget() {
+    /** The set's disruption budget, or none if the spec switches it off. */
+    public List<PodDisruptionBudget> budgets() {
+        if (!spec.wantsDisruptionBudget()) {
+            return List.of();
+        }
         Map<String, String> labels = Labels.ofNodeSet(names.set());
         PodDisruptionBudget budget = new PodDisruptionBudgetBuilder(BUDGET)
                 .withMetadata(metadata(names.all(), labels))
                 .build();
         budget.getSpec().setSelector(selector(labels));
-        return budget;
+        return List.of(budget);
     }
 
     /**
@@ -188,7 +192,9 @@ public final class NodeSetResources {
         node.getSpec()
                 .getTemplate()
                 .setMetadata(new ObjectMetaBuilder()
-                        .withLabels(labels)
+                        .addToLabels(spec.podLabels())
+                        .addToLabels(labels)
+                        .addToAnnotations(spec.podAnnotations())
                         .addToAnnotations(LOADED, NodeUser.hash(RedisConfiguration.text(spec) + files.fingerprint()))
                         .build());
         PodSpec pod = node.getSpec().getTemplate().getSpec();

@@ -13,6 +13,7 @@ import dev.holdfast.operator.nodeset.placement.Placements;
 import dev.holdfast.operator.nodeset.placement.SpreadRule;
 import dev.holdfast.operator.nodeset.redis.NodeFiles;
 import dev.holdfast.operator.nodeset.redis.RedisConfiguration;
+import io.fabric8.kubernetes.api.model.ObjectMeta;
 import io.fabric8.kubernetes.api.model.PodSpec;
 import io.fabric8.kubernetes.api.model.PodTemplateSpec;
 import io.fabric8.kubernetes.api.model.Secret;
@@ -27,6 +28,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** When the template of a node changes. Each change costs a restart, and a wrong one keeps the node away for good. */
 class NodeTemplateTest {
@@ -111,6 +113,42 @@ class NodeTemplateTest {
         assertThat(RedisConfiguration.text(
                         version.object(RedisNodeSet.class, "cluster").getSpec()))
                 .isEqualTo(SecretStore.value(version.object(Secret.class, "holdfast-cluster-nodes"), "redis.conf"));
+    }
+
+    /** Any difference would restart the pod at an upgrade. */
+    @ParameterizedTest
+    @ValueSource(strings = {"{}", "{podLabels: {}, podAnnotations: {}}", "{podDisruptionBudget: false}"})
+    void withoutLabelsAndAnnotationsThePodsKeepTheirReleasedMetadata(String spec) {
+        ObjectMeta released = Released.version("bfff8980")
+                .object(StatefulSet.class, "holdfast-mem-0")
+                .getSpec()
+                .getTemplate()
+                .getMetadata();
+
+        ObjectMeta now = node(spec, List.of()).getSpec().getTemplate().getMetadata();
+
+        // The password of the recorded set is unknown, and is part of this hash.
+        released.getAnnotations()
+                .put(
+                        NodeSetResources.LOADED,
+                        node("{}", List.of())
+                                .getSpec()
+                                .getTemplate()
+                                .getMetadata()
+                                .getAnnotations()
+                                .get(NodeSetResources.LOADED));
+        assertThat(now).isEqualTo(released);
+    }
+
+    @Test
+    void labelsAndAnnotationsChangeOnlyThePodsMetadataAndOverrideNoSelector() {
+        StatefulSet expected = node("{}", List.of());
+        ObjectMeta pod = expected.getSpec().getTemplate().getMetadata();
+        pod.getLabels().put("team", "a");
+        pod.getAnnotations().put("note", "b");
+
+        assertThat(node("{podLabels: {team: a, holdfast.dev/slot: '7'}, podAnnotations: {note: b}}", List.of()))
+                .isEqualTo(expected);
     }
 
     @Test
