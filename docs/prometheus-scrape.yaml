@@ -28,6 +28,9 @@
     - source_labels: [__meta_kubernetes_pod_container_port_name]
       regex: http
       action: keep
+    - source_labels: [__meta_kubernetes_pod_phase]
+      regex: Succeeded|Failed
+      action: drop
     - source_labels: [__meta_kubernetes_namespace]
       target_label: namespace
     - source_labels: [__meta_kubernetes_pod_name]

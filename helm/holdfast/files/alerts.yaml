@@ -2,6 +2,7 @@
 # alert. Scrape at least once a minute.
 # Only pods with a shared lock have the label cluster. Alerts about a lock count all clusters together. Alerts about pods and
 # nodes keep them apart, because pods have equal names, and one cluster may be cut off.
+# The operator's series have the operator's own namespace, so rules about single resources copy theirs from resource_namespace.
 groups:
   - name: holdfast-locks
     rules:
@@ -28,6 +29,36 @@ groups:
             held the lock for two minutes. The work of the holder has stopped. The conditions holdfast.dev/{{ $labels.lock }} of the pods
             say why they do not hold the lock, for example because the application is not healthy.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastlockwithoutholder
+      - alert: HoldfastLockNotReady
+        # A new lock becomes Ready in less time. If its node set is not Ready, HoldfastNodeSetNotReady fires instead.
+        expr: |-
+          max by (cluster, namespace, lock) (
+            label_replace(holdfast_lock_not_ready, "namespace", "$1", "resource_namespace", "(.+)")
+          )
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: Lock {{ $labels.namespace }}/{{ $labels.lock }} is not Ready{{ with $labels.cluster }} in cluster {{ . }}{{ end }}
+          description: >-
+            Lock {{ $labels.lock }} in namespace {{ $labels.namespace }} has not been Ready for five minutes. New pods may wait for it or be
+            refused, and changes to it may have no effect. The condition Ready of the lock says why.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastlocknotready
+      - alert: HoldfastPodsRefused
+        # A quota may refuse pods for a moment in a rollout, and so may the webhook while a new lock starts.
+        expr: |-
+          max by (cluster, namespace, workload) (
+            label_replace(holdfast_workload_pods_refused, "namespace", "$1", "resource_namespace", "(.+)")
+          )
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: New pods of {{ $labels.workload }} in namespace {{ $labels.namespace }} are refused{{ with $labels.cluster }} in cluster {{ . }}{{ end }}
+          description: >-
+            For five minutes, {{ $labels.workload }} in namespace {{ $labels.namespace }} has lacked pods, because a quota, a policy or a webhook
+            refused them. Its work stops when its last pod ends. kubectl holdfast check shows the reason.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastpodsrefused
       - alert: HoldfastHolderWithoutWorker
         # A restart of the application takes less time.
         expr: |-
@@ -111,10 +142,10 @@ groups:
             resource checks fencing tokens. Check the pod's log and its Kubernetes node at that time.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastleaselost
       - alert: HoldfastMutexLeaseLost
-        # Locks of modes Leader and Shards have the alert above.
+        # Locks of modes Leader and Shards have the alert above. The mode is read over the same ten minutes, because the pods may be gone.
         expr: |-
           sum by (namespace, lock, reason) (increase(holdfast_lock_leases_ended_total{reason=~"lost|max-hold"}[10m])) > 0
-          unless on (namespace, lock) holdfast_lock_held
+          unless on (namespace, lock) max_over_time(holdfast_lock_held[10m])
           unless on (namespace, lock) max_over_time(holdfast_lock_shards[10m])
         labels:
           severity: warning
@@ -126,9 +157,12 @@ groups:
             held longer than maxHold. The callers may have continued their work without the lock. The logs of the sidecars name the keys.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastmutexleaselost
       - alert: HoldfastRenewalsMissed
+        # The ratio stays high for ten minutes after a short outage, and after the pods are gone. The last two lines exclude that.
         expr: |-
           sum by (namespace, lock) (rate(holdfast_lock_renewals_total{outcome="missed"}[10m]))
           / sum by (namespace, lock) (rate(holdfast_lock_renewals_total[10m])) > 0.05
+          and on (namespace, lock) rate(holdfast_lock_renewals_total{outcome="missed"}[5m]) > 0
+          and on (namespace, lock) holdfast_lock_renewals_total
         for: 10m
         labels:
           severity: warning
@@ -254,6 +288,36 @@ groups:
             reason for each Redis node. Do not restart Redis nodes that still vote.{{ with $labels.cluster }} This is the view of cluster {{ . }}.
             Other clusters that share the node set may still have a quorum.{{ end }}
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastnoquorum
+      - alert: HoldfastNodeSetNotReady
+        # The Redis nodes of a new set start in less time. Unlike HoldfastNoQuorum, this needs no running sidecar.
+        expr: |-
+          max by (cluster, namespace, node_set) (
+            label_replace(holdfast_node_set_not_ready, "namespace", "$1", "resource_namespace", "(.+)")
+          )
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: Node set {{ $labels.namespace }}/{{ $labels.node_set }} is not Ready{{ with $labels.cluster }} in cluster {{ . }}{{ end }}
+          description: >-
+            Node set {{ $labels.node_set }} in namespace {{ $labels.namespace }} has not been Ready for five minutes. Its Redis nodes do not start,
+            or too few of them vote, so its locks cannot be acquired. The condition Ready of the RedisNodeSet says why.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastnodesetnotready
+      - alert: HoldfastConfigurationRefused
+        # A rollback of the refused value takes less time.
+        expr: |-
+          max by (cluster, namespace, node_set) (
+            label_replace(holdfast_node_set_configuration_refused, "namespace", "$1", "resource_namespace", "(.+)")
+          )
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Node set {{ $labels.namespace }}/{{ $labels.node_set }} has refused a value of the chart{{ with $labels.cluster }} in cluster {{ . }}{{ end }}
+          description: >-
+            A value under clusterNodeSet in the chart has not taken effect on node set {{ $labels.node_set }} in namespace {{ $labels.namespace }},
+            although Helm succeeded. Locks keep working with the old value. The condition Configured of the RedisNodeSet names the value.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastconfigurationrefused
       - alert: HoldfastPodWithoutQuorum
         expr: |-
           (
@@ -351,8 +415,11 @@ groups:
             right. Find out why a majority failed at once, and compare the tokens if a clock was wrong.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastclockrecovery
       - alert: HoldfastPodConditionsFail
+        # Counts only pods that still exist.
         expr: |-
-          count by (cluster, namespace) (increase(holdfast_pod_condition_failures_total[10m]) > 0)
+          count by (cluster, namespace) (
+            increase(holdfast_pod_condition_failures_total[10m]) > 0 and holdfast_pod_condition_failures_total
+          )
         for: 15m
         labels:
           severity: warning
@@ -394,11 +461,13 @@ groups:
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastoperatorcachesstale
       - alert: HoldfastAdmissionsFail
         # A replica's counter starts at 1, so increase() misses the first failure. Fewer than three are harmless.
+        # An old counter only looks new if its replica ran five minutes ago, but was not scraped.
         expr: |-
           sum(
             (
               holdfast_admissions_total{decision="deny", reason="failure"}
               unless holdfast_admissions_total offset 5m
+              unless on (namespace, pod) (process_start_time_seconds < time() - 300 unless process_start_time_seconds offset 5m)
             )
             or increase(holdfast_admissions_total{decision="deny", reason="failure"}[5m])
           ) >= 3
@@ -424,10 +493,12 @@ groups:
             changes to the resource have no effect. The log of the operator names the resource.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastreconciliationsfail
       - alert: HoldfastReconciliationsPileUp
+        # The replica must still exist, because its last samples stay in the range for ten minutes.
         expr: |-
           min_over_time(operator_sdk_reconciliations_queue_size_distributedlock[10m]) > 0
-          or
-          min_over_time(operator_sdk_reconciliations_queue_size_redisnodeset[10m]) > 0
+          and operator_sdk_reconciliations_queue_size_distributedlock
+          or min_over_time(operator_sdk_reconciliations_queue_size_redisnodeset[10m]) > 0
+          and operator_sdk_reconciliations_queue_size_redisnodeset
         for: 5m
         labels:
           severity: warning

@@ -1491,3 +1491,181 @@ tests:
     promql_expr_test:
       - expr: 'ALERTS{alertname="HoldfastShardsWithoutOwner", alertstate="firing"}'
         eval_time: 3m
+
+  - name: a lock stays not Ready, while the operator changes its leader
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_not_ready{namespace="holdfast-system", pod="a", resource_namespace="shop", lock="payments"}'
+        values: '1x10 stale'
+      - series: 'holdfast_lock_not_ready{namespace="holdfast-system", pod="b", resource_namespace="shop", lock="payments"}'
+        values: '_x11 1x20'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastLockNotReady", alertstate="firing"}'
+        eval_time: 6m
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastLockNotReady", alertstate="firing", severity="critical", namespace="shop", lock="payments"}'
+            value: 1
+
+  - name: a new lock becomes Ready
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_not_ready{namespace="holdfast-system", pod="a", resource_namespace="shop", lock="payments"}'
+        values: '1x16 stale'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastLockNotReady", alertstate="firing"}[2h])'
+        eval_time: 15m
+
+  - name: a quota refuses a holder's replacement
+    interval: 15s
+    input_series:
+      - series: 'holdfast_workload_pods_refused{namespace="holdfast-system", pod="a", resource_namespace="shop", workload="Deployment/reports"}'
+        values: '1x30'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastPodsRefused", alertstate="firing"}'
+        eval_time: 6m
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastPodsRefused", alertstate="firing", severity="critical", namespace="shop", workload="Deployment/reports"}'
+            value: 1
+
+  - name: a quota delays a rollout
+    interval: 15s
+    input_series:
+      - series: 'holdfast_workload_pods_refused{namespace="holdfast-system", pod="a", resource_namespace="shop", workload="Deployment/reports"}'
+        values: '1x16 stale'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastPodsRefused", alertstate="firing"}[2h])'
+        eval_time: 15m
+
+  - name: the Redis nodes of a set do not start
+    interval: 15s
+    input_series:
+      - series: 'holdfast_node_set_not_ready{namespace="holdfast-system", pod="a", resource_namespace="shop", node_set="own"}'
+        values: '1x30'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastNodeSetNotReady", alertstate="firing"}'
+        eval_time: 6m
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastNodeSetNotReady", alertstate="firing", severity="critical", namespace="shop", node_set="own"}'
+            value: 1
+
+  - name: the Redis nodes of a new set start slowly
+    interval: 15s
+    input_series:
+      - series: 'holdfast_node_set_not_ready{namespace="holdfast-system", pod="a", resource_namespace="shop", node_set="own"}'
+        values: '1x16 stale'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastNodeSetNotReady", alertstate="firing"}[2h])'
+        eval_time: 15m
+
+  - name: a value of the chart is refused
+    interval: 15s
+    input_series:
+      - series: 'holdfast_node_set_configuration_refused{namespace="holdfast-system", pod="a", resource_namespace="holdfast-system", node_set="cluster"}'
+        values: '1x30'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastConfigurationRefused", alertstate="firing"}'
+        eval_time: 6m
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastConfigurationRefused", alertstate="firing", severity="warning", namespace="holdfast-system", node_set="cluster"}'
+            value: 1
+
+  - name: a refused value of the chart is rolled back
+    interval: 15s
+    input_series:
+      - series: 'holdfast_node_set_configuration_refused{namespace="holdfast-system", pod="a", resource_namespace="holdfast-system", node_set="cluster"}'
+        values: '1x16 stale'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastConfigurationRefused", alertstate="firing"}[2h])'
+        eval_time: 15m
+
+  - name: a lock of mode Leader is lost, and its workload is then scaled to zero
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_held{namespace="shop", lock="payments", pod="a"}'
+        values: '1 1 0 0 stale'
+      - series: 'holdfast_lock_leases_ended_total{namespace="shop", lock="payments", pod="a", reason="lost"}'
+        values: '0 0 1 1 stale'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastMutexLeaseLost", alertstate="firing"}[2h])'
+        eval_time: 15m
+
+  - name: a replica is scraped once, during reconciliations, and is then rolled back
+    interval: 15s
+    input_series:
+      - series: 'operator_sdk_reconciliations_queue_size_distributedlock{namespace="holdfast-system", pod="a", kind="DistributedLock"}'
+        values: '1 stale'
+      - series: 'operator_sdk_reconciliations_queue_size_redisnodeset{namespace="holdfast-system", pod="a", kind="RedisNodeSet"}'
+        values: '1 stale'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastReconciliationsPileUp", alertstate="firing"}[2h])'
+        eval_time: 15m
+
+  - name: renewals are missed for two minutes, and succeed afterwards
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_renewals_total{namespace="shop", lock="payments", pod="a", outcome="missed"}'
+        values: '0+10x8 80x80'
+      - series: 'holdfast_lock_renewals_total{namespace="shop", lock="payments", pod="a", outcome="renewed"}'
+        values: '0x8 5+5x80'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastRenewalsMissed", alertstate="firing"}[2h])'
+        eval_time: 20m
+
+  - name: renewals are missed for seven minutes, and the workload is then scaled to zero
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_renewals_total{namespace="shop", lock="payments", pod="a", outcome="missed"}'
+        values: '0+1x28 stale'
+      - series: 'holdfast_lock_renewals_total{namespace="shop", lock="payments", pod="a", outcome="renewed"}'
+        values: '0+4x28 stale'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastRenewalsMissed", alertstate="firing"}[2h])'
+        eval_time: 20m
+
+  - name: a pod cannot write its conditions for seven minutes, and is then replaced
+    interval: 15s
+    input_series:
+      - series: 'holdfast_pod_condition_failures_total{namespace="shop", pod="a"}'
+        values: '0+1x28 stale'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastPodConditionsFail", alertstate="firing"}[2h])'
+        eval_time: 25m
+
+  - name: a replica failed to admit pods long ago, and Prometheus misses its first minutes and one later scrape
+    interval: 15s
+    input_series:
+      - series: 'holdfast_admissions_total{namespace="holdfast-system", pod="a", decision="deny", reason="failure"}'
+        values: '_x40 7x30 stale 7x40'
+      - series: 'process_start_time_seconds{namespace="holdfast-system", pod="a"}'
+        values: '_x40 0x30 stale 0x40'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastAdmissionsFail", alertstate="firing"}[2h])'
+        eval_time: 27m
+
+  - name: an old replica fails to admit its first pods between two scrapes
+    interval: 15s
+    input_series:
+      - series: 'holdfast_admissions_total{namespace="holdfast-system", pod="a", decision="deny", reason="failure"}'
+        values: '_x40 7x10'
+      - series: 'process_start_time_seconds{namespace="holdfast-system", pod="a"}'
+        values: '0x50'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastAdmissionsFail", alertstate="firing"}'
+        eval_time: 11m
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastAdmissionsFail", alertstate="firing", severity="critical"}'
+            value: 1
+
+  - name: a new replica fails to admit pods before its first scrape
+    interval: 15s
+    input_series:
+      - series: 'holdfast_admissions_total{namespace="holdfast-system", pod="a", decision="deny", reason="failure"}'
+        values: '_x40 7x10'
+      - series: 'process_start_time_seconds{namespace="holdfast-system", pod="a"}'
+        values: '_x40 590x10'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastAdmissionsFail", alertstate="firing"}'
+        eval_time: 11m
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastAdmissionsFail", alertstate="firing", severity="critical"}'
+            value: 1

@@ -302,7 +302,7 @@ final class LeaderElection implements AutoCloseable {
                     if (!started.canRoute() && !awaitCaches(started, lost)) {
                         return false;
                     }
-                    started.guardRollbacks();
+                    started.startPollers();
                     started.applyClusterNodeSet();
                 }
                 if (!awaitNews(VACANT) && !won.get() && isVacant()) {

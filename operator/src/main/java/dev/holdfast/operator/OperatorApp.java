@@ -79,7 +79,7 @@ final class OperatorApp implements AutoCloseable {
         this.leadership =
                 new LeaderElection(client, config.namespace(), config.pod() + '_' + UUID.randomUUID(), this::loops);
         metrics.showLeading(leadership::isLeading);
-        metrics.showLoops(() -> newestLoops);
+        metrics.showLoops(() -> newestLoops, leadership::isLeading);
         this.health = HttpPort.forProbes(vertx, this::serveProbesAndMetrics);
     }
 

@@ -1,19 +1,25 @@
 package dev.holdfast.operator;
 
+import dev.holdfast.operator.Faults.Subject;
 import io.javaoperatorsdk.operator.api.monitoring.Metrics;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.function.ToDoubleFunction;
 import java.util.function.ToIntFunction;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The operator's metrics, for Prometheus. No series belongs to a single resource. Thread-safe. */
+/** The operator's metrics, for Prometheus. Only a {@link FaultGauge} has series for single resources. Thread-safe. */
 final class OperatorMetrics {
 
     private final PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
+    private final List<FaultGauge> faults = new ArrayList<>();
 
     OperatorMetrics() {
         Runtime runtime = Runtime.getRuntime();
@@ -50,7 +56,9 @@ final class OperatorMetrics {
     }
 
     /** @param newest returns null before the first loops exist */
-    void showLoops(Supplier<@Nullable Reconciliation> newest) {
+    void showLoops(Supplier<@Nullable Reconciliation> newest, BooleanSupplier isLeading) {
+        // A former leader keeps its outdated caches until it reaches the API server again.
+        Supplier<@Nullable Reconciliation> leading = () -> isLeading.getAsBoolean() ? newest.get() : null;
         count(
                 "holdfast.operator.caches.current",
                 "1 if all watches of this replica have responded within the last six seconds",
@@ -59,12 +67,12 @@ final class OperatorMetrics {
         count(
                 "holdfast.crowded.node.sets",
                 "Node sets with a majority of their Redis nodes on one Kubernetes node",
-                newest,
+                leading,
                 loops -> loops.setReconciler.crowdedSets());
         count(
                 "holdfast.exhausted.node.sets",
                 "Node sets whose memory or connections are used up",
-                newest,
+                leading,
                 loops -> loops.setReconciler.exhaustedSets());
         count(
                 "holdfast.locks.without.worker",
@@ -81,6 +89,44 @@ final class OperatorMetrics {
                 "Pods that name locks, and run while their sidecar is missing or down",
                 newest,
                 loops -> loops.hasCurrentCaches() ? loops.lockReconciler.podsWithoutSidecar() : 0);
+        list(
+                "holdfast.lock.not.ready",
+                "1 for a lock that is not Ready",
+                "lock",
+                leading,
+                Reconciliation::locksNotReady);
+        list(
+                "holdfast.node.set.not.ready",
+                "1 for a node set that is not Ready",
+                "node_set",
+                leading,
+                Reconciliation::setsNotReady);
+        list(
+                "holdfast.node.set.configuration.refused",
+                "1 for a node set that has refused a value of the chart",
+                "node_set",
+                leading,
+                Reconciliation::setsWithRefusedConfiguration);
+        list(
+                "holdfast.workload.pods.refused",
+                "1 for a workload with locks whose new pods are refused",
+                "workload",
+                leading,
+                Reconciliation::refusedWorkloads);
+    }
+
+    private synchronized void list(
+            String name,
+            String description,
+            String label,
+            Supplier<@Nullable Reconciliation> leading,
+            Function<Reconciliation, Stream<Subject>> subjects) {
+        faults.add(new FaultGauge(
+                registry,
+                name,
+                description,
+                label,
+                () -> Stream.ofNullable(leading.get()).flatMap(subjects)));
     }
 
     private void count(
@@ -101,7 +147,8 @@ final class OperatorMetrics {
     }
 
     /** In Prometheus's text format. */
-    String scrape() {
+    synchronized String scrape() {
+        faults.forEach(FaultGauge::refresh);
         return registry.scrape();
     }
 }

@@ -3,6 +3,7 @@ package dev.holdfast.operator;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.Faults.Subject;
 import dev.holdfast.operator.access.NamespaceNodeSets;
 import dev.holdfast.operator.access.Quarantines;
 import dev.holdfast.operator.access.TenantDirectory;
@@ -35,6 +36,7 @@ import io.javaoperatorsdk.operator.processing.Controller;
 import io.javaoperatorsdk.operator.processing.event.ResourceID;
 import java.time.Clock;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -70,6 +72,8 @@ final class Reconciliation implements AutoCloseable {
     private final Operator operator;
     private final SharedSets sharedSets;
     private final Poller rollbackGuard;
+    private final RefusedWorkloads refusedWorkloads;
+    private final Poller refusalPoller;
     private final Controller<DistributedLock> locks;
     private final Controller<RedisNodeSet> nodeSets;
     private final AtomicBoolean isClosed = new AtomicBoolean();
@@ -134,15 +138,17 @@ final class Reconciliation implements AutoCloseable {
         this.rollbackGuard = new Poller(
                 "rollback-guard",
                 Duration.ofSeconds(1),
-                new RollbackGuard(
-                        client,
-                        settings.operatorNamespace(),
-                        () -> locks.getEventSourceManager()
-                                .getControllerEventSource()
-                                .list(),
-                        () -> nodeSets.getEventSourceManager()
-                                .getControllerEventSource()
-                                .list()));
+                new RollbackGuard(client, settings.operatorNamespace(), this::cachedLocks, this::cachedSets));
+        this.refusedWorkloads = new RefusedWorkloads(client, served, lockReconciler::cachedPods, System::nanoTime);
+        this.refusalPoller = new Poller("refused-pods", RefusedWorkloads.POLL_INTERVAL, refusedWorkloads::poll);
+    }
+
+    private Stream<DistributedLock> cachedLocks() {
+        return locks.getEventSourceManager().getControllerEventSource().list();
+    }
+
+    private Stream<RedisNodeSet> cachedSets() {
+        return nodeSets.getEventSourceManager().getControllerEventSource().list();
     }
 
     private final class LivingPods implements Quarantines.LivingPods {
@@ -315,9 +321,26 @@ final class Reconciliation implements AutoCloseable {
         return set.getSpec().external() == null && NodeBootstrap.isAdmitted(set);
     }
 
-    /** Only the leader does this. */
-    void guardRollbacks() {
+    /** Starts the periodic tasks of the leader. Later calls do nothing. */
+    void startPollers() {
         rollbackGuard.start();
+        refusalPoller.start();
+    }
+
+    Stream<Subject> locksNotReady() {
+        return Faults.locksNotReady(cachedLocks(), cachedSets(), settings.operatorNamespace());
+    }
+
+    Stream<Subject> setsNotReady() {
+        return Faults.setsNotReady(cachedSets(), Instant.now());
+    }
+
+    Stream<Subject> setsWithRefusedConfiguration() {
+        return Faults.setsWithRefusedConfiguration(cachedSets());
+    }
+
+    Stream<Subject> refusedWorkloads() {
+        return refusedWorkloads.list();
     }
 
     /** Applies the cluster's node set. Only the leader does this. */
@@ -333,6 +356,7 @@ final class Reconciliation implements AutoCloseable {
             return; // The SDK's threads have ended.
         }
         rollbackGuard.close();
+        refusalPoller.close();
         locks.stop();
         nodeSets.stop();
         operator.stop(); // Waits for the running reconciliations.

@@ -20,6 +20,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -53,7 +54,7 @@ class MetricsTest {
     private ApiServer server;
     private TestNamespace namespace;
     private OperatorApp replica;
-    private String scrape;
+    private String scrape = "";
 
     @BeforeAll
     void exportMetrics(ApiServer given) throws Exception {
@@ -64,6 +65,7 @@ class MetricsTest {
         FakeNodes nodes = new FakeNodes(_ -> "");
         nodes.crashWhileBootstrapping = true;
         nodes.runs = namespace::isReady;
+        RefusedWorkload.create(namespace, "ReplicaSet", "refused");
         replica = new OperatorApp(Replicas.config(Set.of(namespace.name())), server.operatorClient(), nodes);
         assertThat(replica.obstacles()).isNotEmpty();
         replica.start();
@@ -89,7 +91,65 @@ class MetricsTest {
                         "holdfast-webhook." + Chart.NAMESPACE + ".svc",
                         Webhooks.authority(server))
                 .post("/mutate", "application/json", Webhooks.review(namespace.name(), "payments"));
-        scrape = get("/metrics").body();
+        namespace.createLock("broken", "{nodeSet: absent}");
+        namespace.createNodeSet("empty", "{nodes: 1}");
+        namespace.awaitLock("payments", "Ready", "Ready");
+        await().atMost(SOON).until(() -> {
+            if (namespace.nodeSetCondition("default", "Configured").getStatus().isEmpty()) {
+                // Each reconciliation removes this condition, because only the cluster's Redis has it.
+                server.client()
+                        .resource(namespace.nodeSet("default"))
+                        .subresource("status")
+                        .patch(PatchContext.of(PatchType.JSON), """
+                        [{"op":"add","path":"/status/conditions/-","value":{"type":"Configured","status":"False",
+                        "reason":"ConfigurationRefused","message":"","lastTransitionTime":"2027-01-01T00:00:00Z"}}]""");
+            }
+            scrape = get("/metrics").body();
+            return Stream.of("configuration_refused{", "\"broken\"", "\"empty\"")
+                            .allMatch(scrape::contains)
+                    && !scrape.contains("payments");
+        });
+    }
+
+    private String fault(String metric, String label, String name) {
+        return new TreeMap<>(Map.of(label, name, "resource_namespace", namespace.name()))
+                .entrySet().stream()
+                        .map(it -> it.getKey() + "=\"" + it.getValue() + '"')
+                        .collect(Collectors.joining(",", metric + '{', "} 1.0"));
+    }
+
+    @Test
+    void aResourceWithAFaultHasASeriesUntilItIsDeleted() {
+        String lock = fault("holdfast_lock_not_ready", "lock", "broken");
+        String set = fault("holdfast_node_set_not_ready", "node_set", "empty");
+        assertThat(scrape.lines())
+                .contains(
+                        lock,
+                        set,
+                        fault("holdfast_node_set_configuration_refused", "node_set", "default"),
+                        fault("holdfast_workload_pods_refused", "workload", "ReplicaSet/refused"));
+
+        server.client().resource(namespace.lock("broken")).delete();
+        server.client().resource(namespace.nodeSet("empty")).delete();
+
+        await().atMost(SOON)
+                .untilAsserted(() -> assertThat(get("/metrics").body()).doesNotContain(lock, set));
+    }
+
+    @Test
+    void aReplicaThatStopsLeadingDropsItsFaults() {
+        TestNamespace other = TestNamespace.create(server.client());
+        other.createLock("broken", "{nodeSet: absent}");
+        try (Loops loops = Loops.start(server, other)) {
+            AtomicBoolean isLeading = new AtomicBoolean(true);
+            OperatorMetrics metrics = new OperatorMetrics();
+            metrics.showLoops(() -> loops.reconciliation, isLeading::get);
+            assertThat(metrics.scrape()).contains("broken");
+
+            isLeading.set(false);
+
+            assertThat(metrics.scrape()).doesNotContain("broken");
+        }
     }
 
     @AfterAll
@@ -225,8 +285,8 @@ class MetricsTest {
 
     /** Series for each retry or resource would overload Prometheus. */
     @Test
-    void thereAreFewSeriesAndNoneNamesAResource() {
+    void thereAreFewSeriesAndNoneNamesAHealthyResource() {
         assertThat(scrape.lines().filter(line -> !line.startsWith("#"))).hasSizeLessThan(120);
-        assertThat(scrape).doesNotContain("payments", "gone", "test-");
+        assertThat(scrape).doesNotContain("payments", "gone");
     }
 }

@@ -117,6 +117,9 @@ class RightsTest {
                 await().atMost(SOON).until(() -> first.obstacles().isEmpty());
             }
             damageTheCertificate(server);
+            // A new leader looks for refused pods at once.
+            RefusedWorkload.create(watched, "DaemonSet", "agent");
+            RefusedWorkload.create(watched, "Job", "nightly");
             try (OperatorApp next = new OperatorApp(config, account.client(), nodes(redis))) {
                 next.start();
                 await().atMost(SOON).until(() -> next.obstacles().isEmpty());

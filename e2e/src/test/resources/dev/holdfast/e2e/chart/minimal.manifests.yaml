@@ -104,6 +104,13 @@ rules:
   - apiGroups: [apps]
     resources: [replicasets, statefulsets]
     verbs: [get]
+  # For the metric about refused pods, to check whether the workload of a FailedCreate Event still lacks pods.
+  - apiGroups: [apps]
+    resources: [daemonsets]
+    verbs: [get]
+  - apiGroups: [batch]
+    resources: [jobs]
+    verbs: [get]
   # Drains evict at most one Redis node at a time. delete: when a node set has podDisruptionBudget: false.
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
@@ -148,7 +155,7 @@ rules:
   - apiGroups: [holdfast.dev]
     resources: [podconditions]
     verbs: [report]
-  # list: only an Event says why the StatefulSet of a Redis node gets no pod.
+  # list: only an Event says why a workload, or the StatefulSet of a Redis node, gets no pod.
   - apiGroups: [""]
     resources: [events]
     verbs: [create, list]

@@ -190,6 +190,13 @@ rules:
   - apiGroups: [apps]
     resources: [replicasets, statefulsets]
     verbs: [get]
+  # For the metric about refused pods, to check whether the workload of a FailedCreate Event still lacks pods.
+  - apiGroups: [apps]
+    resources: [daemonsets]
+    verbs: [get]
+  - apiGroups: [batch]
+    resources: [jobs]
+    verbs: [get]
   # Drains evict at most one Redis node at a time. delete: when a node set has podDisruptionBudget: false.
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
@@ -234,7 +241,7 @@ rules:
   - apiGroups: [holdfast.dev]
     resources: [podconditions]
     verbs: [report]
-  # list: only an Event says why the StatefulSet of a Redis node gets no pod.
+  # list: only an Event says why a workload, or the StatefulSet of a Redis node, gets no pod.
   - apiGroups: [""]
     resources: [events]
     verbs: [create, list]
@@ -870,6 +877,38 @@ spec:
           labels:
             severity: critical
             team: platform
+        - alert: HoldfastLockNotReady
+          annotations:
+            description: Lock {{ $labels.lock }} in namespace {{ $labels.namespace }} has
+              not been Ready for five minutes. New pods may wait for it or be refused, and
+              changes to it may have no effect. The condition Ready of the lock says why.
+            runbook_url: https://wiki.example/holdfast/alerts#holdfastlocknotready
+            summary: Lock {{ $labels.namespace }}/{{ $labels.lock }} is not Ready{{ with $labels.cluster
+              }} in cluster {{ . }}{{ end }}
+          expr: |-
+            max by (cluster, namespace, lock) (
+              label_replace(holdfast_lock_not_ready, "namespace", "$1", "resource_namespace", "(.+)")
+            )
+          for: 5m
+          labels:
+            severity: critical
+            team: platform
+        - alert: HoldfastPodsRefused
+          annotations:
+            description: For five minutes, {{ $labels.workload }} in namespace {{ $labels.namespace
+              }} has lacked pods, because a quota, a policy or a webhook refused them. Its
+              work stops when its last pod ends. kubectl holdfast check shows the reason.
+            runbook_url: https://wiki.example/holdfast/alerts#holdfastpodsrefused
+            summary: New pods of {{ $labels.workload }} in namespace {{ $labels.namespace
+              }} are refused{{ with $labels.cluster }} in cluster {{ . }}{{ end }}
+          expr: |-
+            max by (cluster, namespace, workload) (
+              label_replace(holdfast_workload_pods_refused, "namespace", "$1", "resource_namespace", "(.+)")
+            )
+          for: 5m
+          labels:
+            severity: critical
+            team: platform
         - alert: HoldfastHolderWithoutWorker
           annotations:
             description: All workers in the holders of {{ $value }} locks have ended or are
@@ -969,7 +1008,7 @@ spec:
               held too long
           expr: |-
             sum by (namespace, lock, reason) (increase(holdfast_lock_leases_ended_total{reason=~"lost|max-hold"}[10m])) > 0
-            unless on (namespace, lock) holdfast_lock_held
+            unless on (namespace, lock) max_over_time(holdfast_lock_held[10m])
             unless on (namespace, lock) max_over_time(holdfast_lock_shards[10m])
           labels:
             severity: warning
@@ -987,6 +1026,8 @@ spec:
           expr: |-
             sum by (namespace, lock) (rate(holdfast_lock_renewals_total{outcome="missed"}[10m]))
             / sum by (namespace, lock) (rate(holdfast_lock_renewals_total[10m])) > 0.05
+            and on (namespace, lock) rate(holdfast_lock_renewals_total{outcome="missed"}[5m]) > 0
+            and on (namespace, lock) holdfast_lock_renewals_total
           for: 10m
           labels:
             severity: warning
@@ -1116,6 +1157,40 @@ spec:
           labels:
             severity: critical
             team: platform
+        - alert: HoldfastNodeSetNotReady
+          annotations:
+            description: Node set {{ $labels.node_set }} in namespace {{ $labels.namespace
+              }} has not been Ready for five minutes. Its Redis nodes do not start, or too
+              few of them vote, so its locks cannot be acquired. The condition Ready of the
+              RedisNodeSet says why.
+            runbook_url: https://wiki.example/holdfast/alerts#holdfastnodesetnotready
+            summary: Node set {{ $labels.namespace }}/{{ $labels.node_set }} is not Ready{{
+              with $labels.cluster }} in cluster {{ . }}{{ end }}
+          expr: |-
+            max by (cluster, namespace, node_set) (
+              label_replace(holdfast_node_set_not_ready, "namespace", "$1", "resource_namespace", "(.+)")
+            )
+          for: 5m
+          labels:
+            severity: critical
+            team: platform
+        - alert: HoldfastConfigurationRefused
+          annotations:
+            description: A value under clusterNodeSet in the chart has not taken effect on
+              node set {{ $labels.node_set }} in namespace {{ $labels.namespace }}, although
+              Helm succeeded. Locks keep working with the old value. The condition Configured
+              of the RedisNodeSet names the value.
+            runbook_url: https://wiki.example/holdfast/alerts#holdfastconfigurationrefused
+            summary: Node set {{ $labels.namespace }}/{{ $labels.node_set }} has refused a
+              value of the chart{{ with $labels.cluster }} in cluster {{ . }}{{ end }}
+          expr: |-
+            max by (cluster, namespace, node_set) (
+              label_replace(holdfast_node_set_configuration_refused, "namespace", "$1", "resource_namespace", "(.+)")
+            )
+          for: 5m
+          labels:
+            severity: warning
+            team: platform
         - alert: HoldfastPodWithoutQuorum
           annotations:
             description: Pod {{ $labels.pod }} in namespace {{ $labels.namespace }} reaches
@@ -1232,8 +1307,10 @@ spec:
             runbook_url: https://wiki.example/holdfast/alerts#holdfastpodconditionsfail
             summary: '{{ $value }} pods in namespace {{ $labels.namespace }}{{ with $labels.cluster
               }} in cluster {{ . }}{{ end }} cannot show which locks they hold'
-          expr: count by (cluster, namespace) (increase(holdfast_pod_condition_failures_total[10m])
-            > 0)
+          expr: |-
+            count by (cluster, namespace) (
+              increase(holdfast_pod_condition_failures_total[10m]) > 0 and holdfast_pod_condition_failures_total
+            )
           for: 15m
           labels:
             severity: warning
@@ -1280,6 +1357,7 @@ spec:
               (
                 holdfast_admissions_total{decision="deny", reason="failure"}
                 unless holdfast_admissions_total offset 5m
+                unless on (namespace, pod) (process_start_time_seconds < time() - 300 unless process_start_time_seconds offset 5m)
               )
               or increase(holdfast_admissions_total{decision="deny", reason="failure"}[5m])
             ) >= 3
@@ -1310,8 +1388,9 @@ spec:
             summary: The reconcile queue of {{ $labels.kind }} is never empty
           expr: |-
             min_over_time(operator_sdk_reconciliations_queue_size_distributedlock[10m]) > 0
-            or
-            min_over_time(operator_sdk_reconciliations_queue_size_redisnodeset[10m]) > 0
+            and operator_sdk_reconciliations_queue_size_distributedlock
+            or min_over_time(operator_sdk_reconciliations_queue_size_redisnodeset[10m]) > 0
+            and operator_sdk_reconciliations_queue_size_redisnodeset
           for: 5m
           labels:
             severity: warning

@@ -117,6 +117,13 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                         nanoClock));
     }
 
+    /** Whether the lock's status says that it waits for old leases to expire, before it changes its nodes, mode or shards. */
+    public static boolean isMigrating(DistributedLock lock) {
+        return lock.getStatus() != null
+                && lock.getStatus().conditions().stream()
+                        .anyMatch(it -> ShardMigration.MIGRATING.contains(it.getReason()));
+    }
+
     /** How many locks have a holder whose workers have all ended or are silent. 0 on a standby. */
     public int locksWithoutWorker() {
         return withoutWorker.count();

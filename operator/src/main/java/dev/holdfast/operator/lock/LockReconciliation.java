@@ -120,7 +120,7 @@ final class LockReconciliation {
         Optional<Waiting> notNamed = tools.choice.notNamed(lock, published.isEmpty(), knownSets);
         LockHolders earlier = LockHolders.of(name, readPods());
         Division division = chooseNodes(earlier, notNamed);
-        if (wasMigrating() && !division.isMigrating()) {
+        if (LockReconciler.isMigrating(lock) && !division.isMigrating()) {
             // Even a current cache can lack the newest pod, which would be a second holder with the old configuration.
             division = chooseNodes(LockHolders.of(name, listPods()), notNamed);
         }
@@ -198,12 +198,6 @@ final class LockReconciliation {
 
     private Set<Pod> readPods() {
         return context.getSecondaryResources(Pod.class);
-    }
-
-    private boolean wasMigrating() {
-        return lock.getStatus() != null
-                && lock.getStatus().conditions().stream()
-                        .anyMatch(it -> ShardMigration.MIGRATING.contains(it.getReason()));
     }
 
     private List<Pod> listPods() {

@@ -157,7 +157,9 @@ final class Kinds {
                             .and(Ownership::isOrphanOfASet)),
             Map.entry("events", uncached(event())),
             Map.entry("limitranges", uncached(limitRange())),
-            Map.entry("replicasets", uncached(replicaSet())),
+            Map.entry("replicasets", uncached(workload())),
+            Map.entry("daemonsets", uncached(workload())),
+            Map.entry("jobs", uncached(workload())),
             Map.entry("persistentvolumeclaims", uncached(claim())));
 
     private Kinds() {}
@@ -420,7 +422,9 @@ final class Kinds {
     }
 
     private static Fields event() {
-        return STATUS.with(IDENTITY, "metadata").with(WORD, "lastTimestamp");
+        return STATUS.with(IDENTITY, "metadata")
+                .with(WORD, "lastTimestamp")
+                .with(fields().with(WORD, "kind", "uid").with(NAME, "name"), "involvedObject");
     }
 
     private static Fields limitRange() {
@@ -431,11 +435,18 @@ final class Kinds {
         return STATUS.with(IDENTITY, "metadata").with(fields().with(ofContainers, "limits"), "spec");
     }
 
-    private static Fields replicaSet() {
-        return STATUS.with(
-                IDENTITY.with(CONTROLLER, "ownerReferences")
-                        .with(fields().with(WORD, "deployment.kubernetes.io/revision"), "annotations"),
-                "metadata");
+    /** A ReplicaSet, DaemonSet or Job: its revision, whether its pods name locks, and whether it lacks pods. */
+    private static Fields workload() {
+        Fields metadata = IDENTITY.with(CONTROLLER, "ownerReferences")
+                .with(fields().with(WORD, "deployment.kubernetes.io/revision"), "annotations");
+        Fields template = fields().with(
+                        fields().with(fields().with(start(64), PodContract.LOCKS_ANNOTATION), "annotations"),
+                        "metadata");
+        Fields status = fields().with(WORD, "replicas", "active", "currentNumberScheduled", "desiredNumberScheduled")
+                .with(items(8, fields().with(WORD, "status")), "conditions");
+        return STATUS.with(metadata, "metadata")
+                .with(fields().with(WORD, "replicas").with(template, "template"), "spec")
+                .with(status, "status");
     }
 
     /** A kind that the operator writes with server-side apply. The SDK compares it by the operator's managed fields. */

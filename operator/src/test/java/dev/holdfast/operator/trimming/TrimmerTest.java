@@ -95,6 +95,11 @@ class TrimmerTest {
             Map.entry("replicasets", """
                     {"metadata":{"name":"r","annotations":{"deployment.kubernetes.io/revision":"2"},
                      "ownerReferences":[{"uid":"3","controller":true}]}}"""),
+            Map.entry("daemonsets", """
+                    {"metadata":{"name":"d"},"status":{"currentNumberScheduled":0,"desiredNumberScheduled":1}}"""),
+            Map.entry("jobs", """
+                    {"metadata":{"name":"j"},"spec":{"template":{"metadata":{"annotations":{"holdfast.dev/locks":"a"}}}},
+                     "status":{"active":1,"conditions":[{"status":"True"}]}}"""),
             Map.entry("persistentvolumeclaims", """
                     {"metadata":{"name":"c","labels":{"velero.io/exclude-from-backup":"true"}},"spec":{"volumeName":"v"}}"""));
 

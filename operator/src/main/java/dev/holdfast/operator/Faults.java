@@ -1,0 +1,111 @@
+package dev.holdfast.operator;
+
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.crds.RedisNodeSetStatus;
+import dev.holdfast.operator.api.Conditions;
+import dev.holdfast.operator.lock.LockReconciler;
+import io.fabric8.kubernetes.api.model.Condition;
+import io.fabric8.kubernetes.api.model.HasMetadata;
+import io.javaoperatorsdk.operator.processing.event.ResourceID;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** Selects the locks and node sets whose status calls for an alert. The alert rules decide how long a fault must last. */
+final class Faults {
+
+    /** A new external set votes after twice its {@code maxLeaseDuration}, which is at most ten minutes. */
+    private static final Duration MAX_FIRST_QUARANTINE = Duration.ofMinutes(20);
+
+    /** The reasons with which a lock repeats that its node set is not Ready. */
+    private static final Set<String> REASONS_OF_THE_SET = Set.of("NoQuorum", "NodeSetStarting");
+
+    /** A lock, node set or workload with a fault. */
+    record Subject(String namespace, String name) {
+
+        static Subject of(HasMetadata resource) {
+            return new Subject(
+                    resource.getMetadata().getNamespace(),
+                    resource.getMetadata().getName());
+        }
+    }
+
+    private Faults() {}
+
+    /**
+     * The locks that are not Ready. Leaves out suspended locks, locks that only wait for a set that is not Ready
+     * itself, and locks whose workload was scaled to zero for a migration.
+     */
+    static Stream<Subject> locksNotReady(
+            Stream<DistributedLock> locks, Stream<RedisNodeSet> sets, String operatorNamespace) {
+        Set<ResourceID> unreadySets = sets.filter(set -> !isReady(conditions(set)))
+                .map(ResourceID::fromResource)
+                .collect(Collectors.toSet());
+        return locks.filter(lock -> !isReady(conditions(lock)))
+                .filter(lock -> !lock.isMarkedForDeletion() && !lock.getSpec().suspends())
+                .filter(lock -> !(repeatsItsSet(lock) && unreadySets.contains(setOf(lock, operatorNamespace))))
+                .filter(lock ->
+                        !(LockReconciler.isMigrating(lock) && lock.getStatus().candidates() == 0))
+                .map(Subject::of);
+    }
+
+    /** The sets that are not Ready, except new ones that only wait for their first quarantine to end. */
+    static Stream<Subject> setsNotReady(Stream<RedisNodeSet> sets, Instant now) {
+        return sets.filter(set -> !isReady(conditions(set)))
+                .filter(set -> !set.isMarkedForDeletion() && !isInFirstQuarantine(set, now))
+                .map(Subject::of);
+    }
+
+    /** The sets with {@code Configured=False}. */
+    static Stream<Subject> setsWithRefusedConfiguration(Stream<RedisNodeSet> sets) {
+        return sets.filter(set -> hasStatus(conditions(set), "Configured", "False"))
+                .map(Subject::of);
+    }
+
+    private static boolean repeatsItsSet(DistributedLock lock) {
+        return Conditions.find(conditions(lock), "Ready")
+                .map(Condition::getReason)
+                .filter(REASONS_OF_THE_SET::contains)
+                .isPresent();
+    }
+
+    private static ResourceID setOf(DistributedLock lock, String operatorNamespace) {
+        return Optional.ofNullable(lock.getSpec().nodeSet())
+                .map(name -> new ResourceID(name, lock.getMetadata().getNamespace()))
+                .orElseGet(() -> new ResourceID(PodContract.CLUSTER_NODE_SET, operatorNamespace));
+    }
+
+    private static boolean isInFirstQuarantine(RedisNodeSet set, Instant now) {
+        RedisNodeSetStatus status = set.getStatus();
+        if (status == null || status.voting() >= status.quorum()) {
+            return false;
+        }
+        long responding = status.nodes().stream()
+                .filter(node -> node.state() != RedisNodeSetStatus.State.Unreachable)
+                .count();
+        Instant created = Instant.parse(set.getMetadata().getCreationTimestamp());
+        return responding >= status.quorum() && now.isBefore(created.plus(MAX_FIRST_QUARANTINE));
+    }
+
+    private static boolean isReady(List<Condition> conditions) {
+        return hasStatus(conditions, "Ready", "True");
+    }
+
+    private static boolean hasStatus(List<Condition> conditions, String type, String status) {
+        return conditions.stream().anyMatch(it -> type.equals(it.getType()) && status.equals(it.getStatus()));
+    }
+
+    private static List<Condition> conditions(DistributedLock lock) {
+        return lock.getStatus() == null ? List.of() : lock.getStatus().conditions();
+    }
+
+    private static List<Condition> conditions(RedisNodeSet set) {
+        return set.getStatus() == null ? List.of() : set.getStatus().conditions();
+    }
+}

@@ -1,0 +1,238 @@
+package dev.holdfast.operator;
+
+import dev.holdfast.contract.PodContract;
+import dev.holdfast.operator.Faults.Subject;
+import dev.holdfast.operator.api.ManagedResources;
+import io.fabric8.kubernetes.api.model.Event;
+import io.fabric8.kubernetes.api.model.EventList;
+import io.fabric8.kubernetes.api.model.GenericKubernetesResource;
+import io.fabric8.kubernetes.api.model.HasMetadata;
+import io.fabric8.kubernetes.api.model.ListOptionsBuilder;
+import io.fabric8.kubernetes.api.model.ObjectReference;
+import io.fabric8.kubernetes.api.model.Pod;
+import io.fabric8.kubernetes.client.KubernetesClient;
+import io.fabric8.kubernetes.client.KubernetesClientException;
+import io.fabric8.kubernetes.client.dsl.base.ResourceDefinitionContext;
+import java.net.HttpURLConnection;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds the workloads with locks whose new pods the API server refuses, as {@code kubectl holdfast check} does. A quota
+ * or a policy refuses a pod without telling the operator, so only the workload's {@code FailedCreate} Event shows it. An
+ * Event outlives its cause by an hour, so each one is checked against the workload's present state.
+ *
+ * <p>One thread polls, and any thread may read the result.
+ */
+final class RefusedWorkloads {
+
+    static final Duration POLL_INTERVAL = Duration.ofSeconds(30);
+
+    /**
+     * The API server reads all Events from etcd to filter them, which is expensive in a large cluster. So the next poll
+     * waits this many times as long as the last one took.
+     */
+    private static final int BACKOFF_FACTOR = 50;
+
+    private static final Duration MAX_BACKOFF = Duration.ofMinutes(4);
+
+    /** Limits the memory and the requests of one poll. */
+    private static final int MAX_WORKLOADS = 2000;
+
+    private static final Map<String, String> GROUP_BY_KIND =
+            Map.of("ReplicaSet", "apps", "StatefulSet", "apps", "DaemonSet", "apps", "Job", "batch");
+
+    /** Users can write any text into an Event, and the name becomes part of a URL. */
+    private static final Pattern NAME = Pattern.compile("[a-z0-9][a-z0-9.-]{0,252}");
+
+    /** Matches a refusal by Holdfast's webhook or policies, which also refuse pods with a misspelled label. */
+    private static final Pattern REFUSED_BY_HOLDFAST =
+            Pattern.compile("webhook \"[\\w.-]*holdfast\\.dev\"|ValidatingAdmissionPolicy 'holdfast-");
+
+    /** What a poll keeps of a {@code FailedCreate} Event. */
+    private record FailedCreate(
+            String namespace, String kind, String name, String uid, String time, boolean isByHoldfast) {}
+
+    private final KubernetesClient client;
+    private final Set<String> namespaces;
+    private final Supplier<Stream<Pod>> cachedPods;
+    private final LongSupplier nanoClock;
+    private long nextPollNanos;
+    private volatile List<Subject> refused = List.of();
+
+    /** @param namespaces empty for all */
+    RefusedWorkloads(
+            KubernetesClient client, Set<String> namespaces, Supplier<Stream<Pod>> cachedPods, LongSupplier nanoClock) {
+        this.client = client;
+        this.namespaces = namespaces;
+        this.cachedPods = cachedPods;
+        this.nanoClock = nanoClock;
+        this.nextPollNanos = nanoClock.getAsLong();
+    }
+
+    /** The result of the last poll, with names like {@code Deployment/reports}. Empty if that poll failed. */
+    Stream<Subject> list() {
+        return refused.stream();
+    }
+
+    /** Updates the result, unless the backoff of the last poll still lasts. Blocks for the API server. */
+    void poll() {
+        long start = nanoClock.getAsLong();
+        if (start - nextPollNanos < 0) {
+            return;
+        }
+        List<Subject> found = List.of();
+        try {
+            found = lastRefusals().values().stream()
+                    .flatMap(refusal -> confirm(refusal).stream())
+                    .toList();
+        } finally {
+            refused = found;
+            long end = nanoClock.getAsLong();
+            nextPollNanos = end + Math.min((end - start) * BACKOFF_FACTOR, MAX_BACKOFF.toNanos());
+        }
+    }
+
+    /** The last refusal of each workload, by its uid. */
+    private Map<String, FailedCreate> lastRefusals() {
+        Map<String, FailedCreate> last = new HashMap<>();
+        if (namespaces.isEmpty()) {
+            collect(null, last);
+        }
+        for (String namespace : namespaces) {
+            try {
+                collect(namespace, last);
+            } catch (KubernetesClientException e) {
+                // The operator's rights in a namespace are deleted with it.
+                throwUnlessForbidden(e);
+            }
+        }
+        return last;
+    }
+
+    private void collect(@Nullable String namespace, Map<String, FailedCreate> last) {
+        var events = client.v1().events();
+        var failures = (namespace == null ? events.inAnyNamespace() : events.inNamespace(namespace))
+                .withField("reason", "FailedCreate");
+        String next = null;
+        do {
+            EventList page = failures.list(new ListOptionsBuilder()
+                    .withLimit(ManagedResources.PAGE_SIZE)
+                    .withContinue(next)
+                    .build());
+            page.getItems().stream()
+                    .flatMap(event -> parse(event).stream())
+                    .forEach(it -> last.merge(it.uid, it, (a, b) -> a.time.compareTo(b.time) > 0 ? a : b));
+            next = page.getMetadata().getContinue();
+        } while (next != null && !next.isEmpty() && last.size() < MAX_WORKLOADS);
+    }
+
+    private static Optional<FailedCreate> parse(Event event) {
+        ObjectReference about = event.getInvolvedObject();
+        if (about == null
+                || about.getUid() == null
+                || event.getLastTimestamp() == null
+                || !GROUP_BY_KIND.containsKey(Objects.toString(about.getKind(), ""))
+                || !NAME.matcher(Objects.toString(about.getName(), "")).matches()) {
+            return Optional.empty();
+        }
+        return Optional.of(new FailedCreate(
+                event.getMetadata().getNamespace(),
+                about.getKind(),
+                about.getName(),
+                about.getUid(),
+                event.getLastTimestamp(),
+                REFUSED_BY_HOLDFAST
+                        .matcher(Objects.toString(event.getMessage(), ""))
+                        .find()));
+    }
+
+    /** Returns the workload if it uses Holdfast, and still waits for the pod that was refused. */
+    private Optional<Subject> confirm(FailedCreate refusal) {
+        return read(refusal)
+                .filter(it -> it.getMetadata().getUid().equals(refusal.uid) && !it.isMarkedForDeletion())
+                .filter(it -> refusal.isByHoldfast || namesLocks(it))
+                .filter(it -> lacksPods(refusal.kind, it) && !hasNewerPod(refusal))
+                .map(it -> new Subject(refusal.namespace, displayName(refusal, it)));
+    }
+
+    private Optional<GenericKubernetesResource> read(FailedCreate refusal) {
+        ResourceDefinitionContext type = new ResourceDefinitionContext.Builder()
+                .withGroup(GROUP_BY_KIND.get(refusal.kind))
+                .withVersion("v1")
+                .withKind(refusal.kind)
+                .withPlural(refusal.kind.toLowerCase(Locale.ROOT) + 's')
+                .withNamespaced(true)
+                .build();
+        try {
+            return Optional.ofNullable(client.genericKubernetesResources(type)
+                    .inNamespace(refusal.namespace)
+                    .withName(refusal.name)
+                    .get());
+        } catch (KubernetesClientException e) {
+            // The role of an older chart cannot read Jobs and DaemonSets.
+            throwUnlessForbidden(e);
+            return Optional.empty();
+        }
+    }
+
+    private static void throwUnlessForbidden(KubernetesClientException e) {
+        if (e.getCode() != HttpURLConnection.HTTP_FORBIDDEN) {
+            throw e;
+        }
+    }
+
+    private static boolean namesLocks(GenericKubernetesResource workload) {
+        return workload.get("spec", "template", "metadata", "annotations", PodContract.LOCKS_ANNOTATION) != null;
+    }
+
+    /** Whether its controller still tries to create pods. */
+    private static boolean lacksPods(String kind, GenericKubernetesResource workload) {
+        return switch (kind) {
+            case "Job" -> number(workload, "status", "active") == 0 && !isOverOrSuspended(workload);
+            case "DaemonSet" ->
+                number(workload, "status", "currentNumberScheduled")
+                        < number(workload, "status", "desiredNumberScheduled");
+            default -> number(workload, "status", "replicas") < number(workload, "spec", "replicas");
+        };
+    }
+
+    /** Each condition of a Job says that it is over or suspended. */
+    private static boolean isOverOrSuspended(GenericKubernetesResource job) {
+        List<Map<String, Object>> conditions = job.get("status", "conditions");
+        return conditions != null && conditions.stream().anyMatch(it -> "True".equals(it.get("status")));
+    }
+
+    private static long number(GenericKubernetesResource workload, String part, String field) {
+        Object value = workload.get(part, field);
+        return value instanceof Number number ? number.longValue() : 0;
+    }
+
+    /** A pod that was admitted after the refusal shows that the workload lacks pods for another reason, such as a rollout. */
+    private boolean hasNewerPod(FailedCreate refusal) {
+        return cachedPods
+                .get()
+                .anyMatch(pod -> pod.hasOwnerReferenceFor(refusal.uid)
+                        && pod.getMetadata().getCreationTimestamp().compareTo(refusal.time) > 0);
+    }
+
+    /** Names the Deployment of a ReplicaSet and the CronJob of a Job, because those names last. */
+    private static String displayName(FailedCreate refusal, HasMetadata workload) {
+        return workload.getMetadata().getOwnerReferences().stream()
+                .filter(owner -> Boolean.TRUE.equals(owner.getController()))
+                .map(owner -> owner.getKind() + '/' + owner.getName())
+                .findAny()
+                .orElse(refusal.kind + '/' + refusal.name);
+    }
+}
