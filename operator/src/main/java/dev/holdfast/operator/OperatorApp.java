@@ -123,7 +123,8 @@ final class OperatorApp implements AutoCloseable {
                         config.clusterNodeSet(),
                         config.clusterName(),
                         config.trustsWallClocks().orElse(!installation.isUpgraded()),
-                        config.injection().sidecarImage()),
+                        config.injection().sidecarImage(),
+                        config.hostNetworkCidrs()),
                 config.ownNodeSet(),
                 metrics.forNewLoops());
         newestLoops = loops;
@@ -136,7 +137,7 @@ final class OperatorApp implements AutoCloseable {
         if (leaving) {
             obstacles.add("this replica is shutting down");
         }
-        certificate.obstacle().ifPresent(obstacles::add);
+        webhook.listenFailure().or(certificate::obstacle).ifPresent(obstacles::add);
         leadership.refusal().ifPresent(obstacles::add);
         // Shows a wrong installation. Later, a replica without loops stays ready, because the webhook needs none.
         if (!leadership.hasReadLocks()) {
@@ -181,7 +182,7 @@ final class OperatorApp implements AutoCloseable {
         } catch (ExecutionException | TimeoutException e) {
             throw new IllegalArgumentException(
                     "cannot listen on port " + config.healthPort() + ": " + e
-                            + "; set HOLDFAST_HEALTH_PORT to a free port",
+                            + "; set the chart's operator.healthPort (HOLDFAST_HEALTH_PORT) to a free port",
                     e);
         }
         certificate.start();

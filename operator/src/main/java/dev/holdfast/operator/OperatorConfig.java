@@ -10,11 +10,11 @@ import dev.holdfast.operator.webhook.InjectionSettings.AutoCpu;
 import io.fabric8.kubernetes.api.model.ResourceRequirements;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Collectors;
 
 /**
  * The operator's settings, from its environment.
@@ -31,6 +31,7 @@ import java.util.stream.Collectors;
  * @param ownNodeSet the spec of the RedisNodeSet for a namespace that asks for its own nodes, from the chart
  * @param clusterName for node sets that clusters share; empty if the cluster has no name
  * @param trustsWallClocks see {@link NodeSetSettings}; empty for true unless the installation was upgraded
+ * @param hostNetworkCidrs the source addresses of the replicas if they run on the host's network; otherwise empty
  */
 record OperatorConfig(
         String namespace,
@@ -43,7 +44,8 @@ record OperatorConfig(
         Duration secretPropagationTimeout,
         Map<String, Object> ownNodeSet,
         String clusterName,
-        Optional<Boolean> trustsWallClocks) {
+        Optional<Boolean> trustsWallClocks,
+        List<String> hostNetworkCidrs) {
 
     private static final int WEBHOOK_PORT = 9443;
     private static final int HEALTH_PORT = 8080;
@@ -73,7 +75,7 @@ record OperatorConfig(
                                 new ResourceRequirements(),
                                 "JSON such as {\"requests\":{\"memory\":\"96Mi\"},\"limits\":{\"memory\":\"160Mi\"}}",
                                 text -> JSON.readValue(text, ResourceRequirements.class)),
-                        names(variables.text("HOLDFAST_WATCH_NAMESPACES", "")),
+                        Set.copyOf(items(variables.text("HOLDFAST_WATCH_NAMESPACES", ""))),
                         clusterNodeSet.isPresent(),
                         variables.parse("HOLDFAST_SIDECAR_RESUME", true, "true or false", OperatorConfig::truth),
                         variables.parse(
@@ -81,7 +83,8 @@ record OperatorConfig(
                                 AutoCpu.NEVER,
                                 "NEVER, UNLESS_UPGRADED or ALWAYS",
                                 AutoCpu::valueOf),
-                        variables.parse("HOLDFAST_WAIT_CONTAINER", true, "true or false", OperatorConfig::truth)),
+                        variables.parse("HOLDFAST_WAIT_CONTAINER", true, "true or false", OperatorConfig::truth),
+                        items(variables.text("HOLDFAST_SIDECAR_PULL_SECRETS", ""))),
                 clusterNodeSet,
                 variables.text("HOLDFAST_WEBHOOK_CERTIFICATE", ""),
                 variables.parse("HOLDFAST_WEBHOOK_PORT", WEBHOOK_PORT, "a free port", Integer::parseInt),
@@ -97,7 +100,8 @@ record OperatorConfig(
                         "HOLDFAST_TRUST_WALL_CLOCKS",
                         Optional.empty(),
                         "true or false",
-                        text -> Optional.of(truth(text))));
+                        text -> Optional.of(truth(text))),
+                items(variables.text("HOLDFAST_HOST_NETWORK_CIDRS", "")));
     }
 
     private static Map<String, Object> object(String text) throws JsonProcessingException {
@@ -112,11 +116,13 @@ record OperatorConfig(
         };
     }
 
-    private static Set<String> names(String list) {
+    /** The distinct items of a comma-separated list, in their order. */
+    private static List<String> items(String list) {
         return Arrays.stream(list.split(",", -1))
                 .map(String::strip)
-                .filter(name -> !name.isEmpty())
-                .collect(Collectors.toUnmodifiableSet());
+                .filter(item -> !item.isEmpty())
+                .distinct()
+                .toList();
     }
 
     /** Throws if the text is invalid. */

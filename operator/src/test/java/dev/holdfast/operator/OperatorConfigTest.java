@@ -9,6 +9,7 @@ import io.fabric8.kubernetes.api.model.ResourceRequirements;
 import io.fabric8.kubernetes.api.model.ResourceRequirementsBuilder;
 import java.time.Duration;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -38,7 +39,8 @@ class OperatorConfigTest {
                                 false,
                                 true,
                                 InjectionSettings.AutoCpu.NEVER,
-                                true),
+                                true,
+                                List.of()),
                         Optional.empty(),
                         "",
                         9443,
@@ -46,7 +48,8 @@ class OperatorConfigTest {
                         Duration.ofMinutes(5),
                         Map.of(),
                         "",
-                        Optional.empty()));
+                        Optional.empty(),
+                        List.of()));
     }
 
     @Test
@@ -62,6 +65,8 @@ class OperatorConfigTest {
                 "HOLDFAST_WEBHOOK_PORT", "10443",
                 "HOLDFAST_HEALTH_PORT", "10080",
                 "HOLDFAST_SECRET_PROPAGATION_TIMEOUT", "1m30s"));
+        environment.put("HOLDFAST_SIDECAR_PULL_SECRETS", "b,a,b");
+        environment.put("HOLDFAST_HOST_NETWORK_CIDRS", "10.0.0.0/16,fd00::/64");
         environment.put("HOLDFAST_TRUST_WALL_CLOCKS", "false");
         environment.put("HOLDFAST_SIDECAR_RESOURCES", "{\"limits\":{\"cpu\":\"500m\"}}");
         environment.put(
@@ -83,7 +88,8 @@ class OperatorConfigTest {
                                 true,
                                 false,
                                 InjectionSettings.AutoCpu.ALWAYS,
-                                true),
+                                true,
+                                List.of("b", "a")),
                         Optional.of(Map.of("image", "registry.example/valkey:8", "storage", Map.of("size", "1Gi"))),
                         "/etc/certificate",
                         10443,
@@ -91,7 +97,8 @@ class OperatorConfigTest {
                         Duration.ofSeconds(90),
                         Map.of(),
                         "",
-                        Optional.of(false)));
+                        Optional.of(false),
+                        List.of("10.0.0.0/16", "fd00::/64")));
     }
 
     @ParameterizedTest

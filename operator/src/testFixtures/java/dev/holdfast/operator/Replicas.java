@@ -2,6 +2,7 @@ package dev.holdfast.operator;
 
 import dev.holdfast.operator.webhook.InjectionSettings;
 import io.fabric8.kubernetes.api.model.ResourceRequirements;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -40,7 +41,8 @@ final class Replicas {
                         clusterNodeSet.isPresent(),
                         true,
                         InjectionSettings.AutoCpu.NEVER,
-                        true),
+                        true,
+                        List.of()),
                 clusterNodeSet,
                 webhookCertificate,
                 0,
@@ -48,6 +50,7 @@ final class Replicas {
                 Loops.SECRET_PROPAGATION_TIMEOUT,
                 Map.of(),
                 "",
-                Optional.empty());
+                Optional.empty(),
+                List.of());
     }
 }

@@ -180,7 +180,8 @@ final class NodeSetReconciliation {
     private void applyObjects(NodeFiles files, Survey placement) {
         NodeObjects objects = tools.objects;
         NodeSetResources wanted = new NodeSetResources(set, files);
-        NetworkPolicy policy = wanted.networkPolicy(tools.settings.operatorNamespace(), tenants.areInAllNamespaces());
+        NetworkPolicy policy = wanted.networkPolicy(
+                tools.settings.operatorNamespace(), tenants.areInAllNamespaces(), tools.settings.operatorCidrs());
         errors.collect("Service", () -> objects.services.apply(set, wanted.services(), context));
         // The nodes work without these, so a quota that refuses them must not show as a fault.
         new ApplyErrors().collect("Service", () -> objects.services.apply(set, wanted.clusterIpServices(), context));

@@ -3,6 +3,7 @@ package dev.holdfast.operator.nodeset;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.RedisNodeSet;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -18,6 +19,7 @@ import java.util.stream.Stream;
  * @param clusterName for sets that clusters share; empty if the cluster has no name
  * @param trustsWallClocks whether the cluster's Redis votes again early after the loss of a majority
  * @param sidecarImage what new pods get
+ * @param operatorCidrs the source addresses of an operator on the host's network; empty for one on the pod network
  */
 public record NodeSetSettings(
         String operatorNamespace,
@@ -25,7 +27,26 @@ public record NodeSetSettings(
         Optional<Map<String, Object>> clusterNodeSet,
         String clusterName,
         boolean trustsWallClocks,
-        String sidecarImage) {
+        String sidecarImage,
+        List<String> operatorCidrs) {
+
+    /** The settings for an operator on the pod network. */
+    public NodeSetSettings(
+            String operatorNamespace,
+            Duration secretPropagationTimeout,
+            Optional<Map<String, Object>> clusterNodeSet,
+            String clusterName,
+            boolean trustsWallClocks,
+            String sidecarImage) {
+        this(
+                operatorNamespace,
+                secretPropagationTimeout,
+                clusterNodeSet,
+                clusterName,
+                trustsWallClocks,
+                sidecarImage,
+                List.of());
+    }
 
     /**
      * The namespaces that can have node sets. These are the given ones and the namespace of the cluster's node set.

@@ -1,6 +1,7 @@
 package dev.holdfast.operator.webhook;
 
 import io.fabric8.kubernetes.api.model.ResourceRequirements;
+import java.util.List;
 import java.util.Set;
 
 /**
@@ -15,6 +16,7 @@ import java.util.Set;
  * @param sidecarsResume whether sidecars save their leases, to resume them after a restart
  * @param autoCpu whether the CPU request depends on the pod. That in {@code resources} is then the least one
  * @param addsWaitContainer whether {@code WhenHeld} pods get {@code holdfast-wait}, which older images cannot run
+ * @param pullSecrets the names of the Secrets for the sidecar's image, in the namespace of each pod
  */
 public record InjectionSettings(
         String sidecarImage,
@@ -25,7 +27,8 @@ public record InjectionSettings(
         boolean hasClusterRedis,
         boolean sidecarsResume,
         AutoCpu autoCpu,
-        boolean addsWaitContainer) {
+        boolean addsWaitContainer,
+        List<String> pullSecrets) {
 
     /** Higher requests affect quotas, scheduling and autoscalers, so an upgrade alone does not bring them. */
     public enum AutoCpu {
@@ -36,6 +39,7 @@ public record InjectionSettings(
 
     public InjectionSettings {
         namespaces = Set.copyOf(namespaces);
+        pullSecrets = List.copyOf(pullSecrets);
     }
 
     boolean serves(String namespace) {

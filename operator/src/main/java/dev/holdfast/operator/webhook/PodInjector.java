@@ -15,6 +15,7 @@ import dev.holdfast.operator.webhook.Injection.Skip;
 import dev.holdfast.operator.webhook.SidecarVolumes.WantedCredentials;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.LimitRange;
+import io.fabric8.kubernetes.api.model.LocalObjectReference;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodReadinessGate;
 import io.fabric8.kubernetes.api.model.PodSpec;
@@ -164,7 +165,7 @@ final class PodInjector {
             patch.addAll(stop.get().additions());
         }
         patch.addAll(new Environments(ports, new ProxyBypass(lookup, namespace)).additions(pod.getSpec()));
-        patch.addAll(Patch.to(pod, sidecar, volumes, wanted));
+        patch.addAll(Patch.to(pod, sidecar, volumes, wanted, settings.pullSecrets()));
         wait.ifPresent(container -> patch.add(WaitContainer.insertion(pod.getSpec(), container)));
         if (waits) {
             patch.addAll(WaitContainer.additions(pod));
@@ -243,13 +244,15 @@ final class PodInjector {
         }
 
         /** @param pod has annotations, because one of them names its locks */
-        static List<Addition> to(Pod pod, Container sidecar, List<Volume> volumes, List<WantedLock> locks) {
+        static List<Addition> to(
+                Pod pod, Container sidecar, List<Volume> volumes, List<WantedLock> locks, List<String> pullSecrets) {
             PodSpec spec = pod.getSpec();
             Patch additions = new Patch(spec);
             additions.note(pod.getMetadata().getAnnotations(), locks);
             additions.sidecar(sidecar);
             additions.volumes(volumes);
             additions.readinessGates(locks);
+            additions.pullSecrets(pullSecrets);
             return List.copyOf(additions.patch);
         }
 
@@ -296,6 +299,16 @@ final class PodInjector {
                     .filter(gate -> !present.contains(gate))
                     .toList();
             append("/spec/readinessGates", present, missing);
+        }
+
+        /** The API server has already copied the Secrets of the ServiceAccount into a pod that has none of its own. */
+        private void pullSecrets(List<String> names) {
+            List<LocalObjectReference> present = pod.getImagePullSecrets();
+            List<LocalObjectReference> missing = names.stream()
+                    .map(LocalObjectReference::new)
+                    .filter(secret -> !present.contains(secret))
+                    .toList();
+            append("/spec/imagePullSecrets", present, missing);
         }
 
         /** An empty list is absent from the pod's JSON, so there is nothing to append to. */

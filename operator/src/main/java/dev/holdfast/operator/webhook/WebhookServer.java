@@ -13,6 +13,7 @@ import io.vertx.core.net.PemKeyCertOptions;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -47,6 +48,7 @@ public final class WebhookServer implements AutoCloseable {
     private final Limits limits;
     private final Reviews reviews;
     private volatile @Nullable SSLContext tls;
+    private volatile @Nullable String listenFailure;
     private @Nullable HttpServer server;
 
     /** @param port 0 for any */
@@ -71,10 +73,26 @@ public final class WebhookServer implements AutoCloseable {
     public synchronized void present(String chain, String key) {
         tls = tls(chain, key);
         if (server == null) {
+            listen();
+        }
+    }
+
+    private void listen() {
+        try {
             server = await(HttpPort.withTls(vertx, "webhook", limits, this::engine, this::answer)
                     .listen(port));
-            log.atInfo().addKeyValue("port", port()).log("webhook listens");
+        } catch (IllegalStateException e) {
+            listenFailure = "the webhook cannot listen on port " + port + ": " + e.getCause()
+                    + "; set the chart's webhook.port to a free port";
+            throw new IllegalStateException(listenFailure, e);
         }
+        listenFailure = null;
+        log.atInfo().addKeyValue("port", port()).log("webhook listens");
+    }
+
+    /** Why the last attempt to listen has failed. On the host's network, another process may have the port. */
+    public Optional<String> listenFailure() {
+        return Optional.ofNullable(listenFailure);
     }
 
     /** The port it listens on; 0 before the first certificate. */

@@ -12,6 +12,7 @@ import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
 import dev.holdfast.operator.certificates.WebhookCertificate;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.ContainerBuilder;
+import io.fabric8.kubernetes.api.model.LocalObjectReference;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodBuilder;
 import io.fabric8.kubernetes.api.model.PodSpec;
@@ -63,7 +64,8 @@ class InjectionOnApiServerTest {
             true,
             true,
             InjectionSettings.AutoCpu.ALWAYS,
-            true);
+            true,
+            List.of("platform"));
 
     private final Vertx vertx = Vertx.vertx();
     private final List<String> counted = Collections.synchronizedList(new ArrayList<>());
@@ -150,6 +152,25 @@ class InjectionOnApiServerTest {
         assertThat(failure.getStatus().getMessage())
                 .isEqualTo("admission webhook \"inject.holdfast.dev\" denied the request: "
                         + scenario.text("denied.txt").orElseThrow().replace("\"shop\"", '"' + namespace + '"'));
+    }
+
+    /** The API server gives a pod the pull secrets of its ServiceAccount only if the pod has none of its own. */
+    @ParameterizedTest
+    @CsvSource({"'', platform", "team, team platform", "platform team, platform team"})
+    void aPodKeepsItsPullSecretsAndGetsThatOfTheSidecar(String own, String expected) {
+        Scenario scenario = scenario("bare-pod");
+        Pod pod = hardened(scenario);
+        pod.getSpec()
+                .setImagePullSecrets(Stream.of(own.split(" ", -1))
+                        .filter(name -> !name.isEmpty())
+                        .map(LocalObjectReference::new)
+                        .toList());
+
+        Pod created = client.resource(pod).inNamespace(namespaceOf(scenario)).create();
+
+        assertThat(created.getSpec().getImagePullSecrets())
+                .map(LocalObjectReference::getName)
+                .containsExactly(expected.split(" ", -1));
     }
 
     static Stream<Scenario> denied() {

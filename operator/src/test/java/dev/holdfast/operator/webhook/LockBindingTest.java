@@ -9,6 +9,7 @@ import io.fabric8.kubernetes.api.model.ResourceRequirements;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Pattern;
@@ -35,7 +36,8 @@ class LockBindingTest {
                 hasClusterRedis,
                 true,
                 InjectionSettings.AutoCpu.NEVER,
-                true);
+                true,
+                List.of());
 
         assertThat(LockBinding.decide(request, settings, new WithOldPods())).contains(binding);
     }

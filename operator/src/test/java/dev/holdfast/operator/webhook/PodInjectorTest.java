@@ -145,8 +145,8 @@ class PodInjectorTest {
     @Test
     void withoutTheClustersRedisALockMustNameANodeSet() {
         GivenLocks locks = GivenLocks.parse("kind: DistributedLock\nmetadata: {name: payments}\nspec: {}");
-        InjectionSettings without =
-                new InjectionSettings("sidecar", "Always", "", RESOURCES, Set.of(), false, true, AutoCpu.NEVER, true);
+        InjectionSettings without = new InjectionSettings(
+                "sidecar", "Always", "", RESOURCES, Set.of(), false, true, AutoCpu.NEVER, true, List.of());
 
         assertThat(new PodInjector(settings(Set.of()), locks).decide(pod, "shop"))
                 .isInstanceOf(Inject.class);
@@ -170,7 +170,8 @@ class PodInjectorTest {
                         true,
                         true,
                         AutoCpu.NEVER,
-                        true),
+                        true,
+                        List.of()),
                 Start.Always,
                 pod.getSpec());
 
@@ -184,8 +185,8 @@ class PodInjectorTest {
     /** {@code kubectl drain} refuses pods with an emptyDir. */
     @Test
     void aSidecarResumesFromSharedMemoryUnlessThatIsDisabled() {
-        InjectionSettings without =
-                new InjectionSettings("sidecar", "Always", "", RESOURCES, Set.of(), true, false, AutoCpu.NEVER, true);
+        InjectionSettings without = new InjectionSettings(
+                "sidecar", "Always", "", RESOURCES, Set.of(), true, false, AutoCpu.NEVER, true, List.of());
 
         assertThat(new PodInjector(settings(Set.of()), LOCKS).decide(pod, "shop"))
                 .asString()
@@ -201,7 +202,7 @@ class PodInjectorTest {
     @CsvSource({"NEVER, false, 10m", "UNLESS_UPGRADED, false, 85m", "UNLESS_UPGRADED, true, 10m", "ALWAYS, true, 85m"})
     void upgradedInstallationKeepsItsCpuRequestUntilItAsks(AutoCpu autoCpu, boolean isUpgraded, String request) {
         var settings = new InjectionSettings(
-                "sidecar", "Always", "", SidecarResourcesTest.OF_CHART, Set.of(), true, true, autoCpu, true);
+                "sidecar", "Always", "", SidecarResourcesTest.OF_CHART, Set.of(), true, true, autoCpu, true, List.of());
         var lookup = new AdmissionHandler.Lookup() {
             @Override
             public <T extends HasMetadata> Optional<T> find(Class<T> kind, String namespace, String name) {
@@ -252,6 +253,6 @@ class PodInjectorTest {
 
     private static InjectionSettings settings(Set<String> namespaces) {
         return new InjectionSettings(
-                "sidecar", "IfNotPresent", "", RESOURCES, namespaces, true, true, AutoCpu.NEVER, true);
+                "sidecar", "IfNotPresent", "", RESOURCES, namespaces, true, true, AutoCpu.NEVER, true, List.of());
     }
 }

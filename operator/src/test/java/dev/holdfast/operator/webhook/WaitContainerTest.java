@@ -36,7 +36,8 @@ class WaitContainerTest {
                 true,
                 true,
                 usual.autoCpu(),
-                false);
+                false,
+                List.of());
         var handler = new AdmissionHandler(settings, WHEN_HELD.locks(), (_, _) -> {});
         JsonNode pod = WHEN_HELD.pod();
         return Review.patched(

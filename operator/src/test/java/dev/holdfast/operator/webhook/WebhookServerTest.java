@@ -73,6 +73,28 @@ class WebhookServerTest {
     }
 
     @Test
+    void aTakenPortIsReportedUntilItIsFree() {
+        int port = server.port();
+        WebhookServer first = server;
+        // Servers of one Vertx would share the port.
+        Vertx other = Vertx.vertx();
+        try {
+            server = new WebhookServer(other, port, new AdmissionHandler(Scenario.SETTINGS, lookup, this::count));
+
+            assertThatThrownBy(() -> present(CERTIFICATES.first())).isInstanceOf(IllegalStateException.class);
+            assertThat(server.listenFailure().orElseThrow()).contains("port " + port, "webhook.port");
+
+            first.close();
+            present(CERTIFICATES.first());
+            assertThat(server.listenFailure()).isEmpty();
+        } finally {
+            server.close();
+            server = new WebhookServer(vertx, 0, new AdmissionHandler(Scenario.SETTINGS, lookup, this::count));
+            other.close();
+        }
+    }
+
+    @Test
     void contentTypeMayNameACharset() throws Exception {
         assertThat(client().post("/mutate", "Application/JSON; charset=utf-8", review().toString())
                         .status())

@@ -33,7 +33,8 @@ record Scenario(Path folder) {
             true,
             true,
             InjectionSettings.AutoCpu.NEVER,
-            true);
+            true,
+            List.of());
     /** With {@code -Dgolden.update}, the results replace the expected files. Check the diff. */
     private static final boolean UPDATE = System.getProperty("golden.update") != null;
 

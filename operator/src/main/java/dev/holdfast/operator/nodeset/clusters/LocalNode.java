@@ -89,7 +89,7 @@ record LocalNode(RedisNodeSet set, String name, int place, NamedNode entry) {
 
     /** Admits everybody to the port, because no selector can name the pods of another cluster. */
     NetworkPolicy networkPolicy() {
-        NetworkPolicy policy = resources("").networkPolicy("", false);
+        NetworkPolicy policy = resources("").networkPolicy("", false, List.of());
         policy.getSpec().getIngress().getFirst().setFrom(List.of());
         return policy;
     }

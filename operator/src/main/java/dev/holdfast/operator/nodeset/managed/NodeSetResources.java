@@ -32,6 +32,7 @@ import io.fabric8.kubernetes.api.model.VolumeResourceRequirementsBuilder;
 import io.fabric8.kubernetes.api.model.apps.StatefulSet;
 import io.fabric8.kubernetes.api.model.apps.StatefulSetBuilder;
 import io.fabric8.kubernetes.api.model.apps.StatefulSetSpec;
+import io.fabric8.kubernetes.api.model.networking.v1.IPBlock;
 import io.fabric8.kubernetes.api.model.networking.v1.NetworkPolicy;
 import io.fabric8.kubernetes.api.model.networking.v1.NetworkPolicyBuilder;
 import io.fabric8.kubernetes.api.model.networking.v1.NetworkPolicyPeer;
@@ -167,8 +168,9 @@ public final class NodeSetResources {
      *
      * @param operatorNamespace where the operator runs
      * @param isForAll whether injected pods of all namespaces may reach them
+     * @param operatorCidrs the addresses of an operator on the host's network, which most network plugins match by no label
      */
-    public NetworkPolicy networkPolicy(String operatorNamespace, boolean isForAll) {
+    public NetworkPolicy networkPolicy(String operatorNamespace, boolean isForAll, List<String> operatorCidrs) {
         Map<String, String> labels = Labels.ofNodeSet(names.set());
         NetworkPolicy policy = new NetworkPolicyBuilder(NETWORK)
                 .withMetadata(metadata(names.all(), labels))
@@ -179,6 +181,7 @@ public final class NodeSetResources {
             peers.getFirst().setNamespaceSelector(new LabelSelector());
         }
         peers.getLast().setNamespaceSelector(selector(Map.of("kubernetes.io/metadata.name", operatorNamespace)));
+        operatorCidrs.forEach(cidr -> peers.add(new NetworkPolicyPeer(new IPBlock(cidr, List.of()), null, null)));
         return policy;
     }
 
