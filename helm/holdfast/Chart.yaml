@@ -48,3 +48,5 @@ annotations:
       image: ghcr.io/holdfast-dev/operator:0.1.0-SNAPSHOT
     - name: sidecar
       image: ghcr.io/holdfast-dev/sidecar:0.1.0-SNAPSHOT
+    - name: redis
+      image: docker.io/valkey/valkey:8.1-alpine

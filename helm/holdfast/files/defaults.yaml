@@ -6,6 +6,7 @@ clusterName: ""
 viewRole:
   enabled: true
 imagePullSecrets: []
+commonLabels: {}
 operator:
   image:
     repository: ghcr.io/holdfast-dev/operator
@@ -27,6 +28,11 @@ operator:
   tolerations: []
   affinity: {}
   topologySpreadConstraints: []
+  hostNetwork: false
+  hostNetworkCIDRs: []
+  dnsPolicy: ""
+  healthPort: 8080
+  extraEnv: []
   networkPolicy:
     enabled: false
     metricsFrom: []
@@ -39,6 +45,7 @@ sidecar:
     tag: ""
     digest: ""
     pullPolicy: IfNotPresent
+  imagePullSecrets: []
   logLevel: INFO
   resume: true
   waitContainer: auto
@@ -53,7 +60,11 @@ clusterNodeSet:
   nodes: 3
   pods: 1000
   trustWallClocks: ""
+  podLabels: {}
+  podAnnotations: {}
+  podDisruptionBudget: true
 webhook:
+  port: 9443
   failurePolicy: Ignore
   timeoutSeconds: 5
   certificate:

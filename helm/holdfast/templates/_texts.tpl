@@ -9,11 +9,16 @@
 {{- fail (printf "%s.image.tag is a number, so 1.10 would be 1.1; put it in quotes, or use --set-string" $program) -}}
 {{- end -}}
 {{- include "holdfast.check" (list (print $program ".image.tag") $section.image.tag
-  "([A-Za-z0-9_][A-Za-z0-9_.-]{0,127})?"
-  "use at most 128 letters, digits, '_', '.' and '-'; a digest belongs in image.digest") -}}
+  "([A-Za-z0-9_][A-Za-z0-9_.-]{0,127}(@sha256:[0-9a-f]{64})?)?"
+  "use at most 128 letters, digits, '_', '.' and '-', and optionally @sha256: with 64 hexadecimal digits in lower case") -}}
 {{- include "holdfast.check" (list (print $program ".image.digest") $section.image.digest
   "(sha256:[0-9a-f]{64})?"
   "write sha256: and 64 hexadecimal digits in lower case, without @") -}}
+{{- with $section.image -}}
+{{- if and (contains "@" .tag) (not (hasSuffix .digest .tag)) -}}
+{{- fail (printf "%s.image.tag and %s.image.digest have different digests; remove one of them" $program $program) -}}
+{{- end -}}
+{{- end -}}
 {{- include "holdfast.check" (list (print $program ".logLevel") $section.logLevel
   `(?i)(\s*(([A-Za-z0-9_.$-]+\s*=\s*)?(TRACE|DEBUG|INFO|WARN|ERROR))?\s*(,|$))*`
   "write TRACE, DEBUG, INFO, WARN or ERROR, and single loggers after commas, as in INFO,io.javaoperatorsdk=DEBUG") -}}
@@ -23,6 +28,17 @@
 {{- end -}}
 {{- end -}}
 {{- end -}}
+{{- include "holdfast.checkLabels" (list "commonLabels" .commonLabels) -}}
+{{- range $key, $_ := .commonLabels -}}
+{{- if regexMatch `^(holdfast\.dev|rbac\.authorization\.k8s\.io)/` $key -}}
+{{- fail (printf "commonLabels has %q, which would change what the chart's objects do or whom its roles apply to; remove it" $key) -}}
+{{- end -}}
+{{- end -}}
+{{- include "holdfast.checkLabels" (list "clusterNodeSet.podLabels" .clusterNodeSet.podLabels) -}}
+{{- range $key, $_ := .clusterNodeSet.podAnnotations -}}
+{{- include "holdfast.checkKey" (list "clusterNodeSet.podAnnotations" $key) -}}
+{{- end -}}
+{{- include "holdfast.checkExtraEnv" .operator.extraEnv -}}
 {{- include "holdfast.check" (list "clusterName" .clusterName "([a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)?"
   "write at most 63 lower-case letters, digits and '-', such as fra") -}}
 {{- range .watchNamespaces -}}
@@ -46,6 +62,35 @@
 {{- end -}}
 {{- include "holdfast.check" (list "monitoring.prometheusRule.runbooks" .monitoring.prometheusRule.runbooks
   `https?://[^\s#]+` "write an address that begins with https:// or http://, without # and spaces") -}}
+{{- end -}}
+
+{{/* Refuses a second variable of one name. It would silently override the first, and server-side apply rejects it. */}}
+{{- define "holdfast.checkExtraEnv" -}}
+{{- $names := list -}}
+{{- range . -}}
+{{- if and (hasPrefix "HOLDFAST_" .name) (ne .name "HOLDFAST_LOG_FORMAT") -}}
+{{- fail (printf "operator.extraEnv has %s, but the chart sets the HOLDFAST_ variables itself; use the value for that setting, such as operator.logLevel or webhook.port" .name) -}}
+{{- else if has .name $names -}}
+{{- fail (printf "operator.extraEnv has %s twice; remove one" .name) -}}
+{{- end -}}
+{{- $names = append $names .name -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Takes the name of a value and its labels. */}}
+{{- define "holdfast.checkLabels" -}}
+{{- $name := index . 0 -}}
+{{- range $key, $value := index . 1 -}}
+{{- include "holdfast.checkKey" (list $name $key) -}}
+{{- include "holdfast.check" (list (print $name "." $key) $value "([A-Za-z0-9]([-_.A-Za-z0-9]{0,61}[A-Za-z0-9])?)?"
+  "write at most 63 letters, digits, '-', '_' and '.', with a letter or digit at both ends") -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Takes the name of a value and the key of one of its labels or annotations. */}}
+{{- define "holdfast.checkKey" -}}
+{{- include "holdfast.check" (concat . (list "([a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?/)?[A-Za-z0-9]([-_.A-Za-z0-9]{0,61}[A-Za-z0-9])?"
+  "write a key of at most 63 letters, digits, '-', '_' and '.', with an optional domain, such as team or example.com/team")) -}}
 {{- end -}}
 
 {{/* Takes the name of a value, its text, a regular expression for the whole text, and what to write instead. */}}

@@ -7,6 +7,7 @@ includes this first. */}}
 {{- include "holdfast.removeNulls" $values -}}
 {{- include "holdfast.addDefaults" (list $values (.Files.Get "files/defaults.yaml" | fromYaml) "") -}}
 {{- $_ = set $values "imagePullSecrets" (include "holdfast.pullSecrets" (list "imagePullSecrets" $values.imagePullSecrets) | fromJsonArray) -}}
+{{- $_ = set $values.sidecar "imagePullSecrets" (include "holdfast.pullSecrets" (list "sidecar.imagePullSecrets" $values.sidecar.imagePullSecrets) | fromJsonArray) -}}
 {{- range $name := list "clusterNodeSet" "defaultNodeSet" -}}
 {{- with get $values $name -}}
 {{- include "holdfast.completeNodeSet" (list $name .) -}}
@@ -19,6 +20,8 @@ includes this first. */}}
 {{- include "holdfast.duration" (list "monitoring.podMonitors" $values.monitoring.podMonitors "interval" "1s" "1m" "15s or 1m") -}}
 {{- include "holdfast.completeSidecarCpu" . -}}
 {{- include "holdfast.checkTexts" $values -}}
+{{- include "holdfast.checkSidecarMemory" $values -}}
+{{- include "holdfast.checkNetwork" $values -}}
 {{- end -}}
 {{- end -}}
 
@@ -29,6 +32,21 @@ includes this first. */}}
 {{- $_ := set . "AutoCpu" (get $modes (dig "cpu" "none" $requests | toString | lower) | default "NEVER") -}}
 {{- if ne .AutoCpu "NEVER" -}}
 {{- $_ = set $requests "cpu" "10m" -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Refuses a memory limit below the one that the webhook requires in an annotation (ComputeResource.MEMORY). For the kubelet,
+0 means no limit. */}}
+{{- define "holdfast.checkSidecarMemory" -}}
+{{- with ((.sidecar.resources).limits).memory -}}
+{{- $text := include "holdfast.amount" (list "sidecar.resources.limits.memory" .) -}}
+{{- $unit := regexFind "[A-Za-z]+$" $text -}}
+{{- $factors := dict "" 1 "n" 1e-9 "u" 1e-6 "m" 1e-3 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "E" 1e18
+  "Ki" 0x1p10 "Mi" 0x1p20 "Gi" 0x1p30 "Ti" 0x1p40 "Pi" 0x1p50 "Ei" 0x1p60 -}}
+{{- $bytes := mulf (trimSuffix $unit $text | float64) (get $factors $unit) -}}
+{{- if and (gt $bytes 0.0) (lt $bytes (mulf 96 $factors.Mi)) -}}
+{{- fail (printf "sidecar.resources.limits.memory is %s, but the sidecar needs at least 96Mi, or it is OOM-killed; write for example 160Mi" $text) -}}
+{{- end -}}
 {{- end -}}
 {{- end -}}
 
@@ -88,6 +106,15 @@ older chart lacked. Templates cannot read values.yaml, so files/defaults.yaml re
 {{- $_ := unset $section $key -}}
 {{- end -}}
 {{- end -}}
+{{- end -}}
+{{- /* Leaves out the defaults of newer fields, which an older operator or definition does not know. */ -}}
+{{- range $key := list "podLabels" "podAnnotations" -}}
+{{- if not (get $set $key) -}}
+{{- $_ := unset $set $key -}}
+{{- end -}}
+{{- end -}}
+{{- if $set.podDisruptionBudget -}}
+{{- $_ := unset $set "podDisruptionBudget" -}}
 {{- end -}}
 {{- /* YAML reads On and Off without quotes as true and false. */ -}}
 {{- if hasKey $set "tls" -}}

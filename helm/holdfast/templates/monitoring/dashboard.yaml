@@ -10,7 +10,7 @@ metadata:
     {{- with .labels }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
-    {{- include "holdfast.labels" $ | nindent 4 }}
+    {{- include "holdfast.labelsBeside" (list $ .labels) | nindent 4 }}
   {{- with .annotations }}
   annotations:
     {{- toYaml . | nindent 4 }}

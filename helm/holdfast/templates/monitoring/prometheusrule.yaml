@@ -26,7 +26,7 @@ metadata:
     {{- with .labels }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
-    {{- include "holdfast.labels" $ | nindent 4 }}
+    {{- include "holdfast.labelsBeside" (list $ .labels) | nindent 4 }}
 spec:
   groups:
     {{- range $file.groups }}

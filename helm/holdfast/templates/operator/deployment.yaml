@@ -1,17 +1,26 @@
 {{- include "holdfast.values" . -}}
+{{- $component := dict "app.kubernetes.io/component" "operator" -}}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: holdfast-operator
   namespace: {{ .Release.Namespace }}
   labels:
-    {{- include "holdfast.labels" . | nindent 4 }}
+    {{- include "holdfast.labelsBeside" (list . $component) | nindent 4 }}
     app.kubernetes.io/component: operator
   annotations:
     {{- /* For the policy holdfast-rollback. */}}
     pauses-shards: "true"
 spec:
   replicas: {{ .Values.operator.replicas }}
+  {{- if .Values.operator.hostNetwork }}
+  # A surge pod could not start if the old replicas hold the ports on all Kubernetes nodes.
+  strategy:
+    type: RollingUpdate
+    rollingUpdate:
+      maxSurge: 0
+      maxUnavailable: 1
+  {{- end }}
   selector:
     matchLabels:
       {{- include "holdfast.selector" . | nindent 6 }}
@@ -21,7 +30,7 @@ spec:
         {{- with .Values.operator.podLabels }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-        {{- include "holdfast.labels" . | nindent 8 }}
+        {{- include "holdfast.labelsBeside" (list . (merge dict $component .Values.operator.podLabels)) | nindent 8 }}
         app.kubernetes.io/component: operator
       annotations:
         {{- with .Values.operator.podAnnotations }}
@@ -30,6 +39,17 @@ spec:
         kubectl.kubernetes.io/default-container: operator
     spec:
       serviceAccountName: holdfast-operator
+      {{- /* The ServiceAccount has them too, but a change there does not replace pods that cannot pull their image. */}}
+      {{- with .Values.imagePullSecrets }}
+      imagePullSecrets:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- if .Values.operator.hostNetwork }}
+      hostNetwork: true
+      {{- end }}
+      {{- with .Values.operator.dnsPolicy | default (ternary "ClusterFirstWithHostNet" "" .Values.operator.hostNetwork) }}
+      dnsPolicy: {{ . }}
+      {{- end }}
       # Otherwise a Service holdfast-x in this namespace would set HOLDFAST_X_PORT.
       enableServiceLinks: false
       # The image sets the user, or OpenShift does.
@@ -80,6 +100,14 @@ spec:
               value: {{ include "holdfast.image" (list .Values.sidecar.image .Chart) }}
             - name: HOLDFAST_SIDECAR_PULL_POLICY
               value: {{ .Values.sidecar.image.pullPolicy }}
+            {{- with .Values.sidecar.imagePullSecrets }}
+            {{- $names := list }}
+            {{- range . }}
+            {{- $names = append $names .name }}
+            {{- end }}
+            - name: HOLDFAST_SIDECAR_PULL_SECRETS
+              value: {{ join "," $names | quote }}
+            {{- end }}
             - name: HOLDFAST_SIDECAR_LOG_LEVEL
               value: {{ .Values.sidecar.logLevel | quote }}
             - name: HOLDFAST_SIDECAR_RESUME
@@ -92,7 +120,7 @@ spec:
               value: {{ .AutoCpu }}
             {{- if .Values.clusterNodeSet.enabled }}
             - name: HOLDFAST_CLUSTER_NODE_SET
-              value: {{ include "holdfast.clusterNodeSet" . | quote }}
+              value: {{ include "holdfast.clusterNodeSet" . | include "holdfast.jsonVariable" }}
             {{- if kindIs "bool" .Values.clusterNodeSet.trustWallClocks }}
             - name: HOLDFAST_TRUST_WALL_CLOCKS
               value: {{ .Values.clusterNodeSet.trustWallClocks | quote }}
@@ -103,7 +131,7 @@ spec:
               value: {{ . | quote }}
             {{- end }}
             - name: HOLDFAST_OWN_NODE_SET
-              value: {{ include "holdfast.ownNodeSet" . | quote }}
+              value: {{ include "holdfast.ownNodeSet" . | include "holdfast.jsonVariable" }}
             - name: HOLDFAST_LOG_LEVEL
               value: {{ .Values.operator.logLevel | quote }}
             - name: HOLDFAST_SECRET_PROPAGATION_TIMEOUT
@@ -117,11 +145,26 @@ spec:
             - name: HOLDFAST_WEBHOOK_CERTIFICATE
               value: /etc/holdfast/webhook-certificate
             {{- end }}
+            {{- if ne (int .Values.webhook.port) 9443 }}
+            - name: HOLDFAST_WEBHOOK_PORT
+              value: {{ int .Values.webhook.port | quote }}
+            {{- end }}
+            {{- if ne (int .Values.operator.healthPort) 8080 }}
+            - name: HOLDFAST_HEALTH_PORT
+              value: {{ int .Values.operator.healthPort | quote }}
+            {{- end }}
+            {{- with .Values.operator.hostNetworkCIDRs }}
+            - name: HOLDFAST_HOST_NETWORK_CIDRS
+              value: {{ join "," . | quote }}
+            {{- end }}
+            {{- with .Values.operator.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           ports:
             - name: webhook
-              containerPort: 9443
+              containerPort: {{ int .Values.webhook.port }}
             - name: http
-              containerPort: 8080
+              containerPort: {{ int .Values.operator.healthPort }}
           startupProbe:
             httpGet:
               path: /livez

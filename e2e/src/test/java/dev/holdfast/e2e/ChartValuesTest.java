@@ -4,10 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.math.BigDecimal;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Random;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -15,11 +17,14 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Values files as people write them give the right manifests, or a message that names the cause. */
 class ChartValuesTest {
 
     private static final Path VALUES = Project.CHART.resolve("values.yaml");
+
+    private static final String DIGEST = "sha256:" + "a".repeat(64);
 
     private final Path file;
 
@@ -122,11 +127,128 @@ class ChartValuesTest {
             {sidecar: {waitContainer: false}}                              | false
             {sidecar: {image: {digest: SUM}}}                              | false
             {operator: {image: {digest: SUM}}, sidecar: {image: {digest: SUM}}} | true
+            {operator: {image: {tag: PINNED}}, sidecar: {image: {tag: "2"}}}    | true
+            {operator: {image: {tag: PINNED}}, sidecar: {image: {digest: SUM}}} | true
+            {operator: {image: {tag: PINNED}}, sidecar: {image: {tag: OLDER}}}  | false
+            {sidecar: {image: {repository: "registry:5000/sidecar"}}}           | true
+            {operator: {image: {repository: "r:5000/o"}}, sidecar: {image: {repository: "r:5000/s", digest: SUM}}} | false
             """)
     void aSidecarThatIsPinnedApartGetsNoWaitContainer(String values, String expected) throws IOException {
-        Rendered chart = chart(values.replace("SUM", "\"sha256:" + "a".repeat(64) + '"'));
+        Rendered chart = chart(withDigests(values));
 
         assertThat(variable(chart, "HOLDFAST_WAIT_CONTAINER")).isEqualTo(expected);
+    }
+
+    private static String withDigests(String values) {
+        return values.replace("SUM", '"' + DIGEST + '"')
+                .replace("PINNED", "\"2@" + DIGEST + '"')
+                .replace("OLDER", "\"0.0.4@sha256:" + "b".repeat(64) + '"');
+    }
+
+    /** Renovate writes the digest into the tag. */
+    @Test
+    void aTagMayIncludeItsDigest() throws IOException {
+        Rendered chart =
+                chart(withDigests("{operator: {image: {tag: PINNED}}, sidecar: {image: {tag: PINNED, digest: SUM}}}"));
+
+        assertThat(pod(chart).at("/containers/0/image").asText())
+                .isEqualTo("ghcr.io/holdfast-dev/operator:2@" + DIGEST);
+        assertThat(variable(chart, "HOLDFAST_SIDECAR_IMAGE")).isEqualTo("ghcr.io/holdfast-dev/sidecar:2@" + DIGEST);
+        assertThatThrownBy(() -> chart(withDigests("sidecar: {image: {tag: OLDER, digest: SUM}}")))
+                .hasMessageContaining("have different digests");
+    }
+
+    @Test
+    void pullSecretsAndExtraVariablesReachTheOperatorsPods() throws IOException {
+        Rendered chart = chart("""
+                imagePullSecrets: [registry]
+                sidecar: {imagePullSecrets: [a, {name: b}]}
+                operator: {extraEnv: [{name: HOLDFAST_LOG_FORMAT, value: text}, {name: TZ, value: UTC}]}
+                """);
+
+        assertThat(pod(chart).at("/imagePullSecrets")).isEqualTo(Kube.json("[{\"name\":\"registry\"}]"));
+        assertThat(variable(chart, "HOLDFAST_SIDECAR_PULL_SECRETS")).isEqualTo("a,b");
+        assertThat(variable(chart, "HOLDFAST_LOG_FORMAT")).isEqualTo("text");
+        assertThat(variable(chart, "TZ")).isEqualTo("UTC");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"HOLDFAST_CLUSTER_NODE_SET", "HOLDFAST_OWN_NODE_SET"})
+    void settingsOfRedisPodsReachEachSet(String name) throws IOException {
+        String spec = variable(chart("""
+                clusterNodeSet: {podLabels: {team: a}, podAnnotations: {note: $(HOLDFAST_POD)}, podDisruptionBudget: false}
+                """), name);
+
+        assertThat(spec).as("text that the kubelet expands").doesNotContain("$");
+        assertThat(Kube.json(spec).properties()).containsAll(Kube.json("""
+                {"podLabels": {"team": "a"}, "podAnnotations": {"note": "$(HOLDFAST_POD)"}, "podDisruptionBudget": false}
+                """).properties());
+    }
+
+    @Test
+    void commonLabelsAreOnEveryObjectButInNoSelectorAndReplaceNoOtherLabel() throws IOException {
+        String everything = """
+                operator: {networkPolicy: {enabled: true}, podLabels: {tier: pod}}
+                webhook: {certificate: {source: CertManager}}
+                policies: {nodeSetInUse: {enabled: true}}
+                monitoring:
+                  podMonitors: {enabled: true, labels: {tier: monitor}}
+                  prometheusRule: {enabled: true, labels: {tier: rule}}
+                  dashboard: {enabled: true, labels: {tier: dashboard}}
+                """;
+        Rendered expected = chart(everything);
+        for (JsonNode object : expected.manifests()) {
+            for (String path : List.of("/metadata/labels", "/spec/template/metadata/labels")) {
+                if (object.at(path) instanceof ObjectNode labels) {
+                    labels.put("team", "platform");
+                    labels.putIfAbsent("tier", labels.textNode("common"));
+                    labels.putIfAbsent("app.kubernetes.io/component", labels.textNode("mine"));
+                }
+            }
+        }
+
+        assertThat(expected.manifests())
+                .allMatch(object -> object.at("/metadata/labels").has("team"));
+        assertThat(chart(everything + """
+                commonLabels: {team: platform, tier: common, app.kubernetes.io/name: mine, app.kubernetes.io/component: mine}
+                """)).isEqualTo(expected);
+    }
+
+    @Test
+    void theHostsNetworkBringsItsDnsPolicyAndARolloutWithoutSurge() throws IOException {
+        Rendered chart = chart("""
+                operator: {hostNetwork: true, hostNetworkCIDRs: [10.0.0.0/16, "fd00::/64"], healthPort: 10261}
+                webhook: {port: 10260}
+                """);
+
+        assertThat(pod(chart).at("/hostNetwork").asBoolean()).isTrue();
+        assertThat(pod(chart).at("/dnsPolicy").asText()).isEqualTo("ClusterFirstWithHostNet");
+        assertThat(pod(chart).findValuesAsText("containerPort")).containsExactly("10260", "10261");
+        assertThat(variable(chart, "HOLDFAST_WEBHOOK_PORT")).isEqualTo("10260");
+        assertThat(variable(chart, "HOLDFAST_HEALTH_PORT")).isEqualTo("10261");
+        assertThat(variable(chart, "HOLDFAST_HOST_NETWORK_CIDRS")).isEqualTo("10.0.0.0/16,fd00::/64");
+        assertThat(chart.the("Deployment", "holdfast-operator").at("/spec/strategy/rollingUpdate"))
+                .isEqualTo(Kube.json("{\"maxSurge\":0,\"maxUnavailable\":1}"));
+    }
+
+    /** Each row has 96Mi or a little more, and a little less, in one notation. */
+    @ParameterizedTest
+    @CsvSource({
+        "96Mi, 95Mi",
+        ".09375Gi, 0.09Gi",
+        "101M, 100M",
+        "100663296, 100663295",
+        "'\"1.1E8\"', '\"1e+8\"'",
+        "100663296000m, 160m",
+        "1E, 98303Ki",
+        "0Mi, 160"
+    })
+    void sidecarsMemoryLimitHasTheLowerBoundOfTheWebhook(String enough, String tooLow) throws IOException {
+        String values = "sidecar: {resources: {limits: {memory: %s}}}";
+
+        assertThat(chart(values.formatted(enough)).names("Deployment")).isNotEmpty();
+        assertThatThrownBy(() -> chart(values.formatted(tooLow)))
+                .hasMessageContainingAll("sidecar.resources.limits.memory", "at least 96Mi");
     }
 
     @Test
@@ -180,14 +302,34 @@ class ChartValuesTest {
             watchNamespaces: ["shop,bank"]              | watchNamespaces has "shop,bank"; write one namespace
             imagePullSecrets: [{name: Registry}]        | imagePullSecrets has "Registry"; write one name
             webhook: {certificate: {secret: {caBundle: LS0tLS1C}}} | caBundle is not PEM
+            operator: {image: {tag: "1@sha256:12"}}     | operator.image.tag has "1@sha256:12"
+            sidecar: {imagePullSecrets: [A]}            | sidecar.imagePullSecrets has "A"
+            commonLabels: {team: a b}                   | commonLabels.team has "a b"
+            commonLabels: {rbac.authorization.k8s.io/aggregate-to-view: "true"} | whom its roles apply to
+            clusterNodeSet: {podLabels: {a/b/c: d}}     | clusterNodeSet.podLabels has "a/b/c"
+            clusterNodeSet: {podAnnotations: {a b: c}}  | clusterNodeSet.podAnnotations has "a b"
+            operator: {extraEnv: [{name: HOLDFAST_POD}]} | the chart sets the HOLDFAST_ variables itself
+            operator: {extraEnv: [{name: A}, {name: A}]} | operator.extraEnv has A twice
+            webhook: {port: 8080}                       | are both 8080
+            operator: {dnsPolicy: Default}              | not find the Services of the Redis nodes
+            operator: {hostNetwork: true, dnsPolicy: ClusterFirst} | not find the Services of the Redis nodes
+            operator: {hostNetwork: true, healthPort: 10250} | which the kubelet uses
+            operator: {hostNetwork: true}               | needs operator.hostNetworkCIDRs
+            operator: {hostNetworkCIDRs: [10.0.0.0/8]}  | set operator.hostNetwork to true
+            operator: {hostNetwork: true, hostNetworkCIDRs: [10.0.0.1]} | write one range in each item
+            operator: {hostNetwork: true, hostNetworkCIDRs: [10.0.1.0/16]} | write the first address of the range
             """)
     void aMistakeIsRefusedInWords(String values, String message) {
         assertThatThrownBy(() -> chart(values)).hasMessageContaining(message);
     }
 
+    private static JsonNode pod(Rendered chart) {
+        return chart.the("Deployment", "holdfast-operator").at("/spec/template/spec");
+    }
+
     private static String variable(Rendered chart, String name) {
-        return chart.the("Deployment", "holdfast-operator")
-                .at("/spec/template/spec/containers/0/env")
+        return pod(chart)
+                .at("/containers/0/env")
                 .valueStream()
                 .filter(variable -> variable.at("/name").asText().equals(name))
                 .findFirst()

@@ -1,8 +1,11 @@
 package dev.holdfast.e2e;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.holdfast.kit.CommandLine;
+import dev.holdfast.kit.Executables;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -62,7 +65,7 @@ class ChartWordsTest {
     }
 
     @Test
-    void annotationListsTheImagesOfTheValues() throws IOException {
+    void annotationListsAllDefaultImages() throws IOException {
         var values = Manifests.read(Files.readString(Project.CHART.resolve("values.yaml")))
                 .getFirst();
 
@@ -70,10 +73,33 @@ class ChartWordsTest {
                 .map(image -> image.at("/image").asText())
                 .toList();
 
+        String redis = Rendered.chart()
+                .the("CustomResourceDefinition", "redisnodesets.holdfast.dev")
+                .at("/spec/versions/0/schema/openAPIV3Schema/properties/spec/properties/image/default")
+                .asText();
+
         assertThat(images)
                 .containsExactly(
                         values.at("/operator/image/repository").asText() + ':' + Project.VERSION,
-                        values.at("/sidecar/image/repository").asText() + ':' + Project.VERSION);
+                        values.at("/sidecar/image/repository").asText() + ':' + Project.VERSION,
+                        redis);
+    }
+
+    @Test
+    void manualsCommandPrintsTheImagesForAMirror() throws IOException {
+        assumeTrue(Executables.has("helm"), "needs helm on the PATH");
+        String command = ManualSection.of("install.md", "Install without public registries")
+                .text()
+                .lines()
+                .filter(line -> line.startsWith("    helm show chart"))
+                .findAny()
+                .orElseThrow();
+
+        String output = CommandLine.of("sh", "-c", "cd \"$0\" && " + command, Project.ROOT.toString())
+                .output();
+
+        assertThat(output.lines())
+                .containsExactlyElementsOf(annotation("images").findValuesAsText("image"));
     }
 
     private static String notes() throws IOException {

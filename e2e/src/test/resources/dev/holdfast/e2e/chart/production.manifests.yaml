@@ -490,6 +490,8 @@ spec:
         kubectl.kubernetes.io/default-container: operator
     spec:
       serviceAccountName: holdfast-operator
+      imagePullSecrets:
+        - name: registry
       # Otherwise a Service holdfast-x in this namespace would set HOLDFAST_X_PORT.
       enableServiceLinks: false
       # The image sets the user, or OpenShift does.
