@@ -1,15 +1,15 @@
-{{/* Checks the operator's ports, its DNS policy and the values for the host's network. Takes the values. */}}
+{{/* Checks the operator's ports, its DNS policy and the values for the host's network. */}}
 {{- define "holdfast.checkNetwork" -}}
-{{- $operator := .operator -}}
-{{- if eq (int .webhook.port) (int $operator.healthPort) -}}
-{{- fail (printf "webhook.port and operator.healthPort are both %d; choose two different ports" (int .webhook.port)) -}}
+{{- $operator := .Values.operator -}}
+{{- if eq (int .Values.webhook.port) (int $operator.healthPort) -}}
+{{- fail (printf "webhook.port and operator.healthPort are both %d; choose two different ports" (int .Values.webhook.port)) -}}
 {{- end -}}
 {{- $usesDnsOfHost := or (eq $operator.dnsPolicy "Default") (and $operator.hostNetwork (eq $operator.dnsPolicy "ClusterFirst")) -}}
-{{- if and $usesDnsOfHost .clusterNodeSet.enabled -}}
+{{- if and $usesDnsOfHost .Values.clusterNodeSet.enabled -}}
 {{- fail (printf "with operator.dnsPolicy %s, the operator would use the DNS of its Kubernetes node, and not find the Services of the Redis nodes; leave the value empty, or write ClusterFirstWithHostNet" $operator.dnsPolicy) -}}
 {{- end -}}
 {{- if $operator.hostNetwork -}}
-{{- range $name, $port := dict "webhook.port" .webhook.port "operator.healthPort" $operator.healthPort -}}
+{{- range $name, $port := dict "webhook.port" .Values.webhook.port "operator.healthPort" $operator.healthPort -}}
 {{- if eq (int $port) 10250 -}}
 {{- fail (printf "%s is 10250, which the kubelet uses on the host's network; choose a free port, such as 10260" $name) -}}
 {{- end -}}
@@ -20,7 +20,10 @@
 {{- range $operator.hostNetworkCIDRs -}}
 {{- include "holdfast.checkCidr" . -}}
 {{- end -}}
+{{- /* Helm knows kinds only from a cluster. Without one, some programs that embed Helm fail in lookup. */ -}}
+{{- if .Capabilities.APIVersions.Has "v1/Node" -}}
 {{- include "holdfast.checkCidrsHaveANode" $operator.hostNetworkCIDRs -}}
+{{- end -}}
 {{- else if $operator.hostNetworkCIDRs -}}
 {{- fail "operator.hostNetworkCIDRs would open the Redis nodes to these addresses without need; remove it, or set operator.hostNetwork to true" -}}
 {{- end -}}

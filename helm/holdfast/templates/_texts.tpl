@@ -34,10 +34,7 @@
 {{- fail (printf "commonLabels has %q, which would change what the chart's objects do or whom its roles apply to; remove it" $key) -}}
 {{- end -}}
 {{- end -}}
-{{- include "holdfast.checkLabels" (list "clusterNodeSet.podLabels" .clusterNodeSet.podLabels) -}}
-{{- range $key, $_ := .clusterNodeSet.podAnnotations -}}
-{{- include "holdfast.checkKey" (list "clusterNodeSet.podAnnotations" $key) -}}
-{{- end -}}
+{{- include "holdfast.checkRedisPodMetadata" .clusterNodeSet -}}
 {{- include "holdfast.checkExtraEnv" .operator.extraEnv -}}
 {{- include "holdfast.check" (list "clusterName" .clusterName "([a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?)?"
   "write at most 63 lower-case letters, digits and '-', such as fra") -}}
@@ -62,6 +59,31 @@
 {{- end -}}
 {{- include "holdfast.check" (list "monitoring.prometheusRule.runbooks" .monitoring.prometheusRule.runbooks
   `https?://[^\s#]+` "write an address that begins with https:// or http://, without # and spaces") -}}
+{{- end -}}
+
+{{/* Repeats the rules of a RedisNodeSet for podLabels and podAnnotations, because the operator creates the sets after Helm has
+succeeded. Takes clusterNodeSet. */}}
+{{- define "holdfast.checkRedisPodMetadata" -}}
+{{- include "holdfast.checkLabels" (list "clusterNodeSet.podLabels" .podLabels) -}}
+{{- $reserved := dict "podAnnotations" list "podLabels" (list "app.kubernetes.io/name" "app.kubernetes.io/instance"
+  "app.kubernetes.io/managed-by" "controller-revision-hash" "statefulset.kubernetes.io/pod-name" "apps.kubernetes.io/pod-index") -}}
+{{- $fixed := dict "podAnnotations" (dict "linkerd.io/inject" "disabled")
+  "podLabels" (dict "istio.io/dataplane-mode" "none" "sidecar.istio.io/inject" "false" "velero.io/exclude-from-backup" "true") -}}
+{{- $annotationChars := 0 -}}
+{{- range $field, $entries := pick . "podLabels" "podAnnotations" -}}
+{{- range $key, $value := $entries -}}
+{{- include "holdfast.checkKey" (list (print "clusterNodeSet." $field) $key) -}}
+{{- if or (regexMatch `(^|\.)holdfast\.dev/` $key) (has $key (get $reserved $field)) (ne $value (dig $field $key $value $fixed)) -}}
+{{- fail (printf "clusterNodeSet.%s has %q, which Holdfast or Kubernetes sets on Redis pods; remove it" $field $key) -}}
+{{- end -}}
+{{- if eq $field "podAnnotations" -}}
+{{- $annotationChars = add $annotationChars (len $key) (len $value) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- if gt $annotationChars 8192 -}}
+{{- fail (printf "clusterNodeSet.podAnnotations has %d bytes; write at most 8192 in all" $annotationChars) -}}
+{{- end -}}
 {{- end -}}
 
 {{/* Refuses a second variable of one name. It would silently override the first, and server-side apply rejects it. */}}

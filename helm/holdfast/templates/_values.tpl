@@ -21,7 +21,7 @@ includes this first. */}}
 {{- include "holdfast.completeSidecarCpu" . -}}
 {{- include "holdfast.checkTexts" $values -}}
 {{- include "holdfast.checkSidecarMemory" $values -}}
-{{- include "holdfast.checkNetwork" $values -}}
+{{- include "holdfast.checkNetwork" . -}}
 {{- end -}}
 {{- end -}}
 

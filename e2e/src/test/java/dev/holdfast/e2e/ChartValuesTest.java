@@ -186,6 +186,21 @@ class ChartValuesTest {
     }
 
     @Test
+    void chartAcceptsTheManualsValuesForAMirrorAndForTheHostsNetwork() throws IOException {
+        Rendered mirror = chart(ManualSection.of("install.md", "Install without public registries")
+                .blocks("yaml")
+                .getFirst());
+        Rendered host = chart(ManualSection.of("network.md", "The host's network")
+                .blocks("yaml")
+                .getFirst());
+
+        assertThat(pod(mirror).toString())
+                .doesNotContain("ghcr.io")
+                .contains("registry.example/valkey/", "HOLDFAST_SIDECAR_PULL_SECRETS");
+        assertThat(pod(host).at("/hostNetwork").asBoolean()).isTrue();
+    }
+
+    @Test
     void commonLabelsAreOnEveryObjectButInNoSelectorAndReplaceNoOtherLabel() throws IOException {
         String everything = """
                 operator: {networkPolicy: {enabled: true}, podLabels: {tier: pod}}
@@ -308,6 +323,9 @@ class ChartValuesTest {
             commonLabels: {rbac.authorization.k8s.io/aggregate-to-view: "true"} | whom its roles apply to
             clusterNodeSet: {podLabels: {a/b/c: d}}     | clusterNodeSet.podLabels has "a/b/c"
             clusterNodeSet: {podAnnotations: {a b: c}}  | clusterNodeSet.podAnnotations has "a b"
+            clusterNodeSet: {podLabels: {app.kubernetes.io/name: a}} | which Holdfast or Kubernetes sets
+            clusterNodeSet: {podAnnotations: {holdfast.dev/a: b}} | which Holdfast or Kubernetes sets
+            clusterNodeSet: {podAnnotations: {linkerd.io/inject: enabled}} | which Holdfast or Kubernetes sets
             operator: {extraEnv: [{name: HOLDFAST_POD}]} | the chart sets the HOLDFAST_ variables itself
             operator: {extraEnv: [{name: A}, {name: A}]} | operator.extraEnv has A twice
             webhook: {port: 8080}                       | are both 8080
