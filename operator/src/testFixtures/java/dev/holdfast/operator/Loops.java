@@ -27,7 +27,8 @@ final class Loops implements AutoCloseable {
             FakeNodes nodes,
             String cluster,
             ConfigBuilder config,
-            Interceptor interceptor) {
+            Interceptor interceptor,
+            Metrics metrics) {
         this.server = server;
         this.nodes = nodes;
         this.agent = "loops-of-" + namespace.name() + '-' + System.nanoTime();
@@ -40,7 +41,7 @@ final class Loops implements AutoCloseable {
                 new NodeSetSettings(
                         "holdfast-system", SECRET_PROPAGATION_TIMEOUT, Optional.empty(), cluster, false, "sidecar"),
                 Map.of(),
-                Metrics.NOOP);
+                metrics);
         reconciliation.start();
     }
 
@@ -64,11 +65,28 @@ final class Loops implements AutoCloseable {
     /** @param cluster the chart's clusterName */
     static Loops start(ApiServer server, TestNamespace namespace, FakeNodes nodes, String cluster) {
         return new Loops(
-                server, namespace, nodes, cluster, server.operatorConfig(Chart.NAMESPACE), new Interceptor() {});
+                server,
+                namespace,
+                nodes,
+                cluster,
+                server.operatorConfig(Chart.NAMESPACE),
+                new Interceptor() {},
+                Metrics.NOOP);
     }
 
     static Loops start(ApiServer server, TestNamespace namespace, ConfigBuilder config, Interceptor interceptor) {
-        return new Loops(server, namespace, nodesOf(namespace), "", config, interceptor);
+        return new Loops(server, namespace, nodesOf(namespace), "", config, interceptor, Metrics.NOOP);
+    }
+
+    static Loops start(ApiServer server, TestNamespace namespace, Interceptor interceptor, Metrics metrics) {
+        return new Loops(
+                server,
+                namespace,
+                nodesOf(namespace),
+                "",
+                server.operatorConfig(Chart.NAMESPACE),
+                interceptor,
+                metrics);
     }
 
     /** The requests of these loops. */

@@ -8,6 +8,7 @@ import java.util.Set;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /** Collects what the API server refused. One bad object must not stop the other objects of a resource. */
 public final class ApplyErrors {
@@ -93,7 +94,7 @@ public final class ApplyErrors {
                         : " refused: ")
                 + (isTaken ? TAKEN : "")
                 + said;
-        log.atWarn()
+        log.atLevel(Deletions.isNamespaceTerminating(e) ? Level.DEBUG : Level.WARN)
                 .addKeyValue("kind", kind)
                 .addKeyValue("status", e.getCode())
                 .log(message);

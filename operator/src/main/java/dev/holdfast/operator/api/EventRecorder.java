@@ -104,7 +104,7 @@ public final class EventRecorder {
                     .addKeyValue("reason", reason)
                     .log(message);
         } catch (KubernetesClientException e) {
-            if (e.getCode() == ANNOUNCED) {
+            if (e.getCode() == ANNOUNCED || Deletions.isNamespaceTerminating(e)) {
                 return;
             }
             log.atWarn()

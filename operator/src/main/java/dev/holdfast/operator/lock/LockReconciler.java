@@ -3,6 +3,7 @@ package dev.holdfast.operator.lock;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.operator.api.ApplyErrors;
+import dev.holdfast.operator.api.Deletions;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.LeaseExpiryWait;
 import dev.holdfast.operator.api.ManagedResources;
@@ -148,9 +149,14 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
         runWithoutLock.follow(context.getPrimaryCache()::list);
         UpdateControl<DistributedLock> done = UpdateControl.noUpdate();
         LockReconciliation steps = new LockReconciliation(tools, lock, context);
-        return watches.areCurrent()
-                ? steps.run(sources.nodeSets()).map(done::rescheduleAfter).orElse(done)
-                : done.rescheduleAfter(steps.routeOnly(sources.nodeSets()));
+        return Deletions.tolerate(
+                context.getClient(),
+                lock,
+                () -> watches.areCurrent()
+                        ? steps.run(sources.nodeSets())
+                                .map(done::rescheduleAfter)
+                                .orElse(done)
+                        : done.rescheduleAfter(steps.routeOnly(sources.nodeSets())));
     }
 
     /**

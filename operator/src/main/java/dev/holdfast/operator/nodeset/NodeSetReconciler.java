@@ -2,6 +2,7 @@ package dev.holdfast.operator.nodeset;
 
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.api.Deletions;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.ManagedResources;
 import dev.holdfast.operator.api.MatchingResources;
@@ -179,9 +180,11 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
             events.warning(set, "UnknownValue", "", unknown.get() + "; until then, it leaves this node set as it is");
             return UpdateControl.noUpdate();
         }
-        Tenants tenants = Objects.requireNonNull(directory).of(set);
-        Duration poll = new NodeSetReconciliation(tools, set, tenants, context).run(Objects.requireNonNull(store));
-        return UpdateControl.<RedisNodeSet>noUpdate().rescheduleAfter(poll);
+        return Deletions.tolerate(tools.client(), set, () -> {
+            Tenants tenants = Objects.requireNonNull(directory).of(set);
+            Duration poll = new NodeSetReconciliation(tools, set, tenants, context).run(Objects.requireNonNull(store));
+            return UpdateControl.<RedisNodeSet>noUpdate().rescheduleAfter(poll);
+        });
     }
 
     /** What the operator logs in with on the nodes of a set. May block for a call to the API server. Thread-safe. */
