@@ -146,7 +146,7 @@ var causes = map[string]cause{
 	"RolloutBlocked":                                          ofEvent(true, healthy, "u1"),
 	"SuspensionBroken":                                        ofEvent(false, paused, "u1"),
 	"AuthorityExpiring":                                       ofEvent(false, healthy, ""),
-	"ConfigurationRefused":                                    ofEvent(false, healthy, ""),
+	"ConfigurationRefused":                                    ofSet(true, "Configured"),
 }
 
 // noCauses are the other entries of the page: normal states, the ends of past terms, and what no object of the cluster shows.

@@ -58,10 +58,18 @@ func (r *Report) checkWarnings(warnings []warning, err error) {
 			r.addAboutLock(Fault, lock, w.Message, "kubectl -n "+about.Namespace+" delete pod "+pod)
 		case w.Reason == cluster.EventSuspensionBroken && w.IsAbout(lock) && lock.IsPaused():
 			r.addAboutLock(Remark, lock, "its pause was not certain "+dated, "")
-		case (w.Reason == cluster.EventConfigurationRefused || w.Reason == cluster.EventAuthorityExpiring) && set >= 0:
+		case set >= 0 && (w.Reason == cluster.EventAuthorityExpiring || w.isOnlyReportOfRefusedValues(r.NodeSets[set])):
 			r.addAboutSet(Remark, r.NodeSets[set], dated)
 		}
 	}
+}
+
+// isOnlyReportOfRefusedValues reports whether an operator up to 0.0.7, which has no condition Configured, has recorded
+// a refusal of the chart's values. Only those versions end the message with these words. The Event of a later version
+// is outdated if the condition is gone, as after a rollback.
+func (w warning) isOnlyReportOfRefusedValues(set cluster.NodeSet) bool {
+	return w.Reason == cluster.EventConfigurationRefused && set.Condition("Configured").Type == "" &&
+		strings.HasSuffix(w.Message, "; the old configuration stays")
 }
 
 // checkRefusal knows that an Event outlives its cause by an hour.

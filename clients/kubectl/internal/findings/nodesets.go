@@ -35,10 +35,10 @@ func (r *Report) checkNodeSet(set cluster.NodeSet) {
 		f := r.addAboutSet(Remark, set, "the node set is not durable, so while a cluster is lost, one restart of another Redis node can stop all its locks")
 		f.Next = "Make a new set with external.durable: true, or with storage if operators run all Redis nodes; see docs/clusters.md"
 	}
-	for _, kind := range []string{"NodesSpread", "UpToDate", "CapacitySufficient"} {
+	for _, kind := range []string{"NodesSpread", "UpToDate", "CapacitySufficient", "Configured"} {
 		switch condition := set.Condition(kind); {
 		case condition.Status != cluster.False || condition.Message == set.Condition("Ready").Message:
-		case kind == "CapacitySufficient" || condition.Reason == cluster.MajorityOnOneMachine || condition.Reason == cluster.ObjectRefused:
+		case kind == "CapacitySufficient" || kind == "Configured" || condition.Reason == cluster.MajorityOnOneMachine || condition.Reason == cluster.ObjectRefused:
 			r.addAboutSet(Fault, set, condition.Message)
 		default:
 			r.addAboutSet(Remark, set, condition.Message)

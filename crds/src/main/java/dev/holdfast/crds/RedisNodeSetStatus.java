@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 public record RedisNodeSetStatus(
         @JsonPropertyDescription(
                 "Ready, Bootstrapped, QuorumAvailable, AllNodesVoting, UpToDate, NodesSpread and InUse. The cluster's Redis"
-                        + " also has CapacitySufficient, and a set with external.clusters has ClustersAgree."
+                        + " also has CapacitySufficient and Configured, and a set with external.clusters has ClustersAgree."
                         + " If this cluster's operator runs an entry of external.nodes, the set also has LocalNodeReady.")
         List<Condition> conditions,
 

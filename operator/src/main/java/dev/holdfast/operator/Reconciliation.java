@@ -7,12 +7,10 @@ import dev.holdfast.operator.Faults.Subject;
 import dev.holdfast.operator.access.NamespaceNodeSets;
 import dev.holdfast.operator.access.Quarantines;
 import dev.holdfast.operator.access.TenantDirectory;
-import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.Poller;
 import dev.holdfast.operator.lock.HolderSweep;
 import dev.holdfast.operator.lock.LockReconciler;
 import dev.holdfast.operator.lock.pods.LockHolders;
-import dev.holdfast.operator.nodeset.ClusterNodeSet;
 import dev.holdfast.operator.nodeset.NodeSetReconciler;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.OwnNodeSet;
@@ -345,9 +343,7 @@ final class Reconciliation implements AutoCloseable {
 
     /** Applies the cluster's node set. Only the leader does this. */
     void applyClusterNodeSet() {
-        settings.clusterNodeSet()
-                .ifPresent(spec -> ClusterNodeSet.apply(
-                        client, new EventRecorder(client, Clock.systemUTC()), settings.operatorNamespace(), spec));
+        setReconciler.applyClusterNodeSet();
     }
 
     @Override

@@ -6,12 +6,10 @@ import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
-import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.Labels;
 import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.operator.certificates.CertificateRenewal;
 import dev.holdfast.operator.certificates.CertificateRenewal.Purpose;
-import dev.holdfast.operator.nodeset.ClusterNodeSet;
 import dev.holdfast.operator.nodeset.ClusterRedis;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.LockNodes.Ready;
@@ -38,7 +36,6 @@ import io.fabric8.kubernetes.client.dsl.base.PatchContext;
 import io.fabric8.kubernetes.client.dsl.base.PatchType;
 import io.javaoperatorsdk.operator.api.monitoring.Metrics;
 import java.io.IOException;
-import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -318,25 +315,6 @@ class NamespaceNodeSetsTest {
     }
 
     @Test
-    void anEventReportsAnInvalidConfiguration() {
-        ClusterNodeSet.apply(
-                server.operatorClient(operator.name()),
-                new EventRecorder(server.operatorClient(operator.name()), Clock.systemUTC()),
-                operator.name(),
-                Map.of("maxLeaseDuration", "10m"));
-
-        assertThat(server.client()
-                        .v1()
-                        .events()
-                        .inNamespace(operator.name())
-                        .list()
-                        .getItems())
-                .filteredOn(event -> event.getReason().equals("ConfigurationRefused"))
-                .singleElement()
-                .satisfies(event -> assertThat(event.getMessage()).contains("maxLeaseDuration never changes"));
-    }
-
-    @Test
     void nothingIsWrittenIfNothingChanges() {
         shop.createLockOnCluster("payments", "{leaseDuration: 1s}");
         shop.awaitLock("payments", "Ready", "Ready");
@@ -611,11 +589,7 @@ class NamespaceNodeSetsTest {
         String oldUsers = users();
 
         server.client().resource(operator.nodeSet("cluster")).delete();
-        ClusterNodeSet.apply(
-                server.operatorClient(operator.name()),
-                new EventRecorder(server.operatorClient(operator.name()), Clock.systemUTC()),
-                operator.name(),
-                Map.of("maxLeaseDuration", "1s"));
+        loops.applyClusterNodeSet();
         server.grantAdoption(() -> operator.nodeSetCondition("cluster", "Ready")); // No garbage collector runs.
         // The new set has its own passwords, so its pods are replaced.
         await().atMost(SOON).until(() -> !users().equals(oldUsers));

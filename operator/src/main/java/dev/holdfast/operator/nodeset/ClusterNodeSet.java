@@ -8,74 +8,248 @@ import dev.holdfast.operator.api.SecretStore;
 import dev.holdfast.redlock.redis.NodeUser;
 import io.fabric8.kubernetes.api.model.GenericKubernetesResource;
 import io.fabric8.kubernetes.api.model.GenericKubernetesResourceBuilder;
+import io.fabric8.kubernetes.api.model.Status;
+import io.fabric8.kubernetes.api.model.StatusCause;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.KubernetesClientException;
+import io.fabric8.kubernetes.client.RequestConfigBuilder;
+import io.fabric8.kubernetes.client.dsl.Resource;
 import io.fabric8.kubernetes.client.dsl.base.ResourceDefinitionContext;
 import io.fabric8.kubernetes.client.utils.Serialization;
+import java.util.Collections;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Applies the RedisNodeSet of the cluster's Redis, which all locks without a {@code nodeSet} use. */
-public final class ClusterNodeSet {
+/**
+ * Applies the chart's {@code clusterNodeSet} to the RedisNodeSet of the cluster's Redis, which all locks without a
+ * {@code nodeSet} use. If the API server refuses some fields, the others are still applied.
+ *
+ * <p>This class never writes the status, because a set without one counts as new. The reconciler shows {@link #condition}.
+ * One thread calls {@link #apply}, and any thread may read the condition.
+ */
+final class ClusterNodeSet {
 
     /**
      * The annotation with a hash of the last applied configuration. The operator does not apply it again, so that users
-     * can edit the set.
+     * can edit the set. After a refusal, the hash also covers the names of the refused fields, so that every version of
+     * the operator tries them again.
      */
     private static final String APPLIED = "holdfast.dev/applied";
 
-    private static final int INVALID = 422;
+    /** The fields that cannot be corrected later. No set is created while one of them is refused. */
+    private static final Set<String> IMMUTABLE = Set.of("nodes", "tls", "maxLeaseDuration", "storage", "external");
+
+    /** The status codes with which validation and admission refuse an object. */
+    private static final Set<Integer> REFUSAL_CODES = Set.of(400, 403, 422);
+
+    /** A server-side apply with an unknown field, or a value of the wrong type, gets this message with code 500. */
+    private static final String SCHEMA_MISMATCH = "failed to create typed patch object";
+
+    private static final int MAX_REASON_CHARS = 400;
 
     private static final Logger log = LoggerFactory.getLogger(ClusterNodeSet.class);
 
-    private ClusterNodeSet() {}
+    private final KubernetesClient client;
+    private final EventRecorder events;
+    private final String namespace;
+    private final Map<String, Object> spec;
+    private final String hash;
+
+    /** Null until the API server has accepted or refused this configuration. */
+    private volatile @Nullable Outcome outcome;
+
+    /** @param uid of the set that the condition is about */
+    private record Outcome(String uid, ConfiguredCondition condition) {}
+
+    /**
+     * The result of trying each field alone.
+     *
+     * @param accepted the spec with all changes that the API server accepts
+     * @param refused the API server's reason for each other field, by the field's name
+     */
+    private record Split(Map<String, Object> accepted, SortedMap<String, String> refused) {}
+
+    /**
+     * @param namespace the operator's namespace
+     * @param spec the fields that differ from the defaults; the API server validates them
+     */
+    ClusterNodeSet(KubernetesClient client, EventRecorder events, String namespace, Map<String, Object> spec) {
+        // The client would retry each SCHEMA_MISMATCH for many seconds, and the caller tries again anyway.
+        this.client = client.newClient(
+                        new RequestConfigBuilder(client.getConfiguration().getRequestConfig())
+                                .withRequestRetryBackoffLimit(0)
+                                .build())
+                .adapt(KubernetesClient.class);
+        this.events = events;
+        this.namespace = namespace;
+        this.spec = spec;
+        this.hash = NodeUser.hash(Serialization.asJson(spec));
+    }
+
+    /** The condition for the cluster's set. Until {@link #apply} has a result for that set, the former leader's stays. */
+    Optional<ConfiguredCondition> condition(RedisNodeSet set) {
+        return Optional.ofNullable(outcome)
+                .filter(known -> known.uid.equals(set.getMetadata().getUid()))
+                .map(Outcome::condition)
+                .or(() -> ConfiguredCondition.shownBy(set));
+    }
 
     /**
      * Creates the set if there is none, and updates it if its configuration has changed. Call it again and again, because
      * the API server may refuse the configuration, and a user may delete the set.
      *
-     * @param namespace the operator's namespace
-     * @param spec the fields that differ from the defaults; the API server validates them
+     * @return whether the {@link #condition} has changed
      */
-    public static void apply(
-            KubernetesClient client, EventRecorder events, String namespace, Map<String, Object> spec) {
-        GenericKubernetesResource wanted = new GenericKubernetesResourceBuilder()
-                .withApiVersion(DistributedLock.API_VERSION)
-                .withKind(RedisNodeSet.KIND)
-                .withNewMetadata()
-                .withName(PodContract.CLUSTER_NODE_SET)
-                .withNamespace(namespace)
-                .addToAnnotations(APPLIED, NodeUser.hash(Serialization.asJson(spec)))
-                .endMetadata()
-                .addToAdditionalProperties("spec", spec)
-                .build();
-        var set = client.genericKubernetesResources(ResourceDefinitionContext.fromResourceType(RedisNodeSet.class))
-                .inNamespace(namespace)
-                .resource(wanted);
-        GenericKubernetesResource found = null;
+    boolean apply() {
+        Outcome before = outcome;
         try {
-            found = set.get();
-            if (found == null
-                    || !SecretStore.annotation(found, APPLIED).equals(SecretStore.annotation(wanted, APPLIED))) {
-                set.forceConflicts().serverSideApply();
-            }
+            outcome = applyTo(resource(null, spec, hash).get());
         } catch (KubernetesClientException e) {
-            String reason =
-                    e.getStatus() == null ? e.getMessage() : e.getStatus().getMessage();
-            String message = "the API server refuses the chart's clusterNodeSet: " + reason;
-            if (found == null || e.getCode() != INVALID) {
-                log.warn(
-                        e.getStatus() == null
-                                ? "cannot apply the chart's clusterNodeSet; the operator tries again: " + reason
-                                : message);
+            log.warn("cannot apply the chart's clusterNodeSet; the operator tries again: " + reason(e));
+        }
+        return !Objects.equals(before, outcome);
+    }
+
+    /** Returns null if there is still no set. */
+    private @Nullable Outcome applyTo(@Nullable GenericKubernetesResource found) {
+        if (found != null && SecretStore.annotation(found, APPLIED).equals(hash)) {
+            return new Outcome(found.getMetadata().getUid(), ConfiguredCondition.ACCEPTED);
+        }
+        String refusal;
+        try {
+            return new Outcome(write(null, spec, hash).getMetadata().getUid(), ConfiguredCondition.ACCEPTED);
+        } catch (KubernetesClientException e) {
+            refusal = refusalOrThrow(e);
+        }
+        Split split = split(found);
+        boolean isPartial =
+                !split.refused.isEmpty() && (found != null || Collections.disjoint(split.refused.keySet(), IMMUTABLE));
+        String message = split.refused.isEmpty()
+                ? "the API server refuses the chart's clusterNodeSet as a whole: " + refusal
+                : describe(split.refused);
+        String partialHash = NodeUser.hash(hash + split.refused.keySet());
+        GenericKubernetesResource set = found;
+        if (isPartial
+                && (found == null || !SecretStore.annotation(found, APPLIED).equals(partialHash))) {
+            set = write(found, split.accepted, partialHash);
+        }
+        if (set == null) {
+            log.warn("the RedisNodeSet cluster cannot be created; " + message);
+            return null;
+        }
+        events.warning(set, ConfiguredCondition.REFUSED, hash.substring(0, 8), message);
+        return new Outcome(set.getMetadata().getUid(), new ConfiguredCondition(false, message));
+    }
+
+    /**
+     * Finds the refused fields with one dry run for each change. A refused field keeps its stored value in the accepted
+     * spec, because a server-side apply would reset a field that it omits. No field counts as refused if the API server
+     * refuses even the stored spec.
+     */
+    private Split split(@Nullable GenericKubernetesResource found) {
+        Map<String, Object> accepted = new TreeMap<>(found == null ? Map.of() : found.<Map<String, Object>>get("spec"));
+        SortedMap<String, String> refused = new TreeMap<>();
+        if (dryRun(found, accepted).isPresent()) {
+            return new Split(accepted, refused);
+        }
+        // A field that the values no longer have is a change too.
+        Set<String> fields = new TreeSet<>(accepted.keySet());
+        fields.addAll(spec.keySet());
+        for (String field : fields) {
+            Map<String, Object> changed = new TreeMap<>(accepted);
+            changed.compute(field, (_, _) -> spec.get(field));
+            Optional<String> refusal = changed.equals(accepted) ? Optional.empty() : dryRun(found, changed);
+            if (refusal.isPresent()) {
+                refused.put(field, refusal.get());
             } else {
-                events.warning(
-                        found,
-                        "ConfigurationRefused",
-                        SecretStore.annotation(wanted, APPLIED).substring(0, 8),
-                        message + "; the old configuration stays");
+                accepted = changed;
             }
         }
+        return new Split(accepted, refused);
+    }
+
+    private static String describe(SortedMap<String, String> refused) {
+        String fields = refused.entrySet().stream()
+                .map(field -> "clusterNodeSet." + field.getKey() + " (" + field.getValue() + ')')
+                .collect(Collectors.joining(", "));
+        return "the API server refuses the chart's " + fields
+                + "; correct or revert the refused values with helm upgrade"
+                + (Collections.disjoint(refused.keySet(), IMMUTABLE)
+                        ? ""
+                        : ", or replace the cluster's Redis as docs/redis-nodes.md describes");
+    }
+
+    /** Returns why the API server would refuse this spec; empty if it would accept it. */
+    private Optional<String> dryRun(@Nullable GenericKubernetesResource found, Map<String, Object> fields) {
+        try {
+            resource(found, fields, hash).dryRun().forceConflicts().serverSideApply();
+            return Optional.empty();
+        } catch (KubernetesClientException e) {
+            return Optional.of(refusalOrThrow(e));
+        }
+    }
+
+    private GenericKubernetesResource write(
+            @Nullable GenericKubernetesResource found, Map<String, Object> fields, String applied) {
+        return resource(found, fields, applied).forceConflicts().serverSideApply();
+    }
+
+    /**
+     * The set with these fields.
+     *
+     * @param found the set whose stored values are among the fields, if any. Its uid makes the apply fail after a
+     *     deletion, instead of creating the next set with the old values
+     */
+    private Resource<GenericKubernetesResource> resource(
+            @Nullable GenericKubernetesResource found, Map<String, Object> fields, String applied) {
+        return client.genericKubernetesResources(ResourceDefinitionContext.fromResourceType(RedisNodeSet.class))
+                .inNamespace(namespace)
+                .resource(new GenericKubernetesResourceBuilder()
+                        .withApiVersion(DistributedLock.API_VERSION)
+                        .withKind(RedisNodeSet.KIND)
+                        .withNewMetadata()
+                        .withName(PodContract.CLUSTER_NODE_SET)
+                        .withNamespace(namespace)
+                        .withUid(found == null ? null : found.getMetadata().getUid())
+                        .addToAnnotations(APPLIED, applied)
+                        .endMetadata()
+                        .addToAdditionalProperties("spec", fields)
+                        .build());
+    }
+
+    /** Returns the reason of a refusal. Any other failure, such as a timeout, says nothing about the values. */
+    private static String refusalOrThrow(KubernetesClientException e) {
+        if (!REFUSAL_CODES.contains(e.getCode())
+                && !String.valueOf(e.getMessage()).contains(SCHEMA_MISMATCH)) {
+            throw e;
+        }
+        String reason = reason(e);
+        return reason.length() > MAX_REASON_CHARS ? reason.substring(0, MAX_REASON_CHARS) + '…' : reason;
+    }
+
+    /** The API server's explanation, without the parts that only name the set. */
+    private static String reason(KubernetesClientException e) {
+        Status status = e.getStatus();
+        if (status == null) {
+            return String.valueOf(e.getMessage());
+        }
+        List<StatusCause> causes =
+                status.getDetails() == null ? List.of() : status.getDetails().getCauses();
+        return causes.isEmpty()
+                ? String.valueOf(status.getMessage()).replaceFirst("^" + SCHEMA_MISMATCH + " \\(.*?\\): ", "")
+                : causes.stream()
+                        .map(cause -> String.valueOf(cause.getMessage()))
+                        .sorted()
+                        .collect(Collectors.joining("; "));
     }
 }

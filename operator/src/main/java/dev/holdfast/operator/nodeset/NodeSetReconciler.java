@@ -1,7 +1,9 @@
 package dev.holdfast.operator.nodeset;
 
+import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.crds.RedisNodeSetStatus;
 import dev.holdfast.operator.api.Deletions;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.ManagedResources;
@@ -63,6 +65,12 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     private final EventRecorder events;
     private final BooleanSupplier hasCurrentCaches;
 
+    /** Empty if the chart has switched the cluster's Redis off. */
+    private final Optional<ClusterNodeSet> clusterNodeSet;
+
+    /** Starts reconciliations for changes that no Kubernetes object shows. */
+    private final SimpleInboundEventSource<RedisNodeSet> watches = new SimpleInboundEventSource<>("other-clusters");
+
     /** The last known credentials of each external set, for when its Secret cannot be read. */
     private final Map<ResourceID, KnownLogin> externalLogins = new ConcurrentHashMap<>();
 
@@ -95,6 +103,8 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         this.hasCurrentCaches = hasCurrentCaches;
         this.openDirectory = openDirectory;
         this.events = new EventRecorder(client, wallClock);
+        this.clusterNodeSet = settings.clusterNodeSet()
+                .map(spec -> new ClusterNodeSet(client, events, settings.operatorNamespace(), spec));
         NodeObjects objects = new NodeObjects(client);
         NodeReplacement replacement = new NodeReplacement(client, events);
         this.tools = new NodeSetReconciliation.Tools(
@@ -103,16 +113,31 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                 settings,
                 nodes,
                 objects,
-                new NodeBootstrap(
-                        client,
-                        nodes,
-                        events,
-                        set -> new NodeSetStatus(set, Progress.begun(), List.of()).build(wallClock)),
+                new NodeBootstrap(client, nodes, events, this::begunStatus),
                 replacement,
                 new NodeSpread(client, replacement, events, wallClock),
                 new LocalNodes(settings.clusterName(), wallClock, objects, nodes, replacement, events),
                 sharedSets,
-                new StandbyWatch(nodes));
+                new StandbyWatch(nodes),
+                this::configured);
+    }
+
+    private RedisNodeSetStatus begunStatus(RedisNodeSet set) {
+        NodeSetStatus status = new NodeSetStatus(set, Progress.begun(), List.of());
+        status.configured = configured(set);
+        return status.build(tools.wallClock());
+    }
+
+    private Optional<ConfiguredCondition> configured(RedisNodeSet set) {
+        return clusterNodeSet.filter(_ -> tools.settings().isForAll(set)).flatMap(it -> it.condition(set));
+    }
+
+    /** See {@link ClusterNodeSet#apply}. Only the leader calls it, again and again. Blocks for the API server. */
+    public void applyClusterNodeSet() {
+        if (clusterNodeSet.isPresent() && clusterNodeSet.get().apply()) {
+            watches.propagateEvent(new ResourceID(
+                    PodContract.CLUSTER_NODE_SET, tools.settings().operatorNamespace()));
+        }
     }
 
     @Override
@@ -120,7 +145,6 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         String operatorNamespace = tools.settings().operatorNamespace();
         InformerEventSource<Secret, RedisNodeSet> secrets = NodeSetEventSources.secrets(context, operatorNamespace);
         InformerEventSource<DistributedLock, RedisNodeSet> locks = NodeSetEventSources.locks(context);
-        SimpleInboundEventSource<RedisNodeSet> watches = new SimpleInboundEventSource<>("other-clusters");
         tools.sharedSets().follow(context.getPrimaryCache()::get, watches::propagateEvent);
         SecretStore opened = new SecretStore(tools.client(), secrets, operatorNamespace);
         store = opened;

@@ -50,6 +50,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
@@ -83,7 +84,8 @@ final class NodeSetReconciliation {
             NodeSpread spread,
             LocalNodes localNodes,
             SharedSets sharedSets,
-            StandbyWatch standbyWatch) {}
+            StandbyWatch standbyWatch,
+            Function<RedisNodeSet, Optional<ConfiguredCondition>> configured) {}
 
     private final Tools tools;
     private final RedisNodeSet set;
@@ -293,6 +295,7 @@ final class NodeSetReconciliation {
     private void writeStatus(NodeSetStatus status) {
         status.usage = tenants.usage();
         status.refused = refusals();
+        status.configured = tools.configured.apply(set);
         status.agreement = tools.sharedSets.agreement(set);
         RedisNodeSetStatus wanted = status.build(tools.wallClock);
         if (wanted.equals(set.getStatus())) {

@@ -48,6 +48,9 @@ final class NodeSetStatus {
     /** Absent unless the set is the cluster's Redis. */
     Optional<Capacity> capacity = Optional.empty();
 
+    /** Absent unless the chart configures the set. */
+    Optional<ConfiguredCondition> configured = Optional.empty();
+
     /** Whether nodes share machines; absent for external nodes, and for a set of one node. */
     Optional<SpreadCondition> spread = Optional.empty();
 
@@ -138,6 +141,7 @@ final class NodeSetStatus {
                 usage.isEmpty() ? "NoLock" : "Locks",
                 usage.isEmpty() ? "no lock uses it" : usage);
         capacity.ifPresent(it -> it.addTo(conditions));
+        configured.ifPresent(it -> it.addTo(conditions));
         return new RedisNodeSetStatus(
                 conditions.list(),
                 nodes,

@@ -1,0 +1,25 @@
+package dev.holdfast.operator.nodeset;
+
+import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.api.Conditions;
+import java.util.Optional;
+
+/** The condition of the cluster's node set that says whether the API server has accepted the chart's {@code clusterNodeSet}. */
+record ConfiguredCondition(boolean isAccepted, String message) {
+
+    static final String REFUSED = "ConfigurationRefused";
+    static final ConfiguredCondition ACCEPTED = new ConfiguredCondition(true, "the chart's clusterNodeSet is applied");
+
+    private static final String TYPE = "Configured";
+
+    /** The condition as the set's status has it. */
+    static Optional<ConfiguredCondition> shownBy(RedisNodeSet set) {
+        return Optional.ofNullable(set.getStatus())
+                .flatMap(status -> Conditions.find(status.conditions(), TYPE))
+                .map(shown -> new ConfiguredCondition("True".equals(shown.getStatus()), shown.getMessage()));
+    }
+
+    void addTo(Conditions conditions) {
+        conditions.set(TYPE, isAccepted, isAccepted ? "Applied" : REFUSED, message);
+    }
+}
