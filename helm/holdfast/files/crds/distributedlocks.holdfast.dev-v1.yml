@@ -408,6 +408,8 @@ spec:
                 \ a caller keeps a key"
               rule: "!has(self.shardHandOverTimeout) || self.mode == 'Shards'"
           status:
+            default:
+              observedGeneration: -1
             description: "The observed state, written by the operator."
             properties:
               barred:
@@ -628,7 +630,8 @@ spec:
                 maxItems: 1000
                 type: "array"
               observedGeneration:
-                description: "The generation of the spec that this status describes."
+                description: "The generation of the spec that this status describes.\
+                  \ It is -1 until the operator has seen the lock."
                 format: "int64"
                 type: "integer"
               shards:

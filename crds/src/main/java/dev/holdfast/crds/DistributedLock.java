@@ -10,6 +10,8 @@ import io.fabric8.kubernetes.model.annotation.Plural;
 import io.fabric8.kubernetes.model.annotation.ShortNames;
 import io.fabric8.kubernetes.model.annotation.Singular;
 import io.fabric8.kubernetes.model.annotation.Version;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** A lock that the sidecars of one workload compete for, or whose keys applications acquire. */
 @Group(DistributedLock.GROUP)
@@ -53,4 +55,16 @@ public class DistributedLock extends CustomResource<DistributedLockSpec, Distrib
     public static final String API_VERSION = GROUP + '/' + VERSION;
 
     private static final long serialVersionUID = 1;
+
+    /** The CRD's default of {@code status.observedGeneration}. Helm and Flux would count a lock without a status as ready. */
+    static final long NOT_OBSERVED = -1;
+
+    private static final DistributedLockStatus DEFAULT_STATUS =
+            new DistributedLockStatus(List.of(), null, null, null, 0, 0, NOT_OBSERVED);
+
+    /** Stores the CRD's default status as null, so that a lock has no status until the operator has written one. */
+    @Override
+    public void setStatus(@Nullable DistributedLockStatus status) {
+        super.setStatus(DEFAULT_STATUS.equals(status) ? null : status);
+    }
 }

@@ -47,7 +47,8 @@ public record DistributedLockStatus(
         @JsonPropertyDescription("How often a pod has acquired the lock, or one of its shards.")
         long transitions,
 
-        @JsonPropertyDescription("The generation of the spec that this status describes.")
+        @JsonPropertyDescription(
+                "The generation of the spec that this status describes. It is -1 until the operator has seen the lock.")
         long observedGeneration,
 
         @JsonPropertyDescription(

@@ -71,6 +71,15 @@ final class CrdGenerator {
                             .filter(column -> Objects.equals(column.getPriority(), 0))
                             .forEach(column -> column.setPriority(null));
                 });
+                // Not for a node set, because operators count only one without any status as new.
+                if (crd.getSpec().getNames().getKind().equals(DistributedLock.KIND)) {
+                    crd.getSpec()
+                            .getVersions()
+                            .forEach(version -> property(version.getSchema().getOpenAPIV3Schema(), "status")
+                                    .setDefault(JsonNodeFactory.instance
+                                            .objectNode()
+                                            .put("observedGeneration", DistributedLock.NOT_OBSERVED)));
+                }
                 String name = crd.getMetadata().getName() + "-v1.yml";
                 files.put(name, HEADER + Serialization.asYaml(crd));
             }

@@ -21,6 +21,7 @@ import io.fabric8.kubernetes.client.dsl.NonDeletingOperation;
 import io.fabric8.kubernetes.client.dsl.base.PatchContext;
 import io.fabric8.kubernetes.client.dsl.base.PatchType;
 import io.fabric8.kubernetes.client.utils.Serialization;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
@@ -65,6 +66,21 @@ class CrdRulesTest {
         assertThatThrownBy(() -> apply(
                         client, "RedisNodeSet", "annotated", "podAnnotations: {a: %1$s, b: %1$s}".formatted(value)))
                 .hasMessageContaining("at most 8192 characters in all");
+    }
+
+    /** By the rules of kstatus, which Helm 4 and Flux use, a resource without {@code observedGeneration} and conditions is ready. */
+    @Test
+    void onlyALockHasAStatusBeforeTheOperatorWritesOne(ApiServer server) throws IOException {
+        apply(server.client(), "DistributedLock", "unseen", "");
+        apply(server.client(), "RedisNodeSet", "unseen", "");
+
+        assertThat(server.kubectl("get", "dlock", "unseen", "-n", "default", "-o", "jsonpath={.status}"))
+                .isEqualToIgnoringWhitespace("{\"observedGeneration\":-1}");
+        assertThat(server.kubectl("get", "rns", "unseen", "-n", "default", "-o", "jsonpath={.status}"))
+                .isBlank();
+        assertThat(new TestNamespace(server.operatorClient(), "default").status("unseen"))
+                .as("the webhook waits for a namespace's own set only while the lock has no status")
+                .isEmpty();
     }
 
     @Test
