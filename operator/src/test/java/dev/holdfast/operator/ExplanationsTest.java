@@ -10,6 +10,8 @@ import dev.holdfast.crds.RedisNodeSet;
 import io.fabric8.kubernetes.api.model.Condition;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.ServiceBuilder;
+import io.fabric8.kubernetes.client.dsl.base.PatchContext;
+import io.fabric8.kubernetes.client.dsl.base.PatchType;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
@@ -68,6 +70,14 @@ class ExplanationsTest {
                                 namespace.nodeSetCondition("default", "Ready").getMessage())
                         .isEqualTo("Redis node holdfast-default-0 cannot be reached yet: " + pending
                                 + "; see the pod's Events"));
+
+        pod.subresource("status").patch(PatchContext.of(PatchType.JSON_MERGE), """
+                {"status": {"containerStatuses": [{"name": "redis", "image": "registry.example/valkey:0",
+                  "state": {"waiting": {"reason": "ErrImagePull", "message": "not found"}}}]}}""");
+        await().atMost(SOON)
+                .untilAsserted(() -> assertThat(
+                                namespace.nodeSetCondition("default", "Ready").getMessage())
+                        .endsWith(pending + ": ErrImagePull with the image registry.example/valkey:0: not found"));
 
         String unbound = "0/3 nodes are available: pod has unbound immediate PersistentVolumeClaims.";
         pod.editStatus(it -> it.edit()

@@ -301,10 +301,22 @@ final class Kinds {
                                 .asText()
                                 .equals(Start.WhenHeld.name())
                         || isUnusual(container, pod.at("/status/phase").asText()));
-        return fields().with(WORD, "phase", "podIP")
-                .with(application, "containerStatuses")
+        // The status of the node set repeats why the kubelet cannot start a Redis pod.
+        Fields waiting = fields().with(WORD, "reason").with(start(400), "message");
+        Shape redis = items(1, fields().with(start(512), "image").with(fields().with(waiting, "waiting"), "state"))
+                .where((container, _) -> container.at("/state/waiting").has("message"));
+        return new Fields(
+                        Map.of(),
+                        (name, pod) ->
+                                name.equals("containerStatuses") ? (isRedisPod(pod) ? redis : application) : null)
+                .with(WORD, "phase", "podIP")
                 .with(conditions, "conditions")
                 .with(sidecar, "initContainerStatuses");
+    }
+
+    private static boolean isRedisPod(JsonNode pod) {
+        return pod.at("/metadata/labels").has(Labels.NODE_SET)
+                && !pod.at("/metadata/annotations").has(PodContract.LOCKS_ANNOTATION);
     }
 
     /** The status of the node set repeats the scheduler's message. */

@@ -3,10 +3,13 @@ package dev.holdfast.operator.nodeset.managed;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
 import dev.holdfast.operator.api.NodeSetNames;
+import io.fabric8.kubernetes.api.model.ContainerState;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodCondition;
 import java.util.Collection;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.stream.Stream;
 
 /**
  * Explains Redis nodes whose pods have not started. The Service of such a node has no address, so the failure of the connection
@@ -33,12 +36,28 @@ public record PendingPods(Collection<Pod> pods) {
 
     private static String reason(Pod pod) {
         return "its pod " + pod.getMetadata().getName() + " is Pending"
-                + pod.getStatus().getConditions().stream()
-                        .filter(it -> "PodScheduled".equals(it.getType()) && "False".equals(it.getStatus()))
-                        .map(PodCondition::getMessage)
-                        .filter(Objects::nonNull)
-                        .findAny()
+                + schedulerMessage(pod)
+                        .or(() -> kubeletMessage(pod))
                         .map(message -> ": " + message)
                         .orElse("; see the pod's Events");
+    }
+
+    private static Optional<String> schedulerMessage(Pod pod) {
+        return pod.getStatus().getConditions().stream()
+                .filter(it -> "PodScheduled".equals(it.getType()) && "False".equals(it.getStatus()))
+                .map(PodCondition::getMessage)
+                .filter(Objects::nonNull)
+                .findAny();
+    }
+
+    /** Why a container cannot start. One that is only being created has a reason, but no message. */
+    private static Optional<String> kubeletMessage(Pod pod) {
+        return pod.getStatus().getContainerStatuses().stream()
+                .flatMap(container -> Stream.ofNullable(container.getState())
+                        .map(ContainerState::getWaiting)
+                        .filter(waiting -> waiting != null && waiting.getMessage() != null)
+                        .map(waiting -> waiting.getReason() + " with the image " + container.getImage() + ": "
+                                + waiting.getMessage()))
+                .findFirst();
     }
 }
