@@ -26,3 +26,33 @@ func TestAnEventAboutRefusedValuesCountsOnlyWithAnOperatorThatHasNoCondition(t *
 		}
 	}
 }
+
+func TestCheckNamesTheValuesThatANamespacesOwnSetLacks(t *testing.T) {
+	stored := object{"nodes": 3, "image": "valkey:8", "tls": "Off", "maxLeaseDuration": "1m", "scheduling": object{"spread": "Preferred"}}
+	const changed = `{"nodes":3,"image":"valkey:9","tls":"Enabled","podLabels":{"team":"a"},"podDisruptionBudget":false}`
+	for _, each := range []struct {
+		values     string
+		generation int
+		lacks      string
+	}{
+		{`{"nodes":3}`, 1, ""},
+		{`{"tls":"Disabled","maxLeaseDuration":"60s","scheduling":{},"podDisruptionBudget":true}`, 1, ""},
+		{changed, 1, "clusterNodeSet.image, clusterNodeSet.podDisruptionBudget, clusterNodeSet.podLabels, clusterNodeSet.tls"},
+		{changed, 2, ""},
+	} {
+		own := object{
+			"metadata": object{"namespace": "shop", "name": "own", "generation": each.generation, "labels": object{"holdfast.dev/nodes": "own"}},
+			"spec":     stored, "status": object{"conditions": []object{condition("Ready", "True", ""), condition("AllNodesVoting", "True", "")}},
+		}
+		env := []object{{"name": "HOLDFAST_OWN_NODE_SET", "value": each.values}, {"name": "HOLDFAST_CLUSTER_NODE_SET", "value": each.values}}
+		deployment := object{"spec": object{"replicas": 1, "template": object{"spec": object{"containers": []object{{"env": env}}}}}, "status": object{"readyReplicas": 1}}
+		newMock(t, healthy).on("list redisnodesets*", items(own)).on("list deployments*", items(deployment))
+
+		code, out := execute(t.Context(), "check")
+
+		_, rest, _ := strings.Cut(out, "lacks the current ")
+		if lacks, _, _ := strings.Cut(rest, "\n"); code != 0 || lacks != each.lacks {
+			t.Errorf("%s in generation %d: check gives %d:\n%s", each.values, each.generation, code, out)
+		}
+	}
+}

@@ -4,9 +4,14 @@ package cluster
 type NodeSet struct {
 	Metadata Metadata
 	Spec     struct {
-		MaxLeaseDuration string
-		Storage          *struct{}
-		External         struct {
+		Nodes                     int
+		Image, TLS                string
+		Scheduling                map[string]any
+		PodLabels, PodAnnotations map[string]string
+		PodDisruptionBudget       *bool
+		MaxLeaseDuration          string
+		Storage                   *struct{}
+		External                  struct {
 			Clusters []string
 			Durable  bool
 			Nodes    map[string]struct{ Run bool }

@@ -109,6 +109,7 @@ func Read(api cluster.API, clock survey.Clock, scope cluster.Scope, pods survey.
 	image := r.checkInstallation(trial, installed)
 	r.checkNodeSets()
 	r.checkWarnings(warnings, warningsErr)
+	r.checkOwnSets(installed.operators)
 	r.checkLocks()
 	r.checkPods()
 	r.checkSidecars(image)

@@ -46,6 +46,22 @@ func (r *Report) checkNodeSet(set cluster.NodeSet) {
 	}
 }
 
+// checkOwnSets names the chart's values that have changed since a namespace got its own set. That is no fault, because
+// the set belongs to the team. A set that the team has edited may differ on purpose.
+func (r *Report) checkOwnSets(operators []cluster.Deployment) {
+	if len(operators) != 1 {
+		return
+	}
+	wanted, isKnown := operators[0].NewOwnSet()
+	for _, set := range r.NodeSets {
+		if fields := set.FieldsDifferingFrom(wanted); isKnown && set.IsUneditedOwnSet() && len(fields) > 0 {
+			f := r.addAboutSet(Remark, set, "the chart's values reach this set only when it is created, so it lacks the current clusterNodeSet."+
+				strings.Join(fields, ", clusterNodeSet."))
+			f.Next = "kubectl -n " + set.Metadata.Namespace + " edit rns " + set.Metadata.Name
+		}
+	}
+}
+
 // missingVotes joins what the conditions and the nodes say, because one failed node shows in several of them.
 func missingVotes(set cluster.NodeSet) (why string) {
 	say := func(part string) {

@@ -1,0 +1,58 @@
+package cluster
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"reflect"
+	"slices"
+	"time"
+)
+
+// IsUneditedOwnSet reports whether the operator has created the set for its namespace, and nobody has changed its spec.
+func (s NodeSet) IsUneditedOwnSet() bool {
+	return s.Metadata.Labels["holdfast.dev/nodes"] == "own" && s.Metadata.Name == "own" && s.Metadata.Generation == 1
+}
+
+// NewOwnSet returns the set that this operator would create for a namespace with its own Redis nodes.
+func (d Deployment) NewOwnSet() (set NodeSet, isKnown bool) {
+	for _, container := range d.Spec.Template.Spec.Containers {
+		for _, variable := range container.Env {
+			if variable.Name == "HOLDFAST_OWN_NODE_SET" {
+				err := json.Unmarshal([]byte(variable.Value), &set.Spec)
+				return set, err == nil
+			}
+		}
+	}
+	return set, false
+}
+
+// FieldsDifferingFrom returns the sorted names of the fields in which a stored set differs from one of NewOwnSet. That
+// one lacks the API server's defaults.
+func (s NodeSet) FieldsDifferingFrom(wanted NodeSet) []string {
+	has, wants := s.Spec, wanted.Spec
+	usesTLS := func(value string) bool { return value == "Enabled" || value == "On" }
+	hasBudget := func(value *bool) bool { return value == nil || *value }
+	lease := func(text string) time.Duration {
+		duration, _ := time.ParseDuration(cmp.Or(text, "1m"))
+		return duration
+	}
+	scheduling := func(fields map[string]any) map[string]any {
+		all := map[string]any{"spread": "Preferred"}
+		maps.Copy(all, fields)
+		return all
+	}
+	differs := map[string]bool{
+		"image":               has.Image != cmp.Or(wants.Image, has.Image),
+		"nodes":               has.Nodes != cmp.Or(wants.Nodes, has.Nodes),
+		"tls":                 usesTLS(has.TLS) != usesTLS(wants.TLS),
+		"storage":             (has.Storage == nil) != (wants.Storage == nil),
+		"maxLeaseDuration":    lease(has.MaxLeaseDuration) != lease(wants.MaxLeaseDuration),
+		"scheduling":          !reflect.DeepEqual(scheduling(has.Scheduling), scheduling(wants.Scheduling)),
+		"podLabels":           !maps.Equal(has.PodLabels, wants.PodLabels),
+		"podAnnotations":      !maps.Equal(has.PodAnnotations, wants.PodAnnotations),
+		"podDisruptionBudget": hasBudget(has.PodDisruptionBudget) != hasBudget(wants.PodDisruptionBudget),
+	}
+	maps.DeleteFunc(differs, func(_ string, isDifferent bool) bool { return !isDifferent })
+	return slices.Sorted(maps.Keys(differs))
+}
