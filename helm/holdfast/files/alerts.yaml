@@ -403,14 +403,17 @@ groups:
             RedisNodeSet cluster names that namespace. Stop its application, or make the Redis nodes larger.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastnodesexhausted
       - alert: HoldfastClockRecovery
+        # Only the process that ends a quarantine counts it. On the cluster's Redis that is usually the operator, whose counter has no labels.
         expr: |-
           sum by (namespace, node_set, node) (increase(holdfast_node_clock_recoveries_total[1h])) > 0
+          or sum(increase(holdfast_operator_clock_recoveries_total[1h])) > 0
         labels:
           severity: warning
         annotations:
-          summary: Redis node {{ $labels.node }} of {{ $labels.namespace }}/{{ $labels.node_set }} votes again after the loss of a majority
+          summary: '{{ if $labels.node }}Redis node {{ $labels.node }} of {{ $labels.namespace }}/{{ $labels.node_set }}{{ else }}A Redis node{{ end }} votes again after the loss of a majority'
           description: >-
-            Redis node {{ $labels.node }} of node set {{ $labels.node_set }} in namespace {{ $labels.namespace }} votes again after a majority of
+            {{ if $labels.node }}Redis node {{ $labels.node }} of node set {{ $labels.node_set }} in namespace {{ $labels.namespace }}{{ else }}A
+            Redis node that the operator runs{{ end }} votes again after a majority of
             Redis nodes had lost their data or were unreachable. Locks stayed exclusive, but fencing tokens rise only if the wall clocks were
             right. Find out why a majority failed at once, and compare the tokens if a clock was wrong.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastclockrecovery

@@ -539,6 +539,20 @@ tests:
           - labels: 'ALERTS{alertname="HoldfastClockRecovery", alertstate="firing", severity="warning", namespace="shop", node_set="default", node="1"}'
             value: 1
 
+  - name: the operator lets a node vote again while a majority is lost
+    interval: 15s
+    input_series:
+      - series: 'holdfast_operator_clock_recoveries_total{namespace="holdfast-system", pod="a"}'
+        values: '0x8 2x40'
+      - series: 'holdfast_node_clock_recoveries_total{namespace="shop", node_set="cluster", node="1", pod="b"}'
+        values: '0x50'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastClockRecovery", alertstate="firing"}'
+        eval_time: 10m
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastClockRecovery", alertstate="firing", severity="warning"}'
+            value: 1
+
   - name: a node voted again some time ago
     interval: 15s
     input_series:

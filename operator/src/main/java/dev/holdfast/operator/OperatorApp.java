@@ -78,6 +78,7 @@ final class OperatorApp implements AutoCloseable {
         this.certificate = certificate(served -> webhook.present(served.chain(), served.key()));
         this.leadership =
                 new LeaderElection(client, config.namespace(), config.pod() + '_' + UUID.randomUUID(), this::loops);
+        metrics.showClockRecoveries(nodes);
         metrics.showLeading(leadership::isLeading);
         metrics.showLoops(() -> newestLoops, leadership::isLeading);
         this.health = HttpPort.forProbes(vertx, this::serveProbesAndMetrics);

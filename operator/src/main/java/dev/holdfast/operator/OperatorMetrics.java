@@ -1,7 +1,9 @@
 package dev.holdfast.operator;
 
 import dev.holdfast.operator.Faults.Subject;
+import dev.holdfast.operator.nodeset.redis.NodeClient;
 import io.javaoperatorsdk.operator.api.monitoring.Metrics;
+import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
@@ -46,6 +48,13 @@ final class OperatorMetrics {
     void countAdmission(String decision, String reason) {
         registry.counter("holdfast.admissions", "decision", decision, "reason", reason)
                 .increment();
+    }
+
+    /** The counter has no labels, so that it exists before its first increment, which Prometheus would miss otherwise. */
+    void showClockRecoveries(NodeClient nodes) {
+        FunctionCounter.builder("holdfast.operator.clock.recoveries", nodes, NodeClient::clockRecoveries)
+                .description("How often this replica ended a quarantine while too few other Redis nodes could be read")
+                .register(registry);
     }
 
     void showLeading(BooleanSupplier leading) {

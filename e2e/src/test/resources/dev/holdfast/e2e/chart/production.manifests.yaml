@@ -1287,16 +1287,19 @@ spec:
             team: platform
         - alert: HoldfastClockRecovery
           annotations:
-            description: Redis node {{ $labels.node }} of node set {{ $labels.node_set }}
-              in namespace {{ $labels.namespace }} votes again after a majority of Redis nodes
+            description: '{{ if $labels.node }}Redis node {{ $labels.node }} of node set {{
+              $labels.node_set }} in namespace {{ $labels.namespace }}{{ else }}A Redis node
+              that the operator runs{{ end }} votes again after a majority of Redis nodes
               had lost their data or were unreachable. Locks stayed exclusive, but fencing
               tokens rise only if the wall clocks were right. Find out why a majority failed
-              at once, and compare the tokens if a clock was wrong.
+              at once, and compare the tokens if a clock was wrong.'
             runbook_url: https://wiki.example/holdfast/alerts#holdfastclockrecovery
-            summary: Redis node {{ $labels.node }} of {{ $labels.namespace }}/{{ $labels.node_set
-              }} votes again after the loss of a majority
-          expr: sum by (namespace, node_set, node) (increase(holdfast_node_clock_recoveries_total[1h]))
-            > 0
+            summary: '{{ if $labels.node }}Redis node {{ $labels.node }} of {{ $labels.namespace
+              }}/{{ $labels.node_set }}{{ else }}A Redis node{{ end }} votes again after the
+              loss of a majority'
+          expr: |-
+            sum by (namespace, node_set, node) (increase(holdfast_node_clock_recoveries_total[1h])) > 0
+            or sum(increase(holdfast_operator_clock_recoveries_total[1h])) > 0
           labels:
             severity: warning
             team: platform

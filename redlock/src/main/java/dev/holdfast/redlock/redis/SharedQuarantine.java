@@ -3,6 +3,7 @@ package dev.holdfast.redlock.redis;
 import dev.holdfast.redlock.EarlyAdmission;
 import dev.holdfast.redlock.Environment;
 import dev.holdfast.redlock.LockNode;
+import dev.holdfast.redlock.NodeStatus;
 import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.RedlockObserver;
 import dev.holdfast.redlock.Reply;
@@ -18,6 +19,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.exceptions.JedisDataException;
@@ -42,6 +44,10 @@ public final class SharedQuarantine implements AutoCloseable {
     private final Environment environment = new SystemEnvironment();
     private final List<Server> servers;
     private final Map<String, Redlock> engines = new HashMap<>();
+    private final IntConsumer onClockRecoveries;
+    /** The clock recoveries of the open engines that have been reported. */
+    private int reportedRecoveries;
+
     private Environment.Timer end = () -> {};
     /** Also false while engines close, because their last requests must not connect again. */
     private volatile boolean watching;
@@ -57,7 +63,18 @@ public final class SharedQuarantine implements AutoCloseable {
      * @hidden
      */
     public SharedQuarantine(NodeSet nodes, Optional<NodeResolver> resolver) {
+        this(nodes, resolver, _ -> {});
+    }
+
+    /**
+     * Like {@link #SharedQuarantine(NodeSet, Optional)}, and reports {@link NodeStatus#recoveredByClock}.
+     *
+     * @param onClockRecoveries gets the number of new recoveries on all sets, in {@link #watch} and {@link #close}
+     * @hidden
+     */
+    public SharedQuarantine(NodeSet nodes, Optional<NodeResolver> resolver, IntConsumer onClockRecoveries) {
         this.nodes = nodes;
+        this.onClockRecoveries = onClockRecoveries;
         this.shared = new SharedNodes(nodes, resolver);
         this.servers =
                 IntStream.range(0, nodes.nodes().size()).mapToObj(Server::new).toList();
@@ -78,12 +95,7 @@ public final class SharedQuarantine implements AutoCloseable {
         end.cancel();
         end = environment.after(LINGER, this::close);
         watching = true;
-        engines.forEach((uid, engine) -> {
-            if (!uids.contains(uid)) {
-                engine.close();
-            }
-        });
-        engines.keySet().retainAll(uids);
+        closeEnginesExcept(uids);
         Map<String, Instant> expected = new HashMap<>();
         for (String uid : uids) {
             engines.computeIfAbsent(uid, _ -> open(uid, early.apply(uid)))
@@ -91,6 +103,26 @@ public final class SharedQuarantine implements AutoCloseable {
                     .ifPresent(at -> expected.put(uid, at));
         }
         return expected;
+    }
+
+    /** Also reports the new clock recoveries of all engines, because a closed engine's count is lost. */
+    private void closeEnginesExcept(Set<String> uids) {
+        int total = 0;
+        int ofOpenEngines = 0;
+        for (var entry : engines.entrySet()) {
+            int recoveries = entry.getValue().nodeStatus().stream()
+                    .mapToInt(NodeStatus::recoveredByClock)
+                    .sum();
+            total += recoveries;
+            if (uids.contains(entry.getKey())) {
+                ofOpenEngines += recoveries;
+            } else {
+                entry.getValue().close();
+            }
+        }
+        engines.keySet().retainAll(uids);
+        onClockRecoveries.accept(total - reportedRecoveries);
+        reportedRecoveries = ofOpenEngines;
     }
 
     /** Whether nothing is watched. */
@@ -116,8 +148,7 @@ public final class SharedQuarantine implements AutoCloseable {
     public synchronized void close() {
         watching = false;
         end.cancel();
-        engines.values().forEach(Redlock::close);
-        engines.clear();
+        closeEnginesExcept(Set.of());
         servers.forEach(Server::disconnect);
     }
 

@@ -60,6 +60,15 @@ public interface NodeClient {
             Credentials credentials);
 
     /**
+     * How often {@link #watchQuarantine} has let a node vote while too few others could be read, so that the order of
+     * fencing tokens depends on wall clocks. External nodes do not count, because each new set of them begins so. Never
+     * blocks.
+     */
+    default long clockRecoveries() {
+        return 0;
+    }
+
+    /**
      * What the operator has found on the nodes of a set.
      *
      * @param nodes in the order of the set
@@ -120,6 +129,11 @@ public interface NodeClient {
                 Function<String, Optional<EarlyAdmission>> early,
                 Credentials credentials) {
             return nodes.watchQuarantine(set, uids, early, credentials);
+        }
+
+        @Override
+        public long clockRecoveries() {
+            return nodes.clockRecoveries();
         }
     }
 }

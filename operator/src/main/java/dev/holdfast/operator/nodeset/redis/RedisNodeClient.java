@@ -25,7 +25,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.atomic.LongAdder;
 import java.util.function.Function;
+import java.util.function.IntConsumer;
 import java.util.function.Supplier;
 
 /** Connects to Redis nodes with the code that sidecars use, so that the safety rules have only one implementation. */
@@ -44,6 +46,8 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
     private final ClusterIpResolver resolver = new ClusterIpResolver();
     /** One for each node set. */
     private final Map<Reached, SharedQuarantine> watched = new HashMap<>();
+
+    private final LongAdder clockRecoveries = new LongAdder();
 
     /** Connects to the addresses that the node sets have. */
     public RedisNodeClient() {
@@ -144,10 +148,19 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
             });
             return uids.isEmpty() && !watched.containsKey(nodes)
                     ? Map.of()
-                    : watched.computeIfAbsent(
-                                    nodes, _ -> new SharedQuarantine(nodeSet(set, credentials), resolver.of(set)))
+                    : watched.computeIfAbsent(nodes, _ -> newQuarantine(set, credentials))
                             .watch(uids, early);
         }
+    }
+
+    private SharedQuarantine newQuarantine(RedisNodeSet set, Credentials credentials) {
+        IntConsumer count = set.getSpec().external() == null ? clockRecoveries::add : _ -> {};
+        return new SharedQuarantine(nodeSet(set, credentials), resolver.of(set), count);
+    }
+
+    @Override
+    public long clockRecoveries() {
+        return clockRecoveries.sum();
     }
 
     private record Reached(String uid, List<String> addresses, Credentials credentials) {}

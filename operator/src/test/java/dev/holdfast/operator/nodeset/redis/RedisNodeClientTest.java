@@ -192,6 +192,12 @@ class RedisNodeClientTest {
             nodes.watchQuarantine(set, Set.of(set.getMetadata().getUid()), _ -> Optional.empty(), login);
             await().atMost(SOON).until(() -> inspect(nodes, set, login).state() == State.Voting);
             assertThat(Duration.ofNanos(System.nanoTime() - began)).isGreaterThan(QUARANTINE);
+
+            // No other node can be read. The recovery counts once, however long the set stays watched.
+            nodes.watchQuarantine(set, Set.of(set.getMetadata().getUid()), _ -> Optional.empty(), login);
+            assertThat(nodes.clockRecoveries()).isEqualTo(1);
+            nodes.watchQuarantine(set, Set.of(), _ -> Optional.empty(), login);
+            assertThat(nodes.clockRecoveries()).isEqualTo(1);
         }
     }
 
