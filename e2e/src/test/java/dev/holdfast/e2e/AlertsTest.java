@@ -16,6 +16,7 @@ class AlertsTest {
     private static final String RUNBOOKS = "docs/runbook.md";
     private static final Pattern LABEL = Pattern.compile("\\$labels\\.(\\w+)");
     private static final Pattern SOUGHT = Pattern.compile("kubectl .* logs .* grep (?:-E )?'([^'\"]+)'");
+    private static final Pattern NOT_PROVOKED_ROW = Pattern.compile("(?m)^\\| `(Holdfast\\w+)` \\| \\w");
     private static final Pattern HEADING = Pattern.compile("(?m)^### (\\w+)$");
 
     @Test
@@ -39,6 +40,24 @@ class AlertsTest {
                     .endsWith('/' + RUNBOOKS + '#' + alert.name().toLowerCase(Locale.ROOT));
         });
         assertThat(Alert.all()).extracting(Alert::name).doesNotHaveDuplicates();
+    }
+
+    /** Series that we write ourselves do not show that a rule matches its real failure. {@link AlertsE2eTest} does. */
+    @Test
+    void eachAlertIsProvokedOnAClusterOrListedWithItsReason() throws IOException {
+        var provoked = AlertScenarios.all().stream()
+                .flatMap(scenario -> scenario.alerts().stream())
+                .distinct();
+
+        assertThat(Stream.concat(provoked, AlertScenarios.NOT_PROVOKED.stream()))
+                .as("add a scenario to AlertScenarios for each new alert")
+                .containsExactlyInAnyOrderElementsOf(
+                        Alert.all().stream().map(Alert::name).toList());
+        assertThat(NOT_PROVOKED_ROW
+                        .matcher(Project.read(Project.ROOT.resolve("e2e/README.md")))
+                        .results()
+                        .map(row -> row.group(1)))
+                .containsExactlyElementsOf(AlertScenarios.NOT_PROVOKED);
     }
 
     /** If the query drops a label that the text uses, the text has a gap. */

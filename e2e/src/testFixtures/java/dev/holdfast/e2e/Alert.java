@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -29,6 +30,11 @@ record Alert(JsonNode rule) {
 
     Query query() {
         return new Query(rule.at("/expr").asText());
+    }
+
+    /** Returns the rule's {@code for}: how long its expression must match before the alert fires. */
+    Duration pendingTime() {
+        return Duration.parse("PT" + rule.path("for").asText("0s"));
     }
 
     String severity() {
