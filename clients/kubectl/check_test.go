@@ -89,7 +89,7 @@ func TestCheckSaysWhatToDo(t *testing.T) {
                 kubectl -n holdfast-system logs -l app.kubernetes.io/component=operator
 !!  webhook   its configuration has no caBundle, so the API server does not trust it
                 See docs/install.md#the-webhooks-certificate
-!!  nodes     holdfast-system/cluster: 2 of 3 Redis nodes vote
+!!  nodes     holdfast-system/cluster: 2 of 3 Redis nodes vote; until all Redis nodes vote, a change of the chart's clusterNodeSet does not reach the others
                 kubectl -n holdfast-system describe rns cluster
 !!  nodes     holdfast-system/cluster: node1 runs 2 nodes
                 kubectl -n holdfast-system describe rns cluster

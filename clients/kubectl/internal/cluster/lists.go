@@ -24,30 +24,6 @@ type Lease struct {
 	}
 }
 
-// Deployment is that of the operator.
-type Deployment struct {
-	Metadata Metadata
-	Spec     struct {
-		Replicas int
-		Template struct {
-			Spec struct{ Containers []Container }
-		}
-	}
-	Status struct{ ReadyReplicas int }
-}
-
-// SidecarImage returns the image that the operator gives to new pods, or "".
-func (d Deployment) SidecarImage() string {
-	for _, container := range d.Spec.Template.Spec.Containers {
-		for _, variable := range container.Env {
-			if variable.Name == "HOLDFAST_SIDECAR_IMAGE" {
-				return variable.Value
-			}
-		}
-	}
-	return ""
-}
-
 // WebhookConfiguration is a MutatingWebhookConfiguration.
 type WebhookConfiguration struct {
 	Webhooks []struct {
@@ -106,11 +82,6 @@ func (a API) OperatorLeases() ([]Lease, error) {
 		leases = []Lease{slices.MaxFunc(leases, func(x, y Lease) int { return x.Spec.RenewTime.Compare(y.Spec.RenewTime) })}
 	}
 	return leases, err
-}
-
-// Operators lists one Deployment for each installation.
-func (a API) Operators() ([]Deployment, error) {
-	return ofOperator[Deployment](a, apps, "deployments", query{labels: ofChart + ",app.kubernetes.io/component=operator"})
 }
 
 // Webhooks lists the configurations of the chart.

@@ -106,8 +106,10 @@ func Read(api cluster.API, clock survey.Clock, scope cluster.Scope, pods survey.
 	trial, cancel := api.WithTimeout(webhookTimeout)
 	defer cancel()
 	// Causes come before their effects, which then add no finding of their own.
+	r.checkValues(api, installed.operators)
 	image := r.checkInstallation(trial, installed)
 	r.checkNodeSets()
+	r.checkClusterNodeSet()
 	r.checkWarnings(warnings, warningsErr)
 	r.checkOwnSets(installed.operators)
 	r.checkLocks()

@@ -121,7 +121,9 @@ func (r *Report) checkRegistration(i installation) bool {
 // tryWebhook creates a pod as a dry run, because only that proves that the API server reaches the webhook. It returns the
 // image of the pod's sidecar, or "".
 func (r *Report) tryWebhook(api cluster.API) string {
-	index := slices.IndexFunc(r.Locks, func(lock cluster.Lock) bool { return lock.Condition("Ready").Status == cluster.True })
+	index := slices.IndexFunc(r.Locks, func(lock cluster.Lock) bool {
+		return lock.Condition("Ready").Status == cluster.True && r.CauseOfLock(lock) == nil
+	})
 	if index < 0 {
 		r.add(Unknown, "webhook", "whether it answers; trying that needs a lock that is Ready", "")
 		return ""

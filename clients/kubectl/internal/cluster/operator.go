@@ -1,0 +1,159 @@
+package cluster
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+)
+
+const ofOperatorPods = ofChart + ",app.kubernetes.io/component=operator"
+
+// Deployment is that of the operator, or one of its ReplicaSets.
+type Deployment struct {
+	Metadata Metadata
+	Spec     struct {
+		Replicas int
+		Paused   bool
+		Template Template
+	}
+	Status struct {
+		Replicas, UpdatedReplicas, ReadyReplicas int
+		Conditions                               []Condition
+	}
+}
+
+// Template is the template of the operator's pods, with the fields that values of the chart set.
+type Template struct {
+	Metadata Metadata
+	Spec     struct {
+		Containers                                                []Container
+		ImagePullSecrets, PriorityClassName, NodeSelector         json.RawMessage
+		Tolerations, Affinity, TopologySpreadConstraints, Volumes json.RawMessage
+		HostNetwork, DNSPolicy                                    json.RawMessage
+	}
+}
+
+// valueOfVariable has the chart's value for each variable of the operator. The other variables come from operator.extraEnv.
+var valueOfVariable = map[string]string{
+	"HOLDFAST_SIDECAR_IMAGE":              "sidecar.image",
+	"HOLDFAST_SIDECAR_PULL_POLICY":        "sidecar.image.pullPolicy",
+	"HOLDFAST_SIDECAR_PULL_SECRETS":       "sidecar.imagePullSecrets",
+	"HOLDFAST_SIDECAR_LOG_LEVEL":          "sidecar.logLevel",
+	"HOLDFAST_SIDECAR_RESUME":             "sidecar.resume",
+	"HOLDFAST_WAIT_CONTAINER":             "sidecar.waitContainer",
+	"HOLDFAST_SIDECAR_RESOURCES":          "sidecar.resources",
+	"HOLDFAST_SIDECAR_AUTO_CPU":           "sidecar.resources",
+	"HOLDFAST_CLUSTER_NODE_SET":           "clusterNodeSet",
+	"HOLDFAST_OWN_NODE_SET":               "clusterNodeSet",
+	"HOLDFAST_TRUST_WALL_CLOCKS":          "clusterNodeSet.trustWallClocks",
+	"HOLDFAST_CLUSTER_NAME":               "clusterName",
+	"HOLDFAST_LOG_LEVEL":                  "operator.logLevel",
+	"HOLDFAST_SECRET_PROPAGATION_TIMEOUT": "operator.secretPropagationTimeout",
+	"HOLDFAST_WATCH_NAMESPACES":           "watchNamespaces",
+	"HOLDFAST_WEBHOOK_CERTIFICATE":        "webhook.certificate",
+	"HOLDFAST_WEBHOOK_PORT":               "webhook.port",
+	"HOLDFAST_HEALTH_PORT":                "operator.healthPort",
+	"HOLDFAST_HOST_NETWORK_CIDRS":         "operator.hostNetworkCIDRs",
+}
+
+// values returns a text for each value of the chart. The text changes when the value does.
+func (t Template) values() map[string]string {
+	spec := t.Spec
+	values := map[string]string{
+		"imagePullSecrets": string(spec.ImagePullSecrets), "operator.priorityClassName": string(spec.PriorityClassName),
+		"operator.nodeSelector": string(spec.NodeSelector), "operator.tolerations": string(spec.Tolerations),
+		"operator.affinity": string(spec.Affinity), "operator.topologySpreadConstraints": string(spec.TopologySpreadConstraints),
+		"operator.hostNetwork": string(spec.HostNetwork), "operator.dnsPolicy": string(spec.DNSPolicy),
+		"webhook.certificate":                string(spec.Volumes),
+		"operator.podLabels or commonLabels": usersEntries(t.Metadata.Labels), "operator.podAnnotations": usersEntries(t.Metadata.Annotations),
+	}
+	for _, container := range spec.Containers {
+		values["operator.image"] += container.Image
+		values["operator.image.pullPolicy"] += container.ImagePullPolicy
+		values["operator.resources"] += string(container.Resources)
+		for _, variable := range container.Env {
+			name, isKnown := valueOfVariable[variable.Name]
+			if !isKnown {
+				name = "operator.extraEnv"
+			}
+			values[name] += variable.Name + "=" + variable.Value + "\n"
+		}
+	}
+	return values
+}
+
+// usersEntries leaves out the labels and annotations of the chart itself, of Kubernetes and of kubectl.
+func usersEntries(entries map[string]string) string {
+	var lines []string
+	for key, value := range entries {
+		if prefix, _, _ := strings.Cut(key, "/"); !slices.Contains([]string{"app.kubernetes.io", "helm.sh", "kubectl.kubernetes.io", "pod-template-hash"}, prefix) {
+			lines = append(lines, key+"="+value)
+		}
+	}
+	slices.Sort(lines)
+	return strings.Join(lines, "\n")
+}
+
+// PendingValues returns the sorted names of the chart's values that some replicas of these ReplicaSets do not have yet.
+func (d Deployment) PendingValues(replicaSets []Deployment) (names []string) {
+	wanted := d.Spec.Template.values()
+	for _, set := range replicaSets {
+		running := set.Spec.Template.values()
+		for _, values := range []map[string]string{wanted, running} {
+			for name := range values {
+				if set.Status.Replicas > 0 && wanted[name] != running[name] {
+					names = append(names, name)
+				}
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// HasOldReplicas reports whether a rollout has begun and is not complete.
+func (d Deployment) HasOldReplicas() bool { return d.Status.Replicas > d.Status.UpdatedReplicas }
+
+// Condition is empty if the Deployment has none of this type.
+func (d Deployment) Condition(kind string) Condition { return find(d.Status.Conditions, kind) }
+
+func (d Deployment) variable(name string) string {
+	for _, container := range d.Spec.Template.Spec.Containers {
+		for _, variable := range container.Env {
+			if variable.Name == name {
+				return variable.Value
+			}
+		}
+	}
+	return ""
+}
+
+// SidecarImage returns the image that the operator gives to new pods, or "".
+func (d Deployment) SidecarImage() string { return d.variable("HOLDFAST_SIDECAR_IMAGE") }
+
+// Watches reports whether the chart's watchNamespaces is empty or has this namespace.
+func (d Deployment) Watches(namespace string) bool {
+	watched := d.variable("HOLDFAST_WATCH_NAMESPACES")
+	return watched == "" || slices.Contains(strings.Split(strings.ReplaceAll(watched, " ", ""), ","), namespace)
+}
+
+// DisablesClusterRedis reports whether the chart's clusterNodeSet.enabled is false. It is false for a chart without
+// HOLDFAST_OWN_NODE_SET, because the oldest ones name their variables differently.
+func (d Deployment) DisablesClusterRedis() bool {
+	return d.variable("HOLDFAST_OWN_NODE_SET") != "" && d.variable("HOLDFAST_CLUSTER_NODE_SET") == ""
+}
+
+// Operators lists one Deployment for each installation.
+func (a API) Operators() ([]Deployment, error) {
+	return ofOperator[Deployment](a, apps, "deployments", query{labels: ofOperatorPods})
+}
+
+// ReplicaSetsOf lists the operator's ReplicaSets.
+func (a API) ReplicaSetsOf(operator Deployment) ([]Deployment, error) {
+	return list[Deployment](a, apps, Scope{Namespace: operator.Metadata.Namespace}, "replicasets", query{labels: ofOperatorPods})
+}
+
+// PodsOf lists the operator's pods.
+func (a API) PodsOf(operator Deployment) ([]Pod, error) {
+	return list[Pod](a, core, Scope{Namespace: operator.Metadata.Namespace}, "pods", query{labels: ofOperatorPods})
+}

@@ -1,0 +1,116 @@
+package findings
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"holdfast.dev/kubectl-holdfast/internal/cluster"
+	"holdfast.dev/kubectl-holdfast/internal/rules"
+)
+
+// operatorStartupGracePeriod is how long a new replica of the operator may be unready without a known cause.
+const operatorStartupGracePeriod = time.Minute
+
+// spreadIsDeferred is in the message of the condition NodesSpread while the operator does not enforce spread: Required.
+const spreadIsDeferred = "spread: Required takes effect when"
+
+// checkValues finds the values of the chart that Helm has accepted, but that have no effect or leave locks unusable.
+func (r *Report) checkValues(api cluster.API, operators []cluster.Deployment) {
+	if len(operators) != 1 {
+		return
+	}
+	operator := operators[0]
+	if operator.HasOldReplicas() {
+		r.checkOperatorRollout(api, operator)
+	}
+	for _, lock := range r.Locks {
+		// The status of such a lock may still say that it is Ready.
+		switch {
+		case !operator.Watches(lock.Metadata.Namespace):
+			r.blameValue(lock, "the chart's watchNamespaces lacks this namespace, so the operator ignores its locks, and new pods are refused",
+				"Add the namespace to watchNamespaces, or delete its locks")
+		case lock.Spec.NodeSet == "" && operator.DisablesClusterRedis():
+			r.blameValue(lock, "the chart's clusterNodeSet.enabled is false, so new pods of a lock without a nodeSet are refused",
+				"Set clusterNodeSet.enabled to true, or move the lock to another node set; see docs/redis-nodes.md")
+		}
+	}
+}
+
+func (r *Report) blameValue(lock cluster.Lock, message, next string) {
+	f := r.addOnce(Fault, cause{Locks, lock.Metadata.Namespace, next, message}, next).about("distributedlock", lock.Metadata)
+	f.locks[lock.String()] = true
+	r.blame(lock, f)
+}
+
+// checkOperatorRollout is needed because the old replicas stay ready while their successors cannot start.
+func (r *Report) checkOperatorRollout(api cluster.API, operator cluster.Deployment) {
+	effect := "old replicas still run"
+	// Without the ReplicaSets, the finding only lacks the names.
+	replicaSets, _ := api.ReplicaSetsOf(operator)
+	if pending := operator.PendingValues(replicaSets); len(pending) > 0 {
+		effect = "these values of the chart are not in effect: " + strings.Join(pending, ", ")
+	}
+	pods, err := api.PodsOf(operator)
+	kubectl := "kubectl -n " + operator.Metadata.Namespace
+	if obstacle := r.rolloutObstacle(operator, pods); obstacle != "" {
+		r.add(Fault, "operator", "its rollout is stuck, so "+effect+"; "+obstacle, kubectl+" describe pods"+ofOperator)
+	} else if !r.isUnread("operator", "the pods of its rollout", err) {
+		r.add(Remark, "operator", "its rollout is in progress, so "+effect, kubectl+" rollout status deployment "+operator.Metadata.Name)
+	}
+}
+
+// rolloutObstacle says why the rollout does not advance. It is empty if there is no sign of that.
+func (r *Report) rolloutObstacle(operator cluster.Deployment, pods []cluster.Pod) string {
+	if operator.Spec.Paused {
+		return "the Deployment is paused"
+	} else if failure := operator.Condition("ReplicaFailure"); failure.Status == cluster.True {
+		return failure.Message
+	}
+	for _, pod := range pods {
+		if obstacle := r.replicaObstacle(pod); obstacle != "" {
+			return "pod " + pod.Metadata.Name + " " + obstacle
+		}
+	}
+	if progress := operator.Condition("Progressing"); progress.Status == cluster.False {
+		return cmp.Or(progress.Message, "it has exceeded its deadline")
+	}
+	return ""
+}
+
+func (r *Report) replicaObstacle(pod cluster.Pod) string {
+	if pod.IsOver() || pod.Is("Ready") {
+		return ""
+	} else if scheduled := pod.Condition("PodScheduled"); scheduled.Status == cluster.False {
+		return "cannot be scheduled: " + scheduled.Message
+	}
+	for _, container := range pod.Status.ContainerStatuses {
+		if container.State.CannotStart() {
+			return "cannot start: " + container.State.String()
+		}
+	}
+	if created := pod.Metadata.CreationTimestamp; r.Now.Sub(created) > operatorStartupGracePeriod {
+		return "is not ready after " + rules.Ago(created, r.Now)
+	}
+	return ""
+}
+
+// checkClusterNodeSet amends the findings about the cluster's Redis whose cause also blocks a value of the chart.
+func (r *Report) checkClusterNodeSet() {
+	for _, set := range r.NodeSets {
+		if set.Metadata.Name != cluster.ClusterNodeSet {
+			continue
+		}
+		// The replacement of pods stops at the first Redis node that does not work with the new values.
+		if f := r.ofSet[set.String()]; f != nil && set.Condition("UpToDate").Reason == "Replacing" {
+			f.Message += "; until all Redis nodes vote, a change of the chart's clusterNodeSet does not reach the others"
+		}
+		if spread := set.Condition("NodesSpread").Message; strings.Contains(spread, spreadIsDeferred) {
+			for _, f := range r.Findings {
+				if f.Message == spread {
+					f.Severity, f.Next = Fault, "Add Kubernetes nodes, or set the chart's clusterNodeSet.scheduling.spread to Preferred"
+				}
+			}
+		}
+	}
+}
