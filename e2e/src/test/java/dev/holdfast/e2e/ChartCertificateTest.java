@@ -109,8 +109,11 @@ class ChartCertificateTest {
                         "holdfast-operator",
                         "holdfast-operator-machines",
                         "holdfast-operator-namespaces",
+                        "holdfast-operator-webhook",
                         "holdfast-sidecar",
                         "holdfast-view");
+        assertThat(manifests.the("ClusterRole", "holdfast-operator-webhook").has("rules"))
+                .isFalse();
         assertThat(manifests.names("ClusterRoleBinding"))
                 .containsExactlyInAnyOrder(
                         "holdfast-operator", "holdfast-operator-machines", "holdfast-operator-namespaces");

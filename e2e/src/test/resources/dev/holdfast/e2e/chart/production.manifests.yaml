@@ -137,6 +137,18 @@ rules:
       - billing
     verbs: [get]
 ---
+# Source: holdfast/templates/rbac/operator-webhook.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: holdfast-operator-webhook
+  labels:
+    app.kubernetes.io/name: holdfast
+    app.kubernetes.io/instance: holdfast
+    app.kubernetes.io/version: "VERSION"
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: holdfast-VERSION
+---
 # Source: holdfast/templates/rbac/operator.yaml
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
