@@ -110,6 +110,9 @@ func (s *apiServer) worksWithLocksFromGit(t *testing.T) {
 			lock := s.newGitLock(t, tool, "plain")
 			lock.apply("")
 			lock.steerWithoutWarning(pause)
+			if strings.HasPrefix(tool, "Argo CD") {
+				s.expect(t, "kubectl -n git get dlock "+lock.name+" --show-managed-fields -o yaml", 0, "manager: kubectl-patch")
+			}
 			lock.reconcile("lockDelay: 1s")
 			lock.expectSuspend("true")
 			lock.steerWithoutWarning(resume)

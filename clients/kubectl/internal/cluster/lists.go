@@ -146,7 +146,8 @@ func (a API) RequestCluster(lock Lock, request string) error {
 }
 
 func (a API) patchLock(lock Lock, patch Object) (Lock, error) {
-	return change[Lock](a, a.patchRequest(holdfast, locks, lock.Metadata), mergePatch, patch, false)
+	request := a.requestFor(http.MethodPatch, holdfast, locks, lock.Metadata).Param("fieldManager", lock.patchManager())
+	return change[Lock](a, request, mergePatch, patch, false)
 }
 
 // KnowsSuspend reports whether the definition of locks has spec.suspend. Every user may ask that.

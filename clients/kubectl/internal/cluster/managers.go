@@ -47,6 +47,18 @@ func (m ManagedFields) tool() string {
 	return ""
 }
 
+// patchManager returns the field manager for a patch of the lock. A lock of Argo CD keeps the one of released plugins, because
+// an Application's ignoreDifferences may name it.
+func (l Lock) patchManager() string {
+	appliedBy := func(tool string) bool {
+		return slices.ContainsFunc(l.Metadata.ManagedFields, func(m ManagedFields) bool { return m.tool() == tool })
+	}
+	if appliedBy("Argo CD") && !appliedBy("Flux") {
+		return "kubectl-patch"
+	}
+	return fieldManager
+}
+
 // SuspendUndoneBy names a tool whose manifest sets spec.suspend to the opposite value, or is empty.
 func (l Lock) SuspendUndoneBy(suspend bool) string {
 	if tool := l.toolThat(ManagedFields.ownsSuspend); tool != "" && l.Spec.Suspend != suspend {
