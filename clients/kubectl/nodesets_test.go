@@ -27,6 +27,14 @@ func TestAnEventAboutRefusedValuesCountsOnlyWithAnOperatorThatHasNoCondition(t *
 	}
 }
 
+func TestCheckNamesTheChartsValuesIfObjectsOfTheClustersSetAreRefused(t *testing.T) {
+	newMock(t, healthy).on("list redisnodesets*", nodeSet(condition("UpToDate", "False", "ObjectRefused")))
+
+	if code, out := execute(t.Context(), "check"); code != 1 || !strings.Contains(out, "clusterNodeSet") {
+		t.Errorf("check gives %d:\n%s", code, out)
+	}
+}
+
 func TestCheckNamesTheValuesThatANamespacesOwnSetLacks(t *testing.T) {
 	stored := object{"nodes": 3, "image": "valkey:8", "tls": "Off", "maxLeaseDuration": "1m", "scheduling": object{"spread": "Preferred"}}
 	const changed = `{"nodes":3,"image":"valkey:9","tls":"Enabled","podLabels":{"team":"a"},"podDisruptionBudget":false}`

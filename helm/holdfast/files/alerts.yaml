@@ -59,6 +59,21 @@ groups:
             For five minutes, {{ $labels.workload }} in namespace {{ $labels.namespace }} has lacked pods, because a quota, a policy or a webhook
             refused them. Its work stops when its last pod ends. kubectl holdfast check shows the reason.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastpodsrefused
+      - alert: HoldfastPodsPending
+        # Adding a Kubernetes node and pulling the images takes less time.
+        expr: |-
+          max by (cluster, namespace, lock) (
+            label_replace(holdfast_lock_pods_pending, "namespace", "$1", "resource_namespace", "(.+)")
+          )
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: No pod of lock {{ $labels.namespace }}/{{ $labels.lock }} starts{{ with $labels.cluster }} in cluster {{ . }}{{ end }}
+          description: >-
+            All pods of lock {{ $labels.lock }} in namespace {{ $labels.namespace }} have been Pending for ten minutes, so none of them does its
+            work, even if a sidecar holds the lock. Their Events say why, for example that an image cannot be pulled or no Kubernetes node fits.
+          runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastpodspending
       - alert: HoldfastHolderWithoutWorker
         # A restart of the application takes less time.
         expr: |-
@@ -313,10 +328,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Node set {{ $labels.namespace }}/{{ $labels.node_set }} has refused a value of the chart{{ with $labels.cluster }} in cluster {{ . }}{{ end }}
+          summary: The configuration of node set {{ $labels.namespace }}/{{ $labels.node_set }} is refused{{ with $labels.cluster }} in cluster {{ . }}{{ end }}
           description: >-
-            A value under clusterNodeSet in the chart has not taken effect on node set {{ $labels.node_set }} in namespace {{ $labels.namespace }},
-            although Helm succeeded. Locks keep working with the old value. The condition Configured of the RedisNodeSet names the value.
+            A change has not taken effect on node set {{ $labels.node_set }} in namespace {{ $labels.namespace }}. The set has refused a value under
+            clusterNodeSet in the chart, or the API server refuses one of its objects. Locks keep working with the old configuration. The
+            condition Configured or UpToDate of the RedisNodeSet says what was refused.
           runbook_url: https://github.com/holdfast-dev/holdfast/blob/main/docs/runbook.md#holdfastconfigurationrefused
       - alert: HoldfastPodWithoutQuorum
         expr: |-

@@ -91,6 +91,10 @@ func missingVotes(set cluster.NodeSet) (why string) {
 }
 
 func (r *Report) addAboutSet(severity Severity, set cluster.NodeSet, message string) *Finding {
+	if refused := set.Condition("UpToDate"); set.Metadata.Name == cluster.ClusterNodeSet &&
+		refused.Reason == cluster.ObjectRefused && strings.Contains(message, refused.Message) {
+		message += "; this set comes from the chart's clusterNodeSet, so correct those values, or the quota or policy that refuses them"
+	}
 	f := r.add(severity, "nodes", message, rules.DescribeNodeSet(set)).about("redisnodeset", set.Metadata)
 	for name, lock := range r.locks {
 		if set.Serves(lock) {

@@ -1529,6 +1529,27 @@ tests:
       - expr: 'count_over_time(ALERTS{alertname="HoldfastLockNotReady", alertstate="firing"}[2h])'
         eval_time: 15m
 
+  - name: no pod of a lock starts
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_pods_pending{namespace="holdfast-system", pod="a", resource_namespace="shop", lock="payments"}'
+        values: '1x50'
+    promql_expr_test:
+      - expr: 'ALERTS{alertname="HoldfastPodsPending", alertstate="firing"}'
+        eval_time: 11m
+        exp_samples:
+          - labels: 'ALERTS{alertname="HoldfastPodsPending", alertstate="firing", severity="critical", namespace="shop", lock="payments"}'
+            value: 1
+
+  - name: the only pod of a lock waits nine minutes for a new Kubernetes node and its image
+    interval: 15s
+    input_series:
+      - series: 'holdfast_lock_pods_pending{namespace="holdfast-system", pod="a", resource_namespace="shop", lock="payments"}'
+        values: '1x36 stale'
+    promql_expr_test:
+      - expr: 'count_over_time(ALERTS{alertname="HoldfastPodsPending", alertstate="firing"}[2h])'
+        eval_time: 20m
+
   - name: a quota refuses a holder's replacement
     interval: 15s
     input_series:

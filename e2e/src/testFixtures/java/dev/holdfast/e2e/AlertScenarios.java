@@ -44,6 +44,8 @@ final class AlertScenarios {
                 leakedConnections(),
                 recreatedServiceAccount(),
                 fullQuota(),
+                missingApplicationImage(),
+                unschedulablePod(),
                 leaseTooLong(),
                 missingRedisImage(),
                 refusedStatus(),
@@ -295,6 +297,28 @@ final class AlertScenarios {
             it.kubectl("wait quota/full --for=jsonpath={.status.hard.pods}=0 --timeout=2m");
             it.lock("work", "");
             it.app("app", "work", IDLE);
+        });
+    }
+
+    /** The sidecar starts and holds the lock, but one container of the application never does. */
+    private static AlertScenario missingApplicationImage() {
+        return AlertScenario.of("app-image", "HoldfastPodsPending")
+                .given(it -> {
+                    it.lock("work", "");
+                    it.app(
+                            "app",
+                            "work",
+                            IDLE,
+                            "holdfast.dev/start: WhenHeld",
+                            "  - {name: worker, image: holdfast-e2e/missing:local}");
+                })
+                .when((it, _) -> it.kubectl("wait dlock/work --for=condition=Held --timeout=4m"));
+    }
+
+    private static AlertScenario unschedulablePod() {
+        return AlertScenario.of("no-node", "HoldfastPodsPending").given(it -> {
+            it.lock("shards", "mode: Shards, shards: 2");
+            it.app("app", "shards", IDLE, "", "nodeSelector: {pool: missing}");
         });
     }
 

@@ -2,16 +2,22 @@ package dev.holdfast.operator;
 
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
+import dev.holdfast.crds.DistributedLockSpec.Mode;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus;
 import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.lock.LockReconciler;
+import dev.holdfast.operator.lock.pods.LockHolders;
 import io.fabric8.kubernetes.api.model.Condition;
 import io.fabric8.kubernetes.api.model.HasMetadata;
+import io.fabric8.kubernetes.api.model.Pod;
 import io.javaoperatorsdk.operator.processing.event.ResourceID;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -55,6 +61,38 @@ final class Faults {
                 .map(Subject::of);
     }
 
+    /**
+     * The Ready locks of modes Leader and Shards that have pods, none of which starts. Leaves out suspended locks, and
+     * ignores pods that are terminating, have ended or have a scheduling gate.
+     */
+    static Stream<Subject> locksWithOnlyPendingPods(Stream<DistributedLock> locks, Stream<Pod> pods) {
+        Map<Subject, List<Pod>> podsByLock = new HashMap<>();
+        pods.filter(pod -> !pod.isMarkedForDeletion() && !LockHolders.isOver(pod))
+                .filter(pod -> pod.getSpec().getSchedulingGates().isEmpty())
+                .forEach(pod -> LockHolders.locksOf(pod)
+                        .forEach(lock -> podsByLock
+                                .computeIfAbsent(
+                                        new Subject(pod.getMetadata().getNamespace(), lock), _ -> new ArrayList<>())
+                                .add(pod)));
+        return locks.filter(lock -> isReady(conditions(lock)) && lock.getSpec().mode() != Mode.Mutex)
+                .filter(lock -> !lock.isMarkedForDeletion() && !lock.getSpec().suspends())
+                .map(Subject::of)
+                .filter(lock -> areStuck(podsByLock.getOrDefault(lock, List.of())));
+    }
+
+    /**
+     * A {@code WhenHeld} pod is Pending on purpose while it waits for its locks. That is a fault only if another pod's
+     * sidecar has started and its application has not, because that pod may hold the lock without working.
+     */
+    private static boolean areStuck(List<Pod> pods) {
+        return !pods.isEmpty()
+                && pods.stream()
+                        .allMatch(pod -> pod.getStatus() == null
+                                || "Pending".equals(pod.getStatus().getPhase()))
+                && (pods.stream().noneMatch(LockHolders::waitsForLocks)
+                        || pods.stream().anyMatch(LockHolders::hasStartedSidecar));
+    }
+
     /** The sets that are not Ready, except new ones that only wait for their first quarantine to end. */
     static Stream<Subject> setsNotReady(Stream<RedisNodeSet> sets, Instant now) {
         return sets.filter(set -> !isReady(conditions(set)))
@@ -62,10 +100,17 @@ final class Faults {
                 .map(Subject::of);
     }
 
-    /** The sets with {@code Configured=False}. */
+    /** The sets with {@code Configured=False}, and the Ready sets whose objects the API server refuses. */
     static Stream<Subject> setsWithRefusedConfiguration(Stream<RedisNodeSet> sets) {
-        return sets.filter(set -> hasStatus(conditions(set), "Configured", "False"))
+        return sets.filter(set -> hasStatus(conditions(set), "Configured", "False")
+                        || (isReady(conditions(set)) && hasRefusedObjects(set)))
                 .map(Subject::of);
+    }
+
+    private static boolean hasRefusedObjects(RedisNodeSet set) {
+        return Conditions.find(conditions(set), "UpToDate")
+                .filter(it -> "ObjectRefused".equals(it.getReason()))
+                .isPresent();
     }
 
     private static boolean repeatsItsSet(DistributedLock lock) {

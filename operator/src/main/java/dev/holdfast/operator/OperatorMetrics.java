@@ -105,6 +105,12 @@ final class OperatorMetrics {
                 leading,
                 Reconciliation::locksNotReady);
         list(
+                "holdfast.lock.pods.pending",
+                "1 for a lock that has pods, none of which starts",
+                "lock",
+                leading,
+                Reconciliation::locksWithOnlyPendingPods);
+        list(
                 "holdfast.node.set.not.ready",
                 "1 for a node set that is not Ready",
                 "node_set",
@@ -112,7 +118,7 @@ final class OperatorMetrics {
                 Reconciliation::setsNotReady);
         list(
                 "holdfast.node.set.configuration.refused",
-                "1 for a node set that has refused a value of the chart",
+                "1 for a node set that has refused a value of the chart, or whose objects are refused",
                 "node_set",
                 leading,
                 Reconciliation::setsWithRefusedConfiguration);

@@ -329,6 +329,10 @@ final class Reconciliation implements AutoCloseable {
         return Faults.locksNotReady(cachedLocks(), cachedSets(), settings.operatorNamespace());
     }
 
+    Stream<Subject> locksWithOnlyPendingPods() {
+        return Faults.locksWithOnlyPendingPods(cachedLocks(), lockReconciler.cachedPods());
+    }
+
     Stream<Subject> setsNotReady() {
         return Faults.setsNotReady(cachedSets(), Instant.now());
     }

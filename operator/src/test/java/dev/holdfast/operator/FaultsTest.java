@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.Faults.Subject;
+import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.client.utils.KubernetesSerialization;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.time.Duration;
@@ -79,6 +80,75 @@ class FaultsTest {
 
         assertThat(Faults.setsNotReady(Stream.of(set), CREATED.plus(Duration.ofMinutes(age))))
                 .hasSize(isFault ? 1 : 0);
+    }
+
+    private static Pod pod(String kind) {
+        String sidecar = "initContainerStatuses: [{name: holdfast, started: %s, state: {running: {}}}]";
+        String status = switch (kind) {
+            case "running" -> "phase: Running";
+            case "failed" -> "phase: Failed";
+            case "noImage", "heldNoImage" -> "phase: Pending, " + sidecar.formatted(true);
+            case "waits", "slowSidecar" -> "phase: Pending, " + sidecar.formatted(false);
+            default -> "phase: Pending";
+        };
+        Pod pod = YAML.unmarshal("""
+                metadata: {namespace: shop, annotations: {holdfast.dev/locks: 'other,payments'}}
+                spec: {schedulingGates: [%s]}
+                status: {%s}
+                """.formatted(kind.equals("gated") ? "{name: queue}" : "", status), Pod.class);
+        if (kind.equals("waits") || kind.startsWith("held")) {
+            pod.getMetadata().getAnnotations().put("holdfast.dev/start", "WhenHeld");
+        } else if (kind.equals("terminating")) {
+            pod.getMetadata().setDeletionTimestamp(CREATED.toString());
+        } else if (kind.equals("foreign")) {
+            pod.getMetadata().setNamespace("bank");
+        }
+        return pod;
+    }
+
+    /** The pods {@code waits}, {@code heldNoImage} and {@code heldNoNode} have {@code WhenHeld}. */
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            # spec        | reason   | pods               | is a fault
+            mode: Leader  | Ready    | noImage noImage    | true
+            mode: Shards  | Ready    | noNode             | true
+            mode: Leader  | Ready    | slowSidecar        | true
+            mode: Leader  | Ready    | heldNoNode         | true
+            mode: Leader  | Ready    | heldNoImage waits  | true
+            mode: Leader  | Ready    | noNode failed      | true
+            mode: Leader  | Ready    | noNode running     | false
+            mode: Leader  | Ready    | waits waits        | false
+            mode: Leader  | Ready    | waits heldNoNode   | false
+            mode: Leader  | Ready    | terminating failed | false
+            mode: Leader  | Ready    | gated              | false
+            mode: Leader  | Ready    | foreign            | false
+            mode: Mutex   | Ready    | noNode             | false
+            suspend: true | Ready    | noNode             | false
+            mode: Leader  | NoQuorum | noNode             | false
+            """)
+    void aLockWhosePodsAreAllPendingIsAFaultUnlessTheyWaitOnPurpose(
+            String spec, String reason, String pods, boolean isFault) {
+        DistributedLock lock = YAML.unmarshal("""
+                metadata: {namespace: shop, name: payments}
+                spec: {%s}
+                status: {%s}
+                """.formatted(spec, ready(reason)), DistributedLock.class);
+
+        assertThat(Faults.locksWithOnlyPendingPods(
+                        Stream.of(lock), Stream.of(pods.split(" ")).map(FaultsTest::pod)))
+                .hasSize(isFault ? 1 : 0);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"True, ObjectRefused, true", "True, Replacing, false", "False, ObjectRefused, false"})
+    void refusedObjectsAreARefusedConfigurationWhileTheSetIsReady(String ready, String reason, boolean isFault) {
+        RedisNodeSet set = set(
+                "shop",
+                "own",
+                "conditions: [{type: Ready, status: '%s'}, {type: UpToDate, status: 'False', reason: %s}]"
+                        .formatted(ready, reason));
+
+        assertThat(Faults.setsWithRefusedConfiguration(Stream.of(set))).hasSize(isFault ? 1 : 0);
     }
 
     @Test

@@ -135,21 +135,25 @@ class NodeSetsTest {
 
         await().atMost(SOON).until(() -> template().getMetadata().getLabels().containsKey("example.com/team"));
         assertThat(template().getMetadata().getAnnotations()).containsEntry("karpenter.sh/do-not-disrupt", "true");
+        assertThat(node().getMetadata().getLabels()).containsEntry("example.com/team", "a");
 
         namespace.createNodeSet("default", "{}");
 
         await().atMost(SOON).until(this::template, plain::equals);
+        assertThat(node().getMetadata().getLabels()).doesNotContainKey("example.com/team");
     }
 
     private PodTemplateSpec template() {
+        return node().getSpec().getTemplate();
+    }
+
+    private StatefulSet node() {
         return server.client()
                 .apps()
                 .statefulSets()
                 .inNamespace(namespace.name())
                 .withName("holdfast-default-2")
-                .require()
-                .getSpec()
-                .getTemplate();
+                .require();
     }
 
     @Test

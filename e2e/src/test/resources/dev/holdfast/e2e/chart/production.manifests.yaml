@@ -923,6 +923,23 @@ spec:
           labels:
             severity: critical
             team: platform
+        - alert: HoldfastPodsPending
+          annotations:
+            description: All pods of lock {{ $labels.lock }} in namespace {{ $labels.namespace
+              }} have been Pending for ten minutes, so none of them does its work, even if
+              a sidecar holds the lock. Their Events say why, for example that an image cannot
+              be pulled or no Kubernetes node fits.
+            runbook_url: https://wiki.example/holdfast/alerts#holdfastpodspending
+            summary: No pod of lock {{ $labels.namespace }}/{{ $labels.lock }} starts{{ with
+              $labels.cluster }} in cluster {{ . }}{{ end }}
+          expr: |-
+            max by (cluster, namespace, lock) (
+              label_replace(holdfast_lock_pods_pending, "namespace", "$1", "resource_namespace", "(.+)")
+            )
+          for: 10m
+          labels:
+            severity: critical
+            team: platform
         - alert: HoldfastHolderWithoutWorker
           annotations:
             description: All workers in the holders of {{ $value }} locks have ended or are
@@ -1190,13 +1207,14 @@ spec:
             team: platform
         - alert: HoldfastConfigurationRefused
           annotations:
-            description: A value under clusterNodeSet in the chart has not taken effect on
-              node set {{ $labels.node_set }} in namespace {{ $labels.namespace }}, although
-              Helm succeeded. Locks keep working with the old value. The condition Configured
-              of the RedisNodeSet names the value.
+            description: A change has not taken effect on node set {{ $labels.node_set }}
+              in namespace {{ $labels.namespace }}. The set has refused a value under clusterNodeSet
+              in the chart, or the API server refuses one of its objects. Locks keep working
+              with the old configuration. The condition Configured or UpToDate of the RedisNodeSet
+              says what was refused.
             runbook_url: https://wiki.example/holdfast/alerts#holdfastconfigurationrefused
-            summary: Node set {{ $labels.namespace }}/{{ $labels.node_set }} has refused a
-              value of the chart{{ with $labels.cluster }} in cluster {{ . }}{{ end }}
+            summary: The configuration of node set {{ $labels.namespace }}/{{ $labels.node_set
+              }} is refused{{ with $labels.cluster }} in cluster {{ . }}{{ end }}
           expr: |-
             max by (cluster, namespace, node_set) (
               label_replace(holdfast_node_set_configuration_refused, "namespace", "$1", "resource_namespace", "(.+)")

@@ -3,6 +3,7 @@ package dev.holdfast.operator.api;
 import static dev.holdfast.operator.api.Json.object;
 
 import io.fabric8.kubernetes.api.model.HasMetadata;
+import io.fabric8.kubernetes.api.model.apps.StatefulSet;
 import io.fabric8.kubernetes.api.model.discovery.v1.EndpointSlice;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.dsl.base.PatchContext;
@@ -37,7 +38,11 @@ public final class Orphans {
 
     /** Backup tools add labels of their own. An object in a backup rarely has the label that excludes it. */
     static boolean hasLabelsOf(HasMetadata orphan, HasMetadata wanted) {
-        Map<String, String> labels = new HashMap<>(wanted.getMetadata().getLabels());
+        // A StatefulSet also has its set's podLabels, which may have changed since it lost its owner.
+        Map<String, String> labels = new HashMap<>(
+                wanted instanceof StatefulSet node
+                        ? node.getSpec().getSelector().getMatchLabels()
+                        : wanted.getMetadata().getLabels());
         labels.remove(Labels.NO_BACKUP);
         return orphan.getMetadata().getLabels().entrySet().containsAll(labels.entrySet());
     }

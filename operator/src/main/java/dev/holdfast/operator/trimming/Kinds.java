@@ -144,7 +144,9 @@ final class Kinds {
                             .and(Ownership::isOrphanedLockObject)),
             Map.entry(
                     "statefulsets",
-                    applied(Ownership::fits, statefulSet(), 48 * KIB).and(Ownership::isOrphanedNode)),
+                    // Users choose labels with podLabels. Without them in the cache, each comparison would fail.
+                    applied(Ownership::fits, statefulSet(), LABELS.andRest(), ANNOTATIONS, 48 * KIB)
+                            .and(Ownership::isOrphanedNode)),
             Map.entry(
                     "networkpolicies",
                     applied(Ownership::fits, STATUS.with(REST, "spec"), 8 * KIB).and(Ownership::isOrphanOfASet)),
@@ -262,6 +264,7 @@ final class Kinds {
                 .where((container, _) -> !container.path("ports").isEmpty() || isSidecar(container));
         Fields spec = fields().with(NAME, "nodeName", "serviceAccountName")
                 .with(gates, "readinessGates")
+                .with(items(1, fields().with(start(64), "name")), "schedulingGates")
                 .with(containers, "containers")
                 .with(initContainers, "initContainers");
         return new Resource(
@@ -287,7 +290,7 @@ final class Kinds {
                 fields().with(fields().with(WORD, "startedAt", "finishedAt", "exitCode"), "running", "terminated");
         Shape sidecar = items(
                         1,
-                        fields().with(WORD, "name")
+                        fields().with(WORD, "name", "started")
                                 .with(start(128), "containerID")
                                 .with(state, "state", "lastState"))
                 .where((container, _) -> isSidecar(container));
@@ -388,7 +391,7 @@ final class Kinds {
         Shape annotations = new Fields(
                 Map.of(),
                 (key, service) -> (Ownership.isNamedLikeNode(service) ? ofNode : ANNOTATIONS).of(key, service));
-        Resource shape = applied(Ownership::fitsOrIsLock, STATUS.with(REST, "spec"), annotations, 8 * KIB)
+        Resource shape = applied(Ownership::fitsOrIsLock, STATUS.with(REST, "spec"), LABELS, annotations, 8 * KIB)
                 .shape();
         return new Kind(
                 new Resource(shape.fields(), shape.room(), (service, cut) -> {
@@ -463,14 +466,16 @@ final class Kinds {
 
     /** A kind that the operator writes with server-side apply. The SDK compares it by the operator's managed fields. */
     private static Kind applied(BiPredicate<JsonNode, JsonNode> owners, Fields content, int room) {
-        return applied(owners, content, ANNOTATIONS, room);
+        return applied(owners, content, LABELS, ANNOTATIONS, room);
     }
 
-    private static Kind applied(BiPredicate<JsonNode, JsonNode> owners, Fields content, Shape annotations, int room) {
+    private static Kind applied(
+            BiPredicate<JsonNode, JsonNode> owners, Fields content, Shape labels, Shape annotations, int room) {
         Shape managed = items(1, fields().with(WORD, "manager", "operation").andRest())
                 .where((entry, _) -> MANAGERS.contains(entry.path("manager").asText())
                         && entry.path("operation").asText().equals("Apply"));
         Fields metadata = metadata(items(1, OWNER).where(owners))
+                .with(labels, "labels")
                 .with(annotations, "annotations")
                 .with(managed, "managedFields");
         return new Kind(

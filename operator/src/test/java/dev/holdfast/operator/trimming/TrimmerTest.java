@@ -51,11 +51,12 @@ class TrimmerTest {
                       "annotations":{"holdfast.dev/locks":"a","holdfast.dev/node-sets":"a=s","resign.holdfast.dev/a":"1 q"},
                       "ownerReferences":[{"kind":"ReplicaSet","name":"r","uid":"2","controller":true}]},
                      "spec":{"nodeName":"n","serviceAccountName":"s","readinessGates":[{"conditionType":"holdfast.dev/a"}],
+                      "schedulingGates":[{"name":"queue"}],
                       "containers":[{"ports":[{"name":"web","containerPort":80}]}]},
                      "status":{"phase":"Running","podIP":"10.0.0.1",
                       "conditions":[{"type":"holdfast.dev/a","status":"True","reason":"Held","message":"holds"}],
                       "containerStatuses":[{"name":"app","restartCount":2,"state":{"waiting":{"reason":"CrashLoopBackOff"}}}],
-                      "initContainerStatuses":[{"name":"holdfast","containerID":"c",
+                      "initContainerStatuses":[{"name":"holdfast","containerID":"c","started":true,
                        "state":{"running":{"startedAt":"t"}},"lastState":{"terminated":{"finishedAt":"t"}}}]}}"""),
             Map.entry(
                     "secrets",
@@ -202,6 +203,14 @@ class TrimmerTest {
 
         assertThat(read.at("/0/metadata/annotations").has(Trimmed.ANNOTATION)).isTrue();
         assertThat(read.at("/0/spec/ports/0/port").asInt()).isEqualTo(80);
+    }
+
+    /** Otherwise the operator would apply a StatefulSet with {@code podLabels} in each reconciliation. */
+    @Test
+    void aStatefulSetKeepsTheLabelsThatUsersChoose() throws IOException {
+        String labeled = ours("statefulsets").replace("\"labels\":{", "\"labels\":{\"team\":\"a\",");
+
+        assertThat(trim("statefulsets", labeled)).isEqualTo(JSON.readTree(labeled));
     }
 
     @Test

@@ -10,6 +10,7 @@ import dev.holdfast.contract.ConditionReasons;
 import dev.holdfast.contract.HoldReport;
 import dev.holdfast.contract.LockFile;
 import dev.holdfast.contract.PodContract;
+import dev.holdfast.contract.Start;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus;
 import io.fabric8.kubernetes.api.model.ContainerState;
@@ -478,6 +479,18 @@ public record LockHolders(
         return Stream.ofNullable(pod.getStatus())
                 .flatMap(status -> status.getInitContainerStatuses().stream())
                 .filter(container -> container.getName().equals(PodContract.SIDECAR));
+    }
+
+    /** Whether the pod has {@code WhenHeld}, and its running sidecar has not yet let the application start. */
+    public static boolean waitsForLocks(Pod pod) {
+        return annotation(pod, PodContract.START_ANNOTATION).anyMatch(Start.WhenHeld.name()::equals)
+                && sidecarRuns(pod)
+                && !hasStartedSidecar(pod);
+    }
+
+    /** Whether the sidecar has passed its startup probe, so that it no longer delays the pod's other containers. */
+    public static boolean hasStartedSidecar(Pod pod) {
+        return sidecar(pod).anyMatch(container -> Boolean.TRUE.equals(container.getStarted()));
     }
 
     private static boolean sidecarRuns(Pod pod) {

@@ -190,6 +190,8 @@ public final class NodeSetResources {
         StatefulSet node = new StatefulSetBuilder(NODE)
                 .withMetadata(metadata(names.node(slot), labels))
                 .build();
+        // Admission policies often demand the same labels of a workload as of its pods.
+        spec.podLabels().forEach(node.getMetadata().getLabels()::putIfAbsent);
         node.getSpec().setServiceName(names.node(slot));
         node.getSpec().setSelector(selector(labels));
         node.getSpec()

@@ -141,11 +141,12 @@ class NodeTemplateTest {
     }
 
     @Test
-    void labelsAndAnnotationsChangeOnlyThePodsMetadataAndOverrideNoSelector() {
+    void labelsAndAnnotationsChangeOnlyMetadataAndOverrideNoSelector() {
         StatefulSet expected = node("{}", List.of());
         ObjectMeta pod = expected.getSpec().getTemplate().getMetadata();
         pod.getLabels().put("team", "a");
         pod.getAnnotations().put("note", "b");
+        expected.getMetadata().getLabels().put("team", "a");
 
         assertThat(node("{podLabels: {team: a, holdfast.dev/slot: '7'}, podAnnotations: {note: b}}", List.of()))
                 .isEqualTo(expected);
