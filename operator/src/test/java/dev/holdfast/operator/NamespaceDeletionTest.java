@@ -7,6 +7,8 @@ import static org.awaitility.Awaitility.await;
 import io.fabric8.kubernetes.client.http.BasicBuilder;
 import io.fabric8.kubernetes.client.http.HttpRequest;
 import io.fabric8.kubernetes.client.http.Interceptor;
+import io.micrometer.core.instrument.Counter;
+import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.nio.file.Path;
@@ -49,19 +51,25 @@ class NamespaceDeletionTest {
         MeterRegistry registry = new SimpleMeterRegistry();
 
         try (Loops _ = Loops.start(server, namespace, deleteFirst, new ReconcileMetrics(registry))) {
-            // The SDK counts a deletion after the running reconciliation has ended.
             await().atMost(SOON)
                     .until(() -> registry.find("operator.sdk.events.delete")
                                     .counters()
                                     .size()
                             == 2);
+            // A reconciliation that still ran would fail when the loops close.
+            await().atMost(SOON)
+                    .until(() -> registry.getMeters().stream()
+                            .filter(meter -> meter.getId().getName().contains("reconciliations.executions"))
+                            .allMatch(running -> ((Gauge) running).value() == 0));
         }
 
         assertThat(registry.find(RECONCILIATIONS + "success")
                         .tag("controller", controller)
                         .counters())
                 .isNotEmpty();
-        assertThat(registry.find(RECONCILIATIONS + "failure").counters()).isEmpty();
+        assertThat(registry.find(RECONCILIATIONS + "failure").counters())
+                .map(Counter::getId)
+                .isEmpty();
     }
 
     /** The test API server has no namespace controller, so the namespace stays in the phase Terminating. */
