@@ -20,7 +20,7 @@ includes this first. */}}
 {{- include "holdfast.duration" (list "monitoring.podMonitors" $values.monitoring.podMonitors "interval" "1s" "1m" "15s or 1m") -}}
 {{- include "holdfast.completeSidecarCpu" . -}}
 {{- include "holdfast.checkTexts" $values -}}
-{{- include "holdfast.checkSidecarMemory" $values -}}
+{{- include "holdfast.checkSidecarMemory" . -}}
 {{- include "holdfast.checkNetwork" . -}}
 {{- end -}}
 {{- end -}}
@@ -35,18 +35,20 @@ includes this first. */}}
 {{- end -}}
 {{- end -}}
 
-{{/* Refuses a memory limit below the one that the webhook requires in an annotation (ComputeResource.MEMORY). For the kubelet,
-0 means no limit. */}}
+{{/* Refuses a memory limit below what an idle sidecar uses. The webhook requires 96Mi in an annotation (ComputeResource.MEMORY),
+but released charts accepted less, and a sidecar with few locks runs with it. So such a limit only sets .HasLowSidecarMemory, for a
+warning in the notes. For the kubelet, 0 means no limit. */}}
 {{- define "holdfast.checkSidecarMemory" -}}
-{{- with ((.sidecar.resources).limits).memory -}}
+{{- with ((.Values.sidecar.resources).limits).memory -}}
 {{- $text := include "holdfast.amount" (list "sidecar.resources.limits.memory" .) -}}
 {{- $unit := regexFind "[A-Za-z]+$" $text -}}
 {{- $factors := dict "" 1 "n" 1e-9 "u" 1e-6 "m" 1e-3 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "E" 1e18
   "Ki" 0x1p10 "Mi" 0x1p20 "Gi" 0x1p30 "Ti" 0x1p40 "Pi" 0x1p50 "Ei" 0x1p60 -}}
 {{- $bytes := mulf (trimSuffix $unit $text | float64) (get $factors $unit) -}}
-{{- if and (gt $bytes 0.0) (lt $bytes (mulf 96 $factors.Mi)) -}}
-{{- fail (printf "sidecar.resources.limits.memory is %s, but the sidecar needs at least 96Mi, or it is OOM-killed; write for example 160Mi" $text) -}}
+{{- if and (gt $bytes 0.0) (lt $bytes (mulf 48 $factors.Mi)) -}}
+{{- fail (printf "sidecar.resources.limits.memory is %s, with which every sidecar is OOM-killed; write at least 96Mi, for example 160Mi" $text) -}}
 {{- end -}}
+{{- $_ := set $ "HasLowSidecarMemory" (and (gt $bytes 0.0) (lt $bytes (mulf 96 $factors.Mi))) -}}
 {{- end -}}
 {{- end -}}
 

@@ -246,19 +246,19 @@ class ChartValuesTest {
                 .isEqualTo(Kube.json("{\"maxSurge\":0,\"maxUnavailable\":1}"));
     }
 
-    /** Each row has 96Mi or a little more, and a little less, in one notation. */
+    /** Each row has 48Mi or a little more, and a little less, in one notation. */
     @ParameterizedTest
     @CsvSource({
-        "96Mi, 95Mi",
-        ".09375Gi, 0.09Gi",
-        "101M, 100M",
-        "100663296, 100663295",
-        "'\"1.1E8\"', '\"1e+8\"'",
-        "100663296000m, 160m",
-        "1E, 98303Ki",
+        "48Mi, 47Mi",
+        ".046875Gi, 0.04Gi",
+        "51M, 50M",
+        "50331648, 50331647",
+        "'\"5.1E7\"', '\"5e+7\"'",
+        "50331648000m, 160m",
+        "1E, 49151Ki",
         "0Mi, 160"
     })
-    void sidecarsMemoryLimitHasTheLowerBoundOfTheWebhook(String enough, String tooLow) throws IOException {
+    void sidecarsMemoryLimitMustLetAnIdleSidecarRun(String enough, String tooLow) throws IOException {
         String values = "sidecar: {resources: {limits: {memory: %s}}}";
 
         assertThat(chart(values.formatted(enough)).names("Deployment")).isNotEmpty();
