@@ -322,14 +322,13 @@ final class LeaderElection implements AutoCloseable {
     }
 
     /**
-     * Waits while pods use the Redis nodes of a {@link PreviousInstallation}, unless a replica has ever led in this namespace.
-     * Meanwhile this replica is not ready.
+     * Waits while pods use the Redis nodes of a {@link PreviousInstallation}. Meanwhile this replica is not ready.
      *
      * @return false if this replica was closed meanwhile
      */
     private boolean awaitPreviousInstallation(Reconciliation started) {
         while (!closed) {
-            Optional<String> found = started.conflictWithPreviousInstallation().filter(_ -> readLease() == null);
+            Optional<String> found = started.conflictWithPreviousInstallation();
             if (conflict.isEmpty()) {
                 found.ifPresent(reason -> log.error("the operator does not start, because " + reason));
             }

@@ -2,6 +2,7 @@ package dev.holdfast.operator;
 
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.nodeset.Capacity;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.util.List;
 import java.util.Optional;
@@ -11,23 +12,22 @@ import java.util.stream.Stream;
  * Detects that pods still use the cluster's Redis of an installation in another namespace. An operator that reconciled then would
  * replace the users of those Redis nodes, and the pods would lose their locks.
  *
- * <p>Helm refuses such an installation, but Argo CD only renders the chart, so the operator checks too. It does so only until it
- * has led for the first time in its namespace. Any team can create a node set named {@code cluster}, and that must not stop an
- * operator that already works.
+ * <p>Helm refuses such an installation, but Argo CD only renders the chart, so the operator checks too. Any team can create a
+ * node set named {@code cluster}, and that must not stop the operator. So the evidence is a condition in the set's status, which
+ * operators write only for their own cluster's Redis, and remove from a set in any other namespace.
  */
 final class PreviousInstallation {
 
     private PreviousInstallation() {}
 
     /**
-     * Says why a new operator must not reconcile yet, and what to do. Empty if it may.
+     * Says why this operator must not reconcile yet, and what to do. Empty if it may.
      *
      * @param pods the injected pods that have not terminated
      */
     static Optional<String> conflict(String operatorNamespace, Stream<RedisNodeSet> sets, Stream<Pod> pods) {
-        List<String> namespaces = sets.map(RedisNodeSet::getMetadata)
-                .filter(set -> set.getName().equals(PodContract.CLUSTER_NODE_SET))
-                .map(set -> set.getNamespace())
+        List<String> namespaces = sets.filter(Capacity::isShownBy)
+                .map(set -> set.getMetadata().getNamespace())
                 .toList();
         if (namespaces.isEmpty() || namespaces.contains(operatorNamespace)) {
             return Optional.empty();

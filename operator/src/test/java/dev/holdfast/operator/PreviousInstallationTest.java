@@ -7,9 +7,12 @@ import static org.awaitility.Awaitility.await;
 
 import com.marcnuri.helm.DryRun;
 import com.marcnuri.helm.Helm;
+import dev.holdfast.crds.RedisNodeSet;
+import dev.holdfast.operator.nodeset.Capacity;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.SecretBuilder;
 import io.fabric8.kubernetes.api.model.coordination.v1.LeaseBuilder;
+import io.fabric8.kubernetes.client.dsl.Deletable;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.ZoneOffset;
@@ -63,6 +66,16 @@ class PreviousInstallationTest {
     }
 
     @AfterEach
+    void deleteOtherSets() {
+        server.client()
+                .resources(RedisNodeSet.class)
+                .inAnyNamespace()
+                .withoutField("metadata.namespace", Chart.NAMESPACE)
+                .resources()
+                .forEach(Deletable::delete);
+    }
+
+    @AfterEach
     void deletePod() {
         server.client().pods().inNamespace("team").withGracePeriod(0).delete();
     }
@@ -91,40 +104,39 @@ class PreviousInstallationTest {
         assertThat(helmInstall(Chart.NAMESPACE)).isEqualTo("pending-install");
     }
 
+    /** The operator's namespace still has the set of an even earlier installation, as after a revert in Git. */
     @Test
-    void newOperatorWaitsUntilNoPodUsesTheOldNodes() throws Exception {
-        TestNamespace.create(server.client(), "moved");
+    void operatorWaitsUntilNoPodUsesTheOldNodes() throws Exception {
+        TestNamespace.create(server.client(), "moved").createNodeSet("cluster", "{}");
+        RedisNodeSet old = server.client()
+                .resources(RedisNodeSet.class)
+                .inNamespace(Chart.NAMESPACE)
+                .withName("cluster")
+                .get();
+        old.setStatus(Released.version("eaf571bc")
+                .object(RedisNodeSet.class, "cluster")
+                .getStatus());
+        server.client().resource(old).updateStatus();
         try (OperatorApp operator = operatorIn("moved")) {
             operator.start();
             await().atMost(SOON).until(() -> operator.obstacles().toString(), it -> it.contains("pod team/app-1"));
-            await().during(Duration.ofSeconds(1)).until(() -> !operator.isLeading());
+            assertThat(operator.isLeading()).isFalse();
 
             deletePod();
 
             await().atMost(SOON).until(operator::isLeading);
             assertThat(operator.obstacles().toString()).doesNotContain("team/app-1");
+            // From now on, the old set stops no replica.
+            await().atMost(SOON)
+                    .until(() -> !Capacity.isShownBy(server.client().resource(old).get()));
         }
     }
 
     @Test
-    void operatorThatHasLedInItsNamespaceIgnoresOtherSetsNamedCluster() throws Exception {
-        TestNamespace.create(server.client(), "established");
-        ZonedDateTime yesterday = ZonedDateTime.now(ZoneOffset.UTC).minusDays(1);
-        server.client()
-                .resource(new LeaseBuilder()
-                        .withNewMetadata()
-                        .withNamespace("established")
-                        .withName(LeaderElection.LEASE)
-                        .endMetadata()
-                        .withNewSpec()
-                        .withHolderIdentity("")
-                        .withLeaseDurationSeconds(1)
-                        .withAcquireTime(yesterday)
-                        .withRenewTime(yesterday)
-                        .endSpec()
-                        .build())
-                .create();
-        try (OperatorApp operator = operatorIn("established")) {
+    void operatorIgnoresASetThatIsOnlyNamedCluster() throws Exception {
+        TestNamespace.create(server.client()).createNodeSet("cluster", "{}");
+        TestNamespace.create(server.client(), "new");
+        try (OperatorApp operator = operatorIn("new")) {
             operator.start();
 
             await().atMost(SOON).until(operator::isLeading);

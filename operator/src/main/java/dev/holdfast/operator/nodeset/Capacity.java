@@ -21,6 +21,12 @@ public record Capacity(String reason, String message) {
                         "more than " + planned + " pods take part in locks; raise clusterNodeSet.pods of the chart");
     }
 
+    /** Whether the set's status has this condition, which means that an operator last reconciled it as the cluster's Redis. */
+    public static boolean isShownBy(RedisNodeSet set) {
+        return set.getStatus() != null
+                && Conditions.find(set.getStatus().conditions(), TYPE).isPresent();
+    }
+
     /** Whether the status of a set says that its nodes lack memory or connections. */
     static boolean isExhaustedIn(RedisNodeSet set) {
         return Optional.ofNullable(set.getStatus())
