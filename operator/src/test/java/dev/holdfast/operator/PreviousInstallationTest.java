@@ -11,12 +11,8 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.nodeset.Capacity;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.SecretBuilder;
-import io.fabric8.kubernetes.api.model.coordination.v1.LeaseBuilder;
 import io.fabric8.kubernetes.client.dsl.Deletable;
 import java.nio.file.Path;
-import java.time.Duration;
-import java.time.ZoneOffset;
-import java.time.ZonedDateTime;
 import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
@@ -128,7 +124,8 @@ class PreviousInstallationTest {
             assertThat(operator.obstacles().toString()).doesNotContain("team/app-1");
             // From now on, the old set stops no replica.
             await().atMost(SOON)
-                    .until(() -> !Capacity.isShownBy(server.client().resource(old).get()));
+                    .until(() ->
+                            !Capacity.isShownBy(server.client().resource(old).get()));
         }
     }
 
