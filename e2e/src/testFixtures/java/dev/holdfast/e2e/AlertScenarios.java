@@ -199,8 +199,9 @@ final class AlertScenarios {
                             fi
                             while sleep 5; do acquire limited; done
                             """;
-                    String second = "  - {name: second, image: %s, command: [bash, -c, 'trap exit TERM; %s & wait']}";
-                    it.app("app", "orphaned,limited", script, "", second.formatted(Images.app(), IDLE));
+                    String second = "  - {name: second, image: %s, command: [bash, -c, 'trap exit TERM; %s & wait']}"
+                            .formatted(Images.app(), IDLE);
+                    it.app("app", "orphaned,limited", script, "", second);
                 });
     }
 
