@@ -15,17 +15,17 @@ import (
 //
 // It ignores timeouts that a shorter wait would not prevent: those of slow work, and those of calls during which this
 // process never got the key, as in an outage or behind one slow holder.
-func (q *queue) warnOfWaitUntilDeadline(ctx context.Context, k keyRequest, o outcome) {
+func (c *callLimiter) warnOfWaitUntilDeadline(ctx context.Context, k keyRequest, o callOutcome) {
 	deadline, hasDeadline := ctx.Deadline()
-	if !hasDeadline || !errors.Is(ctx.Err(), context.DeadlineExceeded) || !o.wasGranted || k.keepFor != nil {
+	if !hasDeadline || !errors.Is(ctx.Err(), context.DeadlineExceeded) || !o.keyWasGranted || k.keepFor != nil {
 		return
 	}
-	timeout := clock.Now() - k.begun + time.Until(deadline)
+	timeout := clock.Now() - k.startedAt + time.Until(deadline)
 	limit := timeout / 4 * 3
-	if timeout > 0 && o.at-k.begun > limit && (k.longest > limit || k.watches()) {
-		q.deadlineWarning.Do(func() {
+	if timeout > 0 && o.at-k.startedAt > limit && (k.maxWait > limit || k.watchesHolder()) {
+		c.deadlineWarningOnce.Do(func() {
 			slog.Warn("calls time out because they wait for a busy key until just before their context's deadline; pass a Wait that leaves time for the work, such as half of the time until the deadline",
-				"lock", k.name, "wait", k.longest, "timeout", timeout.Round(time.Millisecond))
+				"lock", k.name, "wait", k.maxWait, "timeout", timeout.Round(time.Millisecond))
 		})
 	}
 }

@@ -19,30 +19,30 @@ func TestOnlyAWaitUntilTheDeadlineForABusyKeyIsReported(t *testing.T) {
 	cancel()
 	defer slog.SetDefault(slog.Default())
 	for _, each := range []struct {
-		name       string
-		ctx        context.Context
-		request    keyRequest
-		waited     time.Duration
-		wasGranted bool
-		warnings   int
+		name          string
+		ctx           context.Context
+		request       keyRequest
+		waited        time.Duration
+		keyWasGranted bool
+		warnings      int
 	}{
-		{"it got the key late", expired, keyRequest{longest: long}, late, true, 1},
-		{"it waited while other calls got the key", expired, keyRequest{longest: long}, timeout, true, 1},
+		{"it got the key late", expired, keyRequest{maxWait: long}, late, true, 1},
+		{"it waited while other calls got the key", expired, keyRequest{maxWait: long}, timeout, true, 1},
 		{"it has no Wait", expired, keyRequest{}, late, true, 1},
-		{"its Wait is negative", expired, keyRequest{longest: -time.Second}, late, true, 1},
-		{"nobody got the key", expired, keyRequest{longest: long}, timeout, false, 0},
-		{"its work was slow", expired, keyRequest{longest: long}, time.Minute, true, 0},
-		{"the sidecar delayed a short wait", expired, keyRequest{longest: timeout / 2}, late, true, 0},
-		{"it was cancelled", cancelled, keyRequest{longest: long}, late, true, 0},
-		{"it has no deadline", context.Background(), keyRequest{longest: long}, late, true, 0},
+		{"its Wait is negative", expired, keyRequest{maxWait: -time.Second}, late, true, 1},
+		{"nobody got the key", expired, keyRequest{maxWait: long}, timeout, false, 0},
+		{"its work was slow", expired, keyRequest{maxWait: long}, time.Minute, true, 0},
+		{"the sidecar delayed a short wait", expired, keyRequest{maxWait: timeout / 2}, late, true, 0},
+		{"it was cancelled", cancelled, keyRequest{maxWait: long}, late, true, 0},
+		{"it has no deadline", context.Background(), keyRequest{maxWait: long}, late, true, 0},
 		{"it is a call of Once", expired, keyRequest{keepFor: new(time.Duration)}, late, true, 0},
 	} {
 		var log bytes.Buffer
 		slog.SetDefault(slog.New(slog.NewTextHandler(&log, nil)))
-		each.request.begun = clock.Now() - timeout
-		var q queue
+		each.request.startedAt = clock.Now() - timeout
+		var limiter callLimiter
 		for range 2 {
-			q.warnOfWaitUntilDeadline(each.ctx, each.request, outcome{at: each.request.begun + each.waited, wasGranted: each.wasGranted})
+			limiter.warnOfWaitUntilDeadline(each.ctx, each.request, callOutcome{at: each.request.startedAt + each.waited, keyWasGranted: each.keyWasGranted})
 		}
 		if got := strings.Count(log.String(), "deadline;"); got != each.warnings {
 			t.Errorf("%s: got %d warnings, want %d", each.name, got, each.warnings)

@@ -19,11 +19,11 @@ import (
 )
 
 const (
-	longestWait       = 5 * time.Minute // of one request
-	longestKept       = 24 * time.Hour
-	pingTimeout       = 5 * time.Second
-	mostLateResponses = 3
-	mostKeys          = 16 // of one call
+	maxRequestWait   = 5 * time.Minute // of one request
+	maxKeepFor       = 24 * time.Hour
+	pingTimeout      = 5 * time.Second
+	maxExpiredGrants = 3
+	maxKeysPerCall   = 16 // of one call
 )
 
 // With it, the sidecar ends the waiting requests of a frozen process.
@@ -40,7 +40,7 @@ type Option func(*keyRequest)
 // deadline. Otherwise the calls for a busy key get it just before their deadline, and the client logs one warning.
 // A duration of zero or less is the same as no Wait.
 func Wait(duration time.Duration) Option {
-	return func(r *keyRequest) { r.longest = duration }
+	return func(r *keyRequest) { r.maxWait = duration }
 }
 
 // KeepFor lets no caller get the key for a while after work that has returned nil, from one second to 24 hours.
@@ -95,7 +95,7 @@ func (c *Client) WithKey(ctx context.Context, lock, key string, work func(contex
 		return err
 	}
 	k := keyRequest{path: lockPath(lock) + "/keys/" + url.PathEscape(name) + "/acquire"}
-	return c.hold(ctx, lock, []string{name}, k, options, func(ctx context.Context, t *term, r response) error {
+	return c.runWithKeys(ctx, lock, []string{name}, k, options, func(ctx context.Context, t *term, r response) error {
 		return work(ctx, t.lease(lock, name, r.Slot, r.FencingToken))
 	})
 }
@@ -123,7 +123,7 @@ func (c *Client) WithKeys(ctx context.Context, lock string, keys []string, work 
 	k := keyRequest{path: lockPath(lock) + "/acquire", Keys: slices.Clone(names)}
 	slices.Sort(k.Keys)
 	k.Keys = slices.Compact(k.Keys)
-	return c.hold(ctx, lock, names, k, options, func(ctx context.Context, t *term, r response) error {
+	return c.runWithKeys(ctx, lock, names, k, options, func(ctx context.Context, t *term, r response) error {
 		leases := make(map[string]Lease, len(keys))
 		for i, key := range keys {
 			leases[key] = t.lease(lock, names[i], 0, r.FencingTokens[names[i]])
@@ -133,46 +133,46 @@ func (c *Client) WithKeys(ctx context.Context, lock string, keys []string, work 
 }
 
 // A heldKey finds the term of outer work in a context.
-type heldKey struct{ url, lock, name string }
+type heldKeyContextKey struct{ url, lock, name string }
 
 // A holder finds the term of the innermost work under any key.
-type holder struct{ url string }
+type innermostKeyContextKey struct{ url string }
 
-func (c *Client) hold(ctx context.Context, lock string, names []string, k keyRequest, options []Option, work func(context.Context, *term, response) error) error {
+func (c *Client) runWithKeys(ctx context.Context, lock string, names []string, k keyRequest, options []Option, work func(context.Context, *term, response) error) error {
 	for _, name := range names {
-		if outer, ok := ctx.Value(heldKey{c.url, lock, name}).(*term); ok && outer.validFor() > 0 {
+		if outer, ok := ctx.Value(heldKeyContextKey{c.url, lock, name}).(*term); ok && outer.validFor() > 0 {
 			return fmt.Errorf("%w: the caller holds %s/%s; pass its lease to the inner work, or, for a goroutine that the work does not wait for, pass a Wait and a context from outside the work", ErrNested, lock, name)
 		}
 	}
 	for _, option := range options {
 		option(&k)
 	}
-	if k.keepFor != nil && (*k.keepFor < time.Second || *k.keepFor > longestKept || k.Keys != nil) {
+	if k.keepFor != nil && (*k.keepFor < time.Second || *k.keepFor > maxKeepFor || k.Keys != nil) {
 		return fmt.Errorf("%w: keepFor is %v; use one second to 24 hours, and only one key", ErrRefused, *k.keepFor)
 	}
-	if k.isTry && k.longest > 0 {
+	if k.isTry && k.maxWait > 0 {
 		return fmt.Errorf("%w: TryWithKey does not wait; remove Wait, or call WithKey", ErrRefused)
 	}
 	k.name = lock + "/" + strings.Join(names, ",")
-	k.begun = clock.Now()
-	if outer, ok := ctx.Value(holder{c.url}).(*term); ok {
-		k.isNested = outer.validFor() > 0
+	k.startedAt = clock.Now()
+	if outer, ok := ctx.Value(innermostKeyContextKey{c.url}).(*term); ok {
+		k.holdsOtherKey = outer.validFor() > 0
 	}
-	acquire := c.acquire
+	acquire := c.acquireWithRetries
 	if k.isTry {
 		acquire = c.tryAcquire
 	}
-	q := queueOf(c.url)
-	o := q.acquire(ctx, k, acquire)
+	limiter := limiterFor(c.url)
+	o := limiter.acquire(ctx, k, acquire)
 	if o.err != nil {
-		q.warnOfWaitUntilDeadline(ctx, k, o)
+		limiter.warnOfWaitUntilDeadline(ctx, k, o)
 		return o.err
 	}
-	defer q.free(k.size())
+	defer limiter.freeKeys(k.keyCount())
 	t, r := o.term, o.response
-	deletion := r.deletion()
+	releaseRequest := r.releaseRequest()
 	defer func() {
-		if !c.release(t, deletion) && deletion.path != r.deletion().path {
+		if !c.release(t, releaseRequest) && releaseRequest.path != r.releaseRequest().path {
 			slog.Warn("the work is done, but the sidecar did not save that, so it may run again", "lock", k.name)
 		}
 	}()
@@ -181,27 +181,27 @@ func (c *Client) hold(ctx context.Context, lock string, names []string, k keyReq
 	}
 	renewal := request{method: http.MethodPost, path: "/v1/leases/" + r.LeaseID + "/renew"}
 	defer time.AfterFunc(t.interval(renewalsPerLease, r.pollAfter()), func() { c.renew(t, renewal) }).Stop()
-	ctx = context.WithValue(t.ctx, holder{c.url}, t)
+	ctx = context.WithValue(t.ctx, innermostKeyContextKey{c.url}, t)
 	if r.Slot == noSlot {
 		for _, name := range names {
-			ctx = context.WithValue(ctx, heldKey{c.url, lock, name}, t)
+			ctx = context.WithValue(ctx, heldKeyContextKey{c.url, lock, name}, t)
 		}
 	}
 	err := t.result(work(ctx, t, r))
 	if err != nil {
-		q.warnOfWaitUntilDeadline(ctx, k, o)
+		limiter.warnOfWaitUntilDeadline(ctx, k, o)
 	} else if k.keepFor != nil {
-		deletion.path += fmt.Sprintf("?keepFor=%dms", k.keepFor.Milliseconds())
+		releaseRequest.path += fmt.Sprintf("?keepFor=%dms", k.keepFor.Milliseconds())
 	}
 	return err
 }
 
-func (r response) deletion() request {
+func (r response) releaseRequest() request {
 	return request{method: http.MethodDelete, path: "/v1/leases/" + r.LeaseID}
 }
 
 // isKnownRequest reports that the sidecar knows the request's id with another wait, or that its lease has ended.
-func (r response) isKnownRequest() bool {
+func (r response) isDuplicateRequest() bool {
 	return r.status == http.StatusConflict && r.Holder == nil
 }
 
@@ -211,42 +211,42 @@ type keyRequest struct {
 	WaitFor   string   `json:"waitFor,omitempty"`
 	RequestID string   `json:"requestId"`
 
-	path, name string
-	keepFor    *time.Duration
-	longest    time.Duration
-	begun      time.Duration // a reading of clock.Now
-	isTry      bool          // Then tryAcquire sets Wait and WaitFor.
-	isOnce     bool          // It refuses a lock with several holders.
-	isNested   bool          // Its caller holds another key.
-	skipsWait  bool          // Its request must not wait, and a refusal is final.
+	path, name    string
+	keepFor       *time.Duration
+	maxWait       time.Duration
+	startedAt     time.Duration // a reading of clock.Now
+	isTry         bool          // Then tryAcquire sets Wait and WaitFor.
+	isOnce        bool          // It refuses a lock with several holders.
+	holdsOtherKey bool          // Its caller holds another key.
+	isNonWaiting  bool          // Its request must not wait, and a refusal is final.
 }
 
 // size is how many of the pod's keys the call needs. The sidecar refuses a call with too many.
-func (k keyRequest) size() int {
-	return min(max(len(k.Keys), 1), mostKeys)
+func (k keyRequest) keyCount() int {
+	return min(max(len(k.Keys), 1), maxKeysPerCall)
 }
 
 // watches reports that the call waits only until the holder shows that it lives.
-func (k keyRequest) watches() bool {
-	return k.longest <= 0 && k.Keys == nil && !k.skipsWait
+func (k keyRequest) watchesHolder() bool {
+	return k.maxWait <= 0 && k.Keys == nil && !k.isNonWaiting
 }
 
 // timeoutAt is when the call stops retrying.
-func (k keyRequest) timeoutAt() time.Duration {
-	return k.begun + min(max(k.longest, requestTimeout), forever/2)
+func (k keyRequest) retryDeadline() time.Duration {
+	return k.startedAt + min(max(k.maxWait, requestTimeout), forever/2)
 }
 
 // tryAcquire takes a key that is free, or whose holder has crashed.
 func (c *Client) tryAcquire(ctx context.Context, k keyRequest) (*term, response, error) {
 	k.WaitFor = "overdue"
-	t, r, err := c.acquire(ctx, k)
+	t, r, err := c.acquireWithRetries(ctx, k)
 	if r.status != http.StatusBadRequest {
 		return t, r, err
 	}
 	// The sidecar is too old for "overdue". It may be upgraded at any time, so the next call asks again.
 	k.Wait, k.WaitFor = "0ms", ""
 	for begun := time.Now(); ; sleep(ctx, rand.N(retryDelay), nil) {
-		t, r, err = c.acquire(ctx, k)
+		t, r, err = c.acquireWithRetries(ctx, k)
 		if !errors.Is(err, ErrHeld) || r.KeptForMs > 0 {
 			return t, r, err
 		}
@@ -260,42 +260,42 @@ func (c *Client) tryAcquire(ctx context.Context, k keyRequest) (*term, response,
 	}
 	held, expiresAt := err, r.sentAt+time.Duration(r.RetryAfterMs)*time.Millisecond
 	k.Wait, k.WaitFor = "", "vanished"
-	if t, r, err = c.acquire(ctx, k); err == nil && clock.Now() < expiresAt {
-		c.release(t, r.deletion()) // The holder's lease cannot have expired yet, so it has released the key.
+	if t, r, err = c.acquireWithRetries(ctx, k); err == nil && clock.Now() < expiresAt {
+		c.release(t, r.releaseRequest()) // The holder's lease cannot have expired yet, so it has released the key.
 		return nil, r, held
 	}
 	return t, r, err
 }
 
-func (c *Client) acquire(ctx context.Context, k keyRequest) (*term, response, error) {
-	q, late, isPending := queueOf(c.url), 0, false
+func (c *Client) acquireWithRetries(ctx context.Context, k keyRequest) (*term, response, error) {
+	limiter, expiredGrants, isResponseMissing := limiterFor(c.url), 0, false
 	for ctx.Err() == nil {
 		var r response
 		var err error
-		if isPending && k.isTry {
-			r, err = c.sendWhileAlive(ctx, 0, k)
-		} else if isPending {
-			r, err = c.findLease(ctx, k)
+		if isResponseMissing && k.isTry {
+			r, err = c.sendWithLivenessChecks(ctx, 0, k)
+		} else if isResponseMissing {
+			r, err = c.recoverLease(ctx, k)
 		} else {
-			left := min(max(k.longest-(clock.Now()-k.begun), 0), longestWait)
+			left := min(max(k.maxWait-(clock.Now()-k.startedAt), 0), maxRequestWait)
 			k.RequestID = strconv.FormatUint(rand.Uint64(), 36) + strconv.FormatUint(rand.Uint64(), 36)
 			switch {
 			case k.isTry:
-			case k.skipsWait:
+			case k.isNonWaiting:
 				k.Wait, left = "0ms", 0
-			case k.watches():
+			case k.watchesHolder():
 				k.WaitFor = "vanished"
 			default:
 				k.Wait = strconv.FormatInt(left.Milliseconds(), 10) + "ms"
 			}
-			r, err = c.sendWhileAlive(ctx, left, k)
+			r, err = c.sendWithLivenessChecks(ctx, left, k)
 		}
 		// A refusal of a repeated try is final, because a new request could take the key on its holder's release.
-		hasWaited := (!isPending || (k.isTry && !r.isKnownRequest())) && (k.skipsWait || clock.Now()-k.begun >= k.longest)
-		isPending = r.status == 0
+		isRefusalFinal := (!isResponseMissing || (k.isTry && !r.isDuplicateRequest())) && (k.isNonWaiting || clock.Now()-k.startedAt >= k.maxWait)
+		isResponseMissing = r.status == 0
 		switch {
-		case errors.Is(err, ErrUnavailable) && (ctx.Err() != nil || clock.Now() < k.timeoutAt()):
-			sleep(ctx, q.retryDelay(), nil)
+		case errors.Is(err, ErrUnavailable) && (ctx.Err() != nil || clock.Now() < k.retryDeadline()):
+			sleep(ctx, limiter.retryDelay(), nil)
 		case err != nil:
 			return nil, r, err
 		case r.status < 300:
@@ -303,28 +303,28 @@ func (c *Client) acquire(ctx context.Context, k keyRequest) (*term, response, er
 			if t.check() == nil && ctx.Err() == nil {
 				return t, r, nil
 			}
-			c.release(t, r.deletion())
-			if late++; late == mostLateResponses {
+			c.release(t, r.releaseRequest())
+			if expiredGrants++; expiredGrants == maxExpiredGrants {
 				return nil, r, fmt.Errorf("%w: each lease was over when its response came; raise leaseDuration", ErrUnavailable)
 			}
-		case hasWaited && r.KeptForMs > 0:
+		case isRefusalFinal && r.KeptForMs > 0:
 			return nil, r, fmt.Errorf("%w: %s", errKept, r.Detail)
-		case hasWaited:
+		case isRefusalFinal:
 			return nil, r, fmt.Errorf("%w: %s", ErrHeld, r.Detail)
 		}
 	}
-	if isPending {
-		q.cancel(k.size(), func() { c.abandon(k) })
+	if isResponseMissing {
+		limiter.trackCancellation(k.keyCount(), func() { c.cancelRequest(k) })
 	}
 	return nil, response{}, context.Cause(ctx)
 }
 
 // findLease returns the lease of a request whose response did not arrive, without waiting again. If the sidecar
 // knows the id, it refuses another wait, and responds to the original request at once.
-func (c *Client) findLease(ctx context.Context, k keyRequest) (response, error) {
-	r, err := c.sendWhileAlive(ctx, 0, k.withoutWait())
-	if r.isKnownRequest() {
-		return c.sendWhileAlive(ctx, 0, k)
+func (c *Client) recoverLease(ctx context.Context, k keyRequest) (response, error) {
+	r, err := c.sendWithLivenessChecks(ctx, 0, k.withoutWait())
+	if r.isDuplicateRequest() {
+		return c.sendWithLivenessChecks(ctx, 0, k)
 	}
 	return r, err
 }
@@ -334,20 +334,20 @@ func (k keyRequest) withoutWait() keyRequest {
 }
 
 // abandon ends a cancelled request, and releases its lease. The transport may have read its response, and dropped it.
-func (c *Client) abandon(k keyRequest) {
+func (c *Client) cancelRequest(k keyRequest) {
 	ctx, header := context.Background(), http.Header{"Holdfast-Cancel": {"true"}}
 	r, _ := c.sendWithin(ctx, requestTimeout, request{method: http.MethodPost, path: k.path, body: k.withoutWait(), header: header})
 	// An older sidecar ignores the header. It responds to the original request at once if that has a lease.
-	if r.isKnownRequest() {
+	if r.isDuplicateRequest() {
 		r, _ = c.sendWithin(ctx, time.Second, request{method: http.MethodPost, path: k.path, body: k})
 	}
 	if r.LeaseID != "" {
-		_, _ = c.sendWithin(ctx, requestTimeout, r.deletion())
+		_, _ = c.sendWithin(ctx, requestTimeout, r.releaseRequest())
 	}
 }
 
 // sendWhileAlive has no timeout, because lockDelay may add minutes to the wait. It checks that the sidecar lives.
-func (c *Client) sendWhileAlive(ctx context.Context, wait time.Duration, k keyRequest) (response, error) {
+func (c *Client) sendWithLivenessChecks(ctx context.Context, wait time.Duration, k keyRequest) (response, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer time.AfterFunc(wait+pingTimeout, func() {

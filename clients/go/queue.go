@@ -17,79 +17,79 @@ import (
 
 // clients/conformance/README.md explains these limits, which all clients share.
 const (
-	podKeys        = 1000 // The sidecar holds or awaits no more.
-	reservedKeys   = 100  // for tries, and for the further keys of holders
-	callsPerKey    = 4
-	groupsPerKey   = 32
-	extraPlaces    = 256 // of all lines together, beyond the first one of each
-	groupPlaces    = 64  // of those, only for groups, which may otherwise wait for a key that they do not need
-	mostInFlight   = 64
-	mostCancelling = 4
+	maxPodKeys              = 1000 // The sidecar holds or awaits no more.
+	reservedPodKeys         = 100  // for tries, and for the further keys of holders
+	maxCallsPerKey          = 4
+	maxMultiKeyCallsPerKey  = 32
+	maxSharedPermits        = 256 // of all queues together, beyond the probe one of each
+	multiKeyOnlyPermits     = 64  // of those, only for groups, which may otherwise wait for a key that they do not need
+	maxCallsInFlight        = 64
+	maxPendingCancellations = 4
 )
 
 const forever = time.Duration(math.MaxInt64)
 
 // A queue makes this process's calls for keys wait here instead of in the sidecar, where each would need a connection
 // and one of the pod's keys. All clients of a sidecar share it. Its times are readings of clock.Now.
-type queue struct {
-	asking atomic.Int32 // calls that have room, and no outcome yet
+type callLimiter struct {
+	callsInFlight atomic.Int32 // callCount that have room, and no callOutcome yet
 
-	deadlineWarning sync.Once
+	deadlineWarningOnce sync.Once
 
-	mu               sync.Mutex
-	lines            map[lineID]*line
-	used             int // keys that are held or requested
-	wanted           int // those, and the keys that wait for room
-	cancelling       int // requests
-	extra            int // places that lines have taken
-	urgent, ordinary list.List
+	mu                              sync.Mutex
+	queues                          map[queueID]*keyQueue
+	admittedKeys                    int // keys that are held or requested
+	admittedOrWaitingKeys           int // those, and the keys that wait for room
+	pendingCancellations            int // requests
+	sharedPermits                   int // places that queues have taken
+	priorityWaiters, regularWaiters list.List
 }
 
-var queues sync.Map // by URL
+var limitersByURL sync.Map // by URL
 
-func queueOf(url string) *queue {
-	q, ok := queues.Load(url)
+func limiterFor(url string) *callLimiter {
+	c, ok := limitersByURL.Load(url)
 	if !ok {
-		q, _ = queues.LoadOrStore(url, &queue{lines: map[lineID]*line{}})
+		c, _ = limitersByURL.LoadOrStore(url, &callLimiter{queues: map[queueID]*keyQueue{}})
 	}
-	return q.(*queue)
+	return c.(*callLimiter)
 }
 
 // Calls of different kinds never wait behind each other.
-type lineID struct {
+type queueID struct {
 	kind, lock, key string
-	isNested        bool
+	holdsOtherKey   bool
 }
 
 // A line has calls for one key, of which a few are at the sidecar.
-type line struct {
-	id   lineID
-	sent chan struct{}
+type keyQueue struct {
+	id           queueID
+	takenPermits chan struct{}
 
 	// The mutex of the queue guards these fields.
-	calls            int
-	extra, closed    int           // places that it has taken, and that it may still take
-	refusal, failure outcome       // the latest ones
-	grantedAt        time.Duration // when a call last got the key
+	callCount                      int
+	sharedPermits, withheldPermits int           // places that it has taken, and that it may still take
+	lastRefusal, lastFailure       callOutcome   // the lastOutcomes ones
+	lastGrantAt                    time.Duration // when a call last got the key
 }
 
-type outcome struct {
+type callOutcome struct {
 	term     *term
 	response response
 	err      error
 	at       time.Duration
 
-	wasGranted bool // This call, or another one of this process, got the key while this call waited.
+	keyWasGranted bool // This call, or another one of this process, got the key while this call waited.
 }
 
-type sender func(context.Context, keyRequest) (*term, response, error)
+type acquireFunc func(context.Context, keyRequest) (*term, response, error)
 
 // acquire sends the call when it is due. After a success, the caller must free its keys.
-func (q *queue) acquire(ctx context.Context, k keyRequest, send sender) (result outcome) {
-	call := func() (o outcome) {
-		if o.err = q.reserve(ctx, k); o.err == nil {
-			if o.term, o.response, o.err = q.ask(ctx, k, send); o.err != nil {
-				q.free(k.size())
+func (c *callLimiter) acquire(ctx context.Context, k keyRequest, send acquireFunc) (result callOutcome) {
+	call := func() (o callOutcome) {
+		if o.err = c.reserveKeys(ctx, k); o.err == nil {
+			if o.term, o.response, o.err = c.sendWithProbe(ctx, k, send); o.err != nil {
+				c.freeKeys(k.keyCount())
 			}
 		}
 		o.at = clock.Now()
@@ -99,150 +99,150 @@ func (q *queue) acquire(ctx context.Context, k keyRequest, send sender) (result 
 		return call()
 	}
 	// All calls for the key keep this line, so that its refusal outlasts the call that got it.
-	expired := q.join(lineID{"expired", k.path, fmt.Sprintf("%q", k.Keys), k.isNested}, callsPerKey)
-	defer q.leave(expired)
-	defer func() { result = q.trackGrants(expired, k, result) }()
-	if o, hasOutcome := q.wait(ctx, k, call); hasOutcome {
+	finalQueue := c.join(queueID{"expired", k.path, fmt.Sprintf("%q", k.Keys), k.holdsOtherKey}, maxCallsPerKey)
+	defer c.leave(finalQueue)
+	defer func() { result = c.trackGrants(finalQueue, k, result) }()
+	if o, hasOutcome := c.waitInQueues(ctx, k, call); hasOutcome {
 		return o
 	}
 
 	// Only the sidecar knows whether the key is held. Calls whose waits end together share one response.
 	now := clock.Now()
-	if !expired.enter(ctx, max(k.timeoutAt(), now+time.Second)) {
-		return outcome{err: overloaded(ctx)}
+	if !finalQueue.acquirePermit(ctx, max(k.retryDeadline(), now+time.Second)) {
+		return callOutcome{err: overloadError(ctx)}
 	}
-	defer expired.exit()
-	if refusal, _ := q.latest(expired); refusal.err != nil && refusal.response.sentAt >= max(k.begun, now-retryDelay) {
+	defer finalQueue.releasePermit()
+	if refusal, _ := c.lastOutcomes(finalQueue); refusal.err != nil && refusal.response.sentAt >= max(k.startedAt, now-retryDelay) {
 		return refusal
 	}
-	k.skipsWait = true
-	return q.record(ctx, expired, call())
+	k.isNonWaiting = true
+	return c.recordOutcome(ctx, finalQueue, call())
 }
 
 // ask keeps renewals and releases from waiting behind many requests. A request that waits costs the sidecar nothing, but
 // only one that does not wait shows which kind a call needs. So among many calls, each first sends one of those.
-func (q *queue) ask(ctx context.Context, k keyRequest, send sender) (*term, response, error) {
-	defer q.asking.Add(-1)
-	if q.asking.Add(1) <= mostInFlight || k.isTry || k.isNested {
+func (c *callLimiter) sendWithProbe(ctx context.Context, k keyRequest, send acquireFunc) (*term, response, error) {
+	defer c.callsInFlight.Add(-1)
+	if c.callsInFlight.Add(1) <= maxCallsInFlight || k.isTry || k.holdsOtherKey {
 		return send(ctx, k)
 	}
-	l := q.join(lineID{kind: "first"}, mostInFlight)
-	defer q.leave(l)
-	if !l.enter(ctx, max(k.timeoutAt(), clock.Now()+time.Second)) {
-		return nil, response{}, overloaded(ctx)
+	q := c.join(queueID{kind: "first"}, maxCallsInFlight)
+	defer c.leave(q)
+	if !q.acquirePermit(ctx, max(k.retryDeadline(), clock.Now()+time.Second)) {
+		return nil, response{}, overloadError(ctx)
 	}
-	first := k
-	first.skipsWait = true
-	t, r, err := send(ctx, first)
-	l.exit()
-	if r.status != http.StatusConflict || k.skipsWait {
+	probe := k
+	probe.isNonWaiting = true
+	t, r, err := send(ctx, probe)
+	q.releasePermit()
+	if r.status != http.StatusConflict || k.isNonWaiting {
 		return t, r, err
 	}
 	return send(ctx, k)
 }
 
 // wait has no outcome if the call's wait ends before it is sent.
-func (q *queue) wait(ctx context.Context, k keyRequest, call func() outcome) (o outcome, hasOutcome bool) {
-	kind, keys, size, until := "wait", []string{""}, callsPerKey, k.begun+min(max(k.longest, 0), forever/2)
+func (c *callLimiter) waitInQueues(ctx context.Context, k keyRequest, call func() callOutcome) (o callOutcome, hasOutcome bool) {
+	kind, keys, size, deadline := "wait", []string{""}, maxCallsPerKey, k.startedAt+min(max(k.maxWait, 0), forever/2)
 	if k.Keys != nil {
-		kind, keys, size = "group", k.Keys, groupsPerKey // They are sorted, so groups never wait in a cycle.
-	} else if k.watches() {
-		kind, until = "watch", forever
+		kind, keys, size = "group", k.Keys, maxMultiKeyCallsPerKey // They are sorted, so groups never wait in a cycle.
+	} else if k.watchesHolder() {
+		kind, deadline = "watch", forever
 	}
-	var l *line
+	var q *keyQueue
 	for _, key := range keys {
-		l = q.join(lineID{kind, k.path, key, k.isNested}, size)
-		defer q.leave(l)
-		if !l.enter(ctx, until) {
-			return outcome{err: context.Cause(ctx)}, ctx.Err() != nil
+		q = c.join(queueID{kind, k.path, key, k.holdsOtherKey}, size)
+		defer c.leave(q)
+		if !q.acquirePermit(ctx, deadline) {
+			return callOutcome{err: context.Cause(ctx)}, ctx.Err() != nil
 		}
-		defer l.exit()
+		defer q.releasePermit()
 	}
-	if !k.watches() {
+	if !k.watchesHolder() {
 		return call(), true
 	}
 	// This call has no deadline of its own. The calls ahead of it have watched the holder for it.
-	refusal, failure := q.latest(l)
-	if refusal.err != nil && refusal.at >= k.begun {
-		return outcome{}, false
-	} else if failure.err != nil && failure.at >= k.timeoutAt() {
+	refusal, failure := c.lastOutcomes(q)
+	if refusal.err != nil && refusal.at >= k.startedAt {
+		return callOutcome{}, false
+	} else if failure.err != nil && failure.at >= k.retryDeadline() {
 		return failure, true
 	}
-	return q.record(ctx, l, call()), true
+	return c.recordOutcome(ctx, q, call()), true
 }
 
-func (q *queue) join(id lineID, size int) *line {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	l := q.lines[id]
-	if l == nil {
-		l = &line{id: id, sent: make(chan struct{}, size)}
-		q.lines[id] = l
+func (c *callLimiter) join(id queueID, size int) *keyQueue {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	q := c.queues[id]
+	if q == nil {
+		q = &keyQueue{id: id, takenPermits: make(chan struct{}, size)}
+		c.queues[id] = q
 		// Requests that wait must not fill the pod, so their line begins with one place.
-		for ; id.kind != "first" && id.kind != "expired" && l.closed < size-1; l.closed++ {
-			l.sent <- struct{}{}
+		for ; id.kind != "first" && id.kind != "expired" && q.withheldPermits < size-1; q.withheldPermits++ {
+			q.takenPermits <- struct{}{}
 		}
 	}
-	hasRoom := q.extra < extraPlaces-groupPlaces || (id.kind == "group" && q.extra < extraPlaces)
-	if l.calls++; l.calls > 1+l.extra && l.closed > 0 && hasRoom {
-		l.extra, l.closed, q.extra = l.extra+1, l.closed-1, q.extra+1
-		l.exit()
+	hasRoom := c.sharedPermits < maxSharedPermits-multiKeyOnlyPermits || (id.kind == "group" && c.sharedPermits < maxSharedPermits)
+	if q.callCount++; q.callCount > 1+q.sharedPermits && q.withheldPermits > 0 && hasRoom {
+		q.sharedPermits, q.withheldPermits, c.sharedPermits = q.sharedPermits+1, q.withheldPermits-1, c.sharedPermits+1
+		q.releasePermit()
 	}
-	return l
+	return q
 }
 
-func (q *queue) leave(l *line) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if l.calls--; l.calls == 0 {
-		delete(q.lines, l.id)
-		q.extra -= l.extra
+func (c *callLimiter) leave(q *keyQueue) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if q.callCount--; q.callCount == 0 {
+		delete(c.queues, q.id)
+		c.sharedPermits -= q.sharedPermits
 	}
 }
 
-func (q *queue) latest(l *line) (refusal, failure outcome) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return l.refusal, l.failure
+func (c *callLimiter) lastOutcomes(q *keyQueue) (refusal, failure callOutcome) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return q.lastRefusal, q.lastFailure
 }
 
 // trackGrants records a grant in the line, and returns the outcome with its time and wasGranted.
-func (q *queue) trackGrants(l *line, k keyRequest, o outcome) outcome {
-	q.mu.Lock()
-	defer q.mu.Unlock()
+func (c *callLimiter) trackGrants(q *keyQueue, k keyRequest, o callOutcome) callOutcome {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	if o.at = clock.Now(); o.err == nil {
-		l.grantedAt = o.at
+		q.lastGrantAt = o.at
 	}
-	o.wasGranted = l.grantedAt > k.begun
+	o.keyWasGranted = q.lastGrantAt > k.startedAt
 	return o
 }
 
 // record ignores a cancelled call, whose cause may be the error of any other call.
-func (q *queue) record(ctx context.Context, l *line, o outcome) outcome {
-	q.mu.Lock()
-	defer q.mu.Unlock()
+func (c *callLimiter) recordOutcome(ctx context.Context, q *keyQueue, o callOutcome) callOutcome {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	if ctx.Err() == nil && o.response.status == http.StatusConflict {
-		l.refusal = o
+		q.lastRefusal = o
 	} else if ctx.Err() == nil && errors.Is(o.err, ErrUnavailable) {
-		l.failure = o
+		q.lastFailure = o
 	}
 	return o
 }
 
-func (l *line) enter(ctx context.Context, until time.Duration) bool {
-	return push(ctx, l.sent, until)
+func (q *keyQueue) acquirePermit(ctx context.Context, deadline time.Duration) bool {
+	return sendBefore(ctx, q.takenPermits, deadline)
 }
 
-func (l *line) exit() { <-l.sent }
+func (q *keyQueue) releasePermit() { <-q.takenPermits }
 
 // push reports whether the channel had room in time. Go serves blocked senders in the order of their arrival.
-func push(ctx context.Context, channel chan<- struct{}, until time.Duration) bool {
+func sendBefore(ctx context.Context, channel chan<- struct{}, deadline time.Duration) bool {
 	select {
 	case channel <- struct{}{}:
 		return true
 	default:
 	}
-	timer := time.NewTimer(until - clock.Now())
+	timer := time.NewTimer(deadline - clock.Now())
 	defer timer.Stop()
 	select {
 	case channel <- struct{}{}:
@@ -254,93 +254,93 @@ func push(ctx context.Context, channel chan<- struct{}, until time.Duration) boo
 }
 
 // A reservation waits for room among the pod's keys. Its channel is full until it has that room.
-type reservation struct {
+type keyReservation struct {
 	keys    int
 	pending chan struct{}
 }
 
-func (q *queue) reserve(ctx context.Context, k keyRequest) error {
-	r, waiting := reservation{k.size(), make(chan struct{}, 1)}, &q.ordinary
+func (c *callLimiter) reserveKeys(ctx context.Context, k keyRequest) error {
+	r, waiting := keyReservation{k.keyCount(), make(chan struct{}, 1)}, &c.regularWaiters
 	r.pending <- struct{}{}
-	q.mu.Lock()
-	q.wanted += r.keys
-	if k.isTry || k.isNested {
-		waiting = &q.urgent
-	} else if q.used+r.keys > podKeys-reservedKeys && q.wanted <= podKeys {
+	c.mu.Lock()
+	c.admittedOrWaitingKeys += r.keys
+	if k.isTry || k.holdsOtherKey {
+		waiting = &c.priorityWaiters
+	} else if c.admittedKeys+r.keys > maxPodKeys-reservedPodKeys && c.admittedOrWaitingKeys <= maxPodKeys {
 		// Any call may use the reserve, unless more calls follow than the pod has room for.
-		q.mu.Unlock()
+		c.mu.Unlock()
 		sleep(ctx, retryDelay, nil)
-		if q.mu.Lock(); q.wanted <= podKeys {
-			waiting = &q.urgent
+		if c.mu.Lock(); c.admittedOrWaitingKeys <= maxPodKeys {
+			waiting = &c.priorityWaiters
 		}
 	}
 	element := waiting.PushBack(r)
-	q.admitLocked()
-	q.mu.Unlock()
-	if push(ctx, r.pending, k.timeoutAt()) {
+	c.admitWaitersLocked()
+	c.mu.Unlock()
+	if sendBefore(ctx, r.pending, k.retryDeadline()) {
 		return nil
 	}
-	q.mu.Lock()
-	defer q.mu.Unlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	if len(r.pending) == 0 {
 		return nil // It has got its room just now.
 	}
 	waiting.Remove(element)
-	q.wanted -= r.keys
-	q.admitLocked()
-	return overloaded(ctx)
+	c.admittedOrWaitingKeys -= r.keys
+	c.admitWaitersLocked()
+	return overloadError(ctx)
 }
 
-func (q *queue) admitLocked() {
-	for q.admitFirstLocked(&q.urgent, podKeys) {
+func (c *callLimiter) admitWaitersLocked() {
+	for c.admitFirstLocked(&c.priorityWaiters, maxPodKeys) {
 	}
-	for q.urgent.Len() == 0 && q.cancelling < mostCancelling && q.admitFirstLocked(&q.ordinary, podKeys-reservedKeys) {
+	for c.priorityWaiters.Len() == 0 && c.pendingCancellations < maxPendingCancellations && c.admitFirstLocked(&c.regularWaiters, maxPodKeys-reservedPodKeys) {
 	}
 }
 
-func (q *queue) admitFirstLocked(waiting *list.List, most int) bool {
-	if waiting.Len() == 0 || q.used+waiting.Front().Value.(reservation).keys > most {
+func (c *callLimiter) admitFirstLocked(waiting *list.List, limit int) bool {
+	if waiting.Len() == 0 || c.admittedKeys+waiting.Front().Value.(keyReservation).keys > limit {
 		return false
 	}
-	r := waiting.Remove(waiting.Front()).(reservation)
-	q.used += r.keys
+	r := waiting.Remove(waiting.Front()).(keyReservation)
+	c.admittedKeys += r.keys
 	<-r.pending
 	return true
 }
 
 // cancel ends a request in the background. That costs the sidecar more than a call, so further calls wait for it.
-func (q *queue) cancel(keys int, abandon func()) {
-	q.count(keys, 1)
+func (c *callLimiter) trackCancellation(keys int, cancelRequest func()) {
+	c.adjustCounts(keys, 1)
 	go func() {
-		defer q.count(-keys, -1)
-		abandon()
+		defer c.adjustCounts(-keys, -1)
+		cancelRequest()
 	}()
 }
 
-func (q *queue) free(keys int) {
-	q.count(-keys, 0)
+func (c *callLimiter) freeKeys(keys int) {
+	c.adjustCounts(-keys, 0)
 }
 
-func (q *queue) count(keys, cancelling int) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.used += keys
-	q.wanted += keys
-	q.cancelling += cancelling
-	q.admitLocked()
+func (c *callLimiter) adjustCounts(keys, pendingCancellations int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.admittedKeys += keys
+	c.admittedOrWaitingKeys += keys
+	c.pendingCancellations += pendingCancellations
+	c.admitWaitersLocked()
 }
 
 // retryDelay grows with the number of calls, so that together they retry about a thousand times a second at most.
-func (q *queue) retryDelay() time.Duration {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	delay := max(retryDelay, time.Duration(q.used)*time.Millisecond)
+func (c *callLimiter) retryDelay() time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delay := max(retryDelay, time.Duration(c.admittedKeys)*time.Millisecond)
 	return delay/2 + rand.N(delay)
 }
 
-func overloaded(ctx context.Context) error {
+func overloadError(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	return fmt.Errorf("%w: the call has timed out behind other calls of this process; a pod holds or awaits at most %d keys at once", ErrUnavailable, podKeys)
+	return fmt.Errorf("%w: the call has timed out behind other calls of this process; a pod holds or awaits at most %d keys at once", ErrUnavailable, maxPodKeys)
 }

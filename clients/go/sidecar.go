@@ -25,7 +25,7 @@ const (
 )
 
 // All clients share their connections, so that a client for each call leaks none.
-var transport = &http.Transport{MaxIdleConnsPerHost: podKeys, IdleConnTimeout: time.Minute, DisableCompression: true}
+var transport = &http.Transport{MaxIdleConnsPerHost: maxPodKeys, IdleConnTimeout: time.Minute, DisableCompression: true}
 
 type request struct {
 	method, path string

@@ -2,31 +2,31 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { randomUUID } from "node:crypto";
 import { clearTimeout, now, setTimeout } from "./clock.js";
 import { HeldError, HoldfastError, NestedError, UnavailableError } from "./errors.js";
-import { type Line, type Outcome, overloaded, Queue } from "./queue.js";
+import { CallLimiter, type FailedOutcome, type KeyQueue, overloadError } from "./queue.js";
 import { errorOf, lockPath, mayRetry, PING_MS, type Response, RETRY_MS, type Sidecar, TIMEOUT_MS } from "./sidecar.js";
 import { Sleeper } from "./sleeper.js";
 import { RENEWALS_PER_LEASE, Term } from "./term.js";
 import type { KeyOptions } from "./types.js";
 
-const LONGEST_WAIT_MS = 300_000;
-const MOST_LATE_RESPONSES = 3;
-const MOST_KEYS = 16;
-const CALLS_PER_KEY = 4;
-const GROUPS_PER_KEY = 32;
-const MOST_IN_FLIGHT = 64;
-const CANCEL = { "Holdfast-Cancel": "true" };
+const MAX_REQUEST_WAIT_MS = 300_000;
+const MAX_EXPIRED_GRANTS = 3;
+const MAX_KEYS_PER_CALL = 16;
+const MAX_CALLS_PER_KEY = 4;
+const MAX_MULTI_KEY_CALLS_PER_KEY = 32;
+const MAX_CALLS_IN_FLIGHT = 64;
+const CANCEL_HEADER = { "Holdfast-Cancel": "true" };
 /** With it, the sidecar ends the waiting requests of a frozen process. */
-const PID = { "Holdfast-Pid": String(process.pid) };
+const PID_HEADER = { "Holdfast-Pid": String(process.pid) };
 
 type KeyWork<T> = (term: Term, response: Response) => T | PromiseLike<T>;
 type HeldKeys = { ids: string[]; term: Term }[];
-type Acquired = [Term, Response];
+type Acquisition = [Term, Response];
 
 /** The keys of the work from which a call comes. */
-const outerWork = new AsyncLocalStorage<HeldKeys>();
+const heldKeysStorage = new AsyncLocalStorage<HeldKeys>();
 
-function outerKeys(): HeldKeys {
-  return outerWork.getStore()?.filter(({ term }) => term.validForMs() > 0) ?? [];
+function keysHeldByCaller(): HeldKeys {
+  return heldKeysStorage.getStore()?.filter(({ term }) => term.validForMs() > 0) ?? [];
 }
 
 /** The reason of the caller's signal may be the `HeldError` of another call. */
@@ -35,7 +35,7 @@ function isRefusal(error: unknown, { signal }: KeyOptions): boolean {
 }
 
 /** Whether the sidecar knows the request's id with another wait, or its lease has ended. */
-function isKnownRequest(response: Response): boolean {
+function isDuplicateRequest(response: Response): boolean {
   return response.status === 409 && !("holder" in response);
 }
 
@@ -45,19 +45,19 @@ export class KeyCall {
   readonly #lock: string;
   readonly #name: string;
   readonly #path: string;
-  readonly #ids: string[];
+  readonly #keyIds: string[];
   readonly #keys: string[] | undefined;
-  readonly #queue: Queue;
+  readonly #limiter: CallLimiter;
   /** How many of the pod's keys the call needs. The sidecar refuses a call with too many. */
-  readonly #size: number;
-  #begun = 0;
+  readonly #keyCount: number;
+  #startedAt = 0;
   /** Whether its caller holds another key. */
-  #isNested = false;
+  #holdsOtherKey = false;
   /** Whether its request must not wait, and a refusal is final. */
-  #skipsWait = false;
+  #isNonWaiting = false;
   #requestId = "";
-  #body = {};
-  #last: Response = { status: 0, sentAt: 0 };
+  #requestBody = {};
+  #lastResponse: Response = { status: 0, sentAt: 0 };
 
   constructor(sidecar: Sidecar, lock: string, names: string | string[]) {
     const isOne = typeof names === "string";
@@ -65,28 +65,28 @@ export class KeyCall {
     this.#lock = lock;
     this.#name = `${lock}/${String(names)}`;
     this.#path = `${lockPath(lock)}${isOne ? `/keys/${encodeURIComponent(names)}` : ""}/acquire`;
-    this.#ids = (isOne ? [names] : names).map((name) => `${lock}/${name} at ${sidecar.url}`);
+    this.#keyIds = (isOne ? [names] : names).map((name) => `${lock}/${name} at ${sidecar.url}`);
     this.#keys = isOne ? undefined : names;
-    this.#queue = Queue.of(sidecar.url);
-    this.#size = Math.min(this.#ids.length, MOST_KEYS);
+    this.#limiter = CallLimiter.forUrl(sidecar.url);
+    this.#keyCount = Math.min(this.#keyIds.length, MAX_KEYS_PER_CALL);
   }
 
   async run<T>(options: KeyOptions, work: KeyWork<T>): Promise<T> {
-    return await this.#hold(await this.#enqueue(options), options, work);
+    return await this.#runAndRelease(await this.#acquireThroughQueues(options), options, work);
   }
 
   /** Waits while another caller holds the key. Returns false if that caller has done the work. */
   async runOnce(options: KeyOptions, work: KeyWork<unknown>): Promise<boolean> {
     for (; ; await new Sleeper().sleep(2 * RETRY_MS, options.signal)) {
-      const acquired = await this.#enqueue(options).catch((error: unknown) => {
+      const acquired = await this.#acquireThroughQueues(options).catch((error: unknown) => {
         if (!isRefusal(error, options)) throw error;
       });
       if (acquired) {
         // A response names a slot only if the lock has several holders.
-        await this.#hold(acquired, options, acquired[1].slot === undefined ? work : () => this.#refuseSeveralHolders());
+        await this.#runAndRelease(acquired, options, acquired[1].slot === undefined ? work : () => this.#refuseSeveralHolders());
         return true;
       }
-      if (this.#last.keptForMs) return false;
+      if (this.#lastResponse.keptForMs) return false;
     }
   }
 
@@ -97,20 +97,20 @@ export class KeyCall {
     );
   }
 
-  async #hold<T>([term, response]: Acquired, { keepForMs }: KeyOptions, work: KeyWork<T>): Promise<T> {
+  async #runAndRelease<T>([term, response]: Acquisition, { keepForMs }: KeyOptions, work: KeyWork<T>): Promise<T> {
     const path = `/v1/leases/${response.leaseId}`;
     const renew = (): void => void term.renew(["POST", `${path}/renew`]);
     const timer = setTimeout(renew, term.intervalMs(RENEWALS_PER_LEASE, response.pollAfterMs));
-    const outer = [...outerKeys(), { ids: response.slot === undefined ? this.#ids : [], term }];
+    const outer = [...keysHeldByCaller(), { ids: response.slot === undefined ? this.#keyIds : [], term }];
     let query = "";
     try {
-      const result = await term.guard(() => outerWork.run(outer, work, term, response));
+      const result = await term.guard(() => heldKeysStorage.run(outer, work, term, response));
       if (keepForMs) query = `?keepFor=${Math.round(keepForMs)}ms`;
       return result;
     } finally {
       clearTimeout(timer);
       const isConfirmed = await term.release(["DELETE", path + query]);
-      this.#queue.free(this.#size);
+      this.#limiter.freeKeys(this.#keyCount);
       if (!isConfirmed && query) {
         console.warn(`holdfast: ${this.#name} is done, but the sidecar did not save that, so it may run again`);
       }
@@ -118,93 +118,93 @@ export class KeyCall {
   }
 
   /** Sends the call when it is due. `#hold` frees its room in the queue. */
-  async #enqueue(options: KeyOptions): Promise<Acquired> {
-    const outer = outerKeys();
-    const nested = this.#ids.find((id) => outer.some(({ ids }) => ids.includes(id)));
+  async #acquireThroughQueues(options: KeyOptions): Promise<Acquisition> {
+    const outer = keysHeldByCaller();
+    const nested = this.#keyIds.find((id) => outer.some(({ ids }) => ids.includes(id)));
     if (nested) {
       throw new NestedError(
         `the caller holds ${nested}; pass its lease to the inner work, or, if the work does not await this call, as with an ` +
           "event listener, give it a waitMs and wrap its function outside the work with AsyncResource.bind of node:async_hooks",
       );
     }
-    this.#begun = now();
-    this.#isNested = outer.length > 0;
-    this.#skipsWait = false;
-    if (options.ifAvailable) return await this.#call(options);
+    this.#startedAt = now();
+    this.#holdsOtherKey = outer.length > 0;
+    this.#isNonWaiting = false;
+    if (options.ifAvailable) return await this.#reserveAndSend(options);
     // All calls for the key keep this line, so that its refusal outlasts the call that got it.
-    const expired = this.#join("expired", JSON.stringify(this.#ids), CALLS_PER_KEY);
+    const finalQueue = this.#join("expired", JSON.stringify(this.#keyIds), MAX_CALLS_PER_KEY);
     try {
-      return (await this.#wait(options)) ?? (await this.#afterWait(expired, options));
+      return (await this.#waitInQueues(options)) ?? (await this.#finalAttempt(finalQueue, options));
     } finally {
-      this.#queue.leave(expired);
+      this.#limiter.leave(finalQueue);
     }
   }
 
   /** Calls of different kinds never wait behind each other. */
-  #join(kind: string, id: string, size: number, most = size): Line {
-    return this.#queue.join(`${kind} ${String(this.#isNested)} ${id}`, size, most, kind === "group");
+  #join(kind: string, id: string, initialPermits: number, maxPermits = initialPermits): KeyQueue {
+    return this.#limiter.join(`${kind} ${String(this.#holdsOtherKey)} ${id}`, initialPermits, maxPermits, kind === "group");
   }
 
   /** Returns nothing if the call's wait ends before it is sent. */
-  async #wait(options: KeyOptions): Promise<Acquired | undefined> {
+  async #waitInQueues(options: KeyOptions): Promise<Acquisition | undefined> {
     const { waitMs = 0, signal } = options;
-    const watches = waitMs === 0 && !this.#keys;
+    const watchesHolder = waitMs === 0 && !this.#keys;
     // In sorted order, groups never wait in a cycle.
-    const lines = [...this.#ids].sort().map((id) => (this.#keys ? this.#join("group", id, 1, GROUPS_PER_KEY) : this.#join(watches ? "watch" : "wait", id, 1, CALLS_PER_KEY)));
-    const entered: Line[] = [];
+    const queues = [...this.#keyIds].sort().map((id) => (this.#keys ? this.#join("group", id, 1, MAX_MULTI_KEY_CALLS_PER_KEY) : this.#join(watchesHolder ? "watch" : "wait", id, 1, MAX_CALLS_PER_KEY)));
+    const withPermit: KeyQueue[] = [];
     try {
-      for (const line of lines) {
-        if (!(await line.enter(watches ? Infinity : this.#begun + waitMs, signal))) return void signal?.throwIfAborted();
-        entered.push(line);
+      for (const queue of queues) {
+        if (!(await queue.acquirePermit(watchesHolder ? Infinity : this.#startedAt + waitMs, signal))) return void signal?.throwIfAborted();
+        withPermit.push(queue);
       }
-      const [line] = lines;
-      if (!watches || !line) return await this.#call(options);
+      const [queue] = queues;
+      if (!watchesHolder || !queue) return await this.#reserveAndSend(options);
       // This call has no deadline of its own. The calls ahead of it have watched the holder for it.
-      if (line.refusal && line.refusal.at >= this.#begun) return undefined;
-      if (line.failure && line.failure.at >= this.#timeoutAt(options)) this.#share(line.failure);
-      return await this.#call(options, line);
+      if (queue.lastRefusal && queue.lastRefusal.endedAt >= this.#startedAt) return undefined;
+      if (queue.lastFailure && queue.lastFailure.endedAt >= this.#retryDeadline(options)) this.#throwSharedError(queue.lastFailure);
+      return await this.#reserveAndSend(options, queue);
     } finally {
-      entered.forEach((line) => line.exit());
-      lines.forEach((line) => this.#queue.leave(line));
+      withPermit.forEach((queue) => queue.releasePermit());
+      queues.forEach((queue) => this.#limiter.leave(queue));
     }
   }
 
   /** Only the sidecar knows whether the key is held. Calls whose waits end together share one response. */
-  async #afterWait(expired: Line, options: KeyOptions): Promise<Acquired> {
+  async #finalAttempt(finalQueue: KeyQueue, options: KeyOptions): Promise<Acquisition> {
     const endedAt = now();
-    if (!(await expired.enter(Math.max(this.#timeoutAt(options), endedAt + 1000), options.signal))) throw overloaded(options.signal);
+    if (!(await finalQueue.acquirePermit(Math.max(this.#retryDeadline(options), endedAt + 1000), options.signal))) throw overloadError(options.signal);
     try {
-      const { refusal } = expired;
-      if (refusal && refusal.response.sentAt >= Math.max(this.#begun, endedAt - RETRY_MS)) this.#share(refusal);
-      this.#skipsWait = true;
-      return await this.#call(options, expired);
+      const refusal = finalQueue.lastRefusal;
+      if (refusal && refusal.response.sentAt >= Math.max(this.#startedAt, endedAt - RETRY_MS)) this.#throwSharedError(refusal);
+      this.#isNonWaiting = true;
+      return await this.#reserveAndSend(options, finalQueue);
     } finally {
-      expired.exit();
+      finalQueue.releasePermit();
     }
   }
 
-  #share({ error, response }: Outcome): never {
-    this.#last = response;
+  #throwSharedError({ error, response }: FailedOutcome): never {
+    this.#lastResponse = response;
     throw error instanceof HeldError ? new HeldError(error.message) : new UnavailableError((error as Error).message);
   }
 
-  #timeoutAt({ waitMs = 0 }: KeyOptions): number {
-    return this.#begun + Math.max(waitMs, TIMEOUT_MS);
+  #retryDeadline({ waitMs = 0 }: KeyOptions): number {
+    return this.#startedAt + Math.max(waitMs, TIMEOUT_MS);
   }
 
   /** @param line learns why the call has not got its keys */
-  async #call(options: KeyOptions, line?: Line): Promise<Acquired> {
-    let hasRoom = false;
+  async #reserveAndSend(options: KeyOptions, queue?: KeyQueue): Promise<Acquisition> {
+    let hasReservation = false;
     try {
-      await this.#queue.reserve(this.#size, this.#isNested || !!options.ifAvailable, this.#timeoutAt(options), options.signal);
-      hasRoom = true;
-      return await (options.ifAvailable ? this.#try(options) : this.#ask(options));
+      await this.#limiter.reserveKeys(this.#keyCount, this.#holdsOtherKey || !!options.ifAvailable, this.#retryDeadline(options), options.signal);
+      hasReservation = true;
+      return await (options.ifAvailable ? this.#tryAcquire(options) : this.#sendWithProbe(options));
     } catch (error) {
-      if (hasRoom) this.#queue.free(this.#size);
-      if (line && !options.signal?.aborted) {
-        const outcome = { error, response: this.#last, at: now() };
-        if (error instanceof HeldError) line.refusal = outcome;
-        if (error instanceof UnavailableError) line.failure = outcome;
+      if (hasReservation) this.#limiter.freeKeys(this.#keyCount);
+      if (queue && !options.signal?.aborted) {
+        const outcome = { error, response: this.#lastResponse, endedAt: now() };
+        if (error instanceof HeldError) queue.lastRefusal = outcome;
+        if (error instanceof UnavailableError) queue.lastFailure = outcome;
       }
       throw error;
     }
@@ -214,54 +214,54 @@ export class KeyCall {
    * Keeps renewals and releases from waiting behind many requests. A request that waits costs the sidecar nothing, but
    * only one that does not wait shows which kind a call needs. So among many calls, each first sends one of those.
    */
-  async #ask(options: KeyOptions): Promise<Acquired> {
+  async #sendWithProbe(options: KeyOptions): Promise<Acquisition> {
     try {
-      const isCrowded = ++this.#queue.asking > MOST_IN_FLIGHT && !this.#isNested;
-      return (isCrowded ? await this.#askWithoutWait(options) : undefined) ?? (await this.#acquire(options));
+      const needsProbe = ++this.#limiter.callsInFlight > MAX_CALLS_IN_FLIGHT && !this.#holdsOtherKey;
+      return (needsProbe ? await this.#sendProbe(options) : undefined) ?? (await this.#acquireWithRetries(options));
     } finally {
-      this.#queue.asking--;
+      this.#limiter.callsInFlight--;
     }
   }
 
   /** Returns nothing if the call must go on with its wait. */
-  async #askWithoutWait(options: KeyOptions): Promise<Acquired | undefined> {
-    const isLast = this.#skipsWait;
-    const line = this.#join("first", "", MOST_IN_FLIGHT);
-    const hasEntered = await line.enter(Math.max(this.#timeoutAt(options), now() + 1000), options.signal);
+  async #sendProbe(options: KeyOptions): Promise<Acquisition | undefined> {
+    const isFinalAttempt = this.#isNonWaiting;
+    const queue = this.#join("first", "", MAX_CALLS_IN_FLIGHT);
+    const hasPermit = await queue.acquirePermit(Math.max(this.#retryDeadline(options), now() + 1000), options.signal);
     try {
-      if (!hasEntered) throw overloaded(options.signal);
-      this.#skipsWait = true;
-      return await this.#acquire(options);
+      if (!hasPermit) throw overloadError(options.signal);
+      this.#isNonWaiting = true;
+      return await this.#acquireWithRetries(options);
     } catch (error) {
-      if (isLast || !isRefusal(error, options)) throw error;
+      if (isFinalAttempt || !isRefusal(error, options)) throw error;
       return undefined;
     } finally {
-      this.#skipsWait = isLast;
-      if (hasEntered) line.exit();
-      this.#queue.leave(line);
+      this.#isNonWaiting = isFinalAttempt;
+      if (hasPermit) queue.releasePermit();
+      this.#limiter.leave(queue);
     }
   }
 
   /** Takes a key that is free, or whose holder has crashed. */
-  async #try(options: KeyOptions): Promise<Acquired> {
+  async #tryAcquire(options: KeyOptions): Promise<Acquisition> {
     try {
-      return await this.#acquire(options, { waitFor: "overdue" });
+      return await this.#acquireWithRetries(options, { waitFor: "overdue" });
     } catch (error) {
-      if (this.#last.status !== 400) throw error;
+      if (this.#lastResponse.status !== 400) throw error;
     }
     // The sidecar is too old for "overdue". It may be upgraded at any time, so the next call asks again.
     for (const begun = now(); ; await new Sleeper().sleep(Math.random() * RETRY_MS, options.signal)) {
       try {
-        return await this.#acquire(options, { wait: "0ms" });
+        return await this.#acquireWithRetries(options, { wait: "0ms" });
       } catch (error) {
-        if (!isRefusal(error, options) || this.#last.keptForMs) throw error;
-        if (this.#last.holder) break;
+        if (!isRefusal(error, options) || this.#lastResponse.keptForMs) throw error;
+        if (this.#lastResponse.holder) break;
         // After split votes nobody may hold the key, and simultaneous callers must not all give up.
         if (now() - begun >= TIMEOUT_MS) throw error;
       }
     }
-    const { sentAt, retryAfterMs = 0, detail } = this.#last;
-    const [term, response] = await this.#acquire(options, { waitFor: "vanished" });
+    const { sentAt, retryAfterMs = 0, detail } = this.#lastResponse;
+    const [term, response] = await this.#acquireWithRetries(options, { waitFor: "vanished" });
     if (now() >= sentAt + retryAfterMs) return [term, response];
     // The holder's lease cannot have expired yet, so it has released the key.
     await term.release(["DELETE", `/v1/leases/${response.leaseId}`]);
@@ -269,64 +269,64 @@ export class KeyCall {
   }
 
   /** @param step of `#try`, which replaces the wait */
-  async #acquire({ waitMs = 0, signal }: KeyOptions, step?: object): Promise<Acquired> {
-    let late = 0;
-    let isPending = false;
+  async #acquireWithRetries({ waitMs = 0, signal }: KeyOptions, waitFields?: object): Promise<Acquisition> {
+    let expiredGrants = 0;
+    let isResponseMissing = false;
     while (!signal?.aborted) {
-      if (isPending) this.#last = await (step ? this.#send(this.#body, 0, signal) : this.#findLease(signal));
-      else this.#last = await this.#request(waitMs, signal, step);
-      const response = this.#last;
-      const elapsed = now() - this.#begun;
+      if (isResponseMissing) this.#lastResponse = await (waitFields ? this.#sendWithLivenessChecks(this.#requestBody, 0, signal) : this.#recoverLease(signal));
+      else this.#lastResponse = await this.#sendNewRequest(waitMs, signal, waitFields);
+      const response = this.#lastResponse;
+      const elapsed = now() - this.#startedAt;
       // A refusal of a repeated step is final, because a new request could take the key on its holder's release.
-      const hasWaited = (!isPending || (step && "holder" in response)) && (this.#skipsWait || elapsed >= waitMs);
-      isPending = response.status === 0;
+      const isRefusalFinal = (!isResponseMissing || (waitFields && "holder" in response)) && (this.#isNonWaiting || elapsed >= waitMs);
+      isResponseMissing = response.status === 0;
       if (response.leaseId) {
         const term = new Term(this.#sidecar, this.#name, response, response.sentAt, signal);
         if (term.mayWork()) return [term, response];
         await term.release(["DELETE", `/v1/leases/${response.leaseId}`]);
-        if (++late === MOST_LATE_RESPONSES) {
+        if (++expiredGrants === MAX_EXPIRED_GRANTS) {
           throw new UnavailableError("each lease was over when its response came; raise leaseDuration");
         }
       } else if (response.status === 409) {
-        if (hasWaited) throw new HeldError(response.detail);
+        if (isRefusalFinal) throw new HeldError(response.detail);
       } else if (mayRetry(response) && (signal?.aborted || elapsed < Math.max(waitMs, TIMEOUT_MS))) {
-        await new Sleeper().sleep(this.#queue.retryDelayMs(), signal);
+        await new Sleeper().sleep(this.#limiter.retryDelayMs(), signal);
       } else {
         throw errorOf(response);
       }
     }
-    if (isPending) void this.#queue.cancel(this.#size, () => this.#abandon());
+    if (isResponseMissing) void this.#limiter.trackCancellation(this.#keyCount, () => this.#cancelRequest());
     throw signal.reason;
   }
 
-  #request(waitMs: number, signal?: AbortSignal, step?: object): Promise<Response> {
-    const left = this.#skipsWait ? 0 : Math.ceil(Math.min(Math.max(this.#begun + waitMs - now(), 0), LONGEST_WAIT_MS));
+  #sendNewRequest(waitMs: number, signal?: AbortSignal, waitFields?: object): Promise<Response> {
+    const left = this.#isNonWaiting ? 0 : Math.ceil(Math.min(Math.max(this.#startedAt + waitMs - now(), 0), MAX_REQUEST_WAIT_MS));
     const requestId = (this.#requestId = randomUUID());
     const keys = this.#keys;
-    const watches = waitMs === 0 && !keys && !this.#skipsWait;
-    this.#body = { requestId, keys, ...(step ?? (watches ? { waitFor: "vanished" } : { wait: `${left}ms` })) };
-    return this.#send(this.#body, left, signal);
+    const watchesHolder = waitMs === 0 && !keys && !this.#isNonWaiting;
+    this.#requestBody = { requestId, keys, ...(waitFields ?? (watchesHolder ? { waitFor: "vanished" } : { wait: `${left}ms` })) };
+    return this.#sendWithLivenessChecks(this.#requestBody, left, signal);
   }
 
   /** Waits as long as the sidecar lives, because lockDelay may add minutes to the wait. */
-  #send(body: object, waitMs: number, signal?: AbortSignal): Promise<Response> {
-    return this.#sidecar.send(["POST", this.#path, body, PID], waitMs + PING_MS, signal, true);
+  #sendWithLivenessChecks(body: object, waitMs: number, signal?: AbortSignal): Promise<Response> {
+    return this.#sidecar.send(["POST", this.#path, body, PID_HEADER], waitMs + PING_MS, signal, true);
   }
 
   /**
    * Returns the lease of a request whose response did not arrive, without waiting again. If the sidecar knows the id, it
    * refuses another wait, and responds to the original request at once.
    */
-  async #findLease(signal?: AbortSignal): Promise<Response> {
-    const response = await this.#send({ keys: this.#keys, requestId: this.#requestId }, 0, signal);
-    return isKnownRequest(response) ? this.#send(this.#body, 0, signal) : response;
+  async #recoverLease(signal?: AbortSignal): Promise<Response> {
+    const response = await this.#sendWithLivenessChecks({ keys: this.#keys, requestId: this.#requestId }, 0, signal);
+    return isDuplicateRequest(response) ? this.#sendWithLivenessChecks(this.#requestBody, 0, signal) : response;
   }
 
   /** Ends an aborted request, and releases its lease. Node may have read its response, and dropped it. */
-  async #abandon(): Promise<void> {
-    let response = await this.#sidecar.send(["POST", this.#path, { keys: this.#keys, requestId: this.#requestId }, CANCEL]);
+  async #cancelRequest(): Promise<void> {
+    let response = await this.#sidecar.send(["POST", this.#path, { keys: this.#keys, requestId: this.#requestId }, CANCEL_HEADER]);
     // An older sidecar ignores the header. It responds to the original request at once if that has a lease.
-    if (isKnownRequest(response)) response = await this.#sidecar.send(["POST", this.#path, this.#body], 1000);
+    if (isDuplicateRequest(response)) response = await this.#sidecar.send(["POST", this.#path, this.#requestBody], 1000);
     if (response.leaseId) await this.#sidecar.send(["DELETE", `/v1/leases/${response.leaseId}`]);
   }
 }

@@ -1,6 +1,6 @@
 """Makes calls for keys wait here instead of in the sidecar, where each would need a connection and a key of the pod.
 
-The README of the conformance suite explains the queues and their limits, which all clients share.
+The README of the conformance suite explains the limiters and their limits, which all clients share.
 
 No mutex guards them, because its holder may be the same thread, under gevent or in a signal handler. Each call changes
 only its own entries, and may repeat that. A race can only let a few more calls pass, which the sidecar then refuses.
@@ -21,27 +21,27 @@ from ._fork import after_fork
 from ._runtime import Tasks, pause
 from ._sidecar import RETRY_DELAY, TIMEOUT, Response, Sidecar
 
-_POD_KEYS = 1000  # The sidecar holds or awaits no more.
-_RESERVED_KEYS = 100  # For tries, and for the further keys of holders.
-_EXTRA_PLACES = 256  # Of all lines together, beyond those with which they begin.
-_GROUP_PLACES = 64  # Of those, only for groups, which may otherwise wait for a key that they do not need.
-_MOST_CANCELLING = 4
+_MAX_POD_KEYS = 1000  # The sidecar holds or awaits no more.
+_RESERVED_POD_KEYS = 100  # For tries, and for the further keys of holders.
+_MAX_SHARED_PERMITS = 256  # Of all lines together, beyond those with which they begin.
+_MULTI_KEY_ONLY_PERMITS = 64  # Of those, only for groups, which may otherwise wait for a key that they do not need.
+_MAX_PENDING_CANCELLATIONS = 4
 _random = random.SystemRandom()
 
 
-class Outcome(NamedTuple):
+class FailedOutcome(NamedTuple):
     """How a call has ended without its keys."""
 
     detail: str
     response: Response
-    at: float
+    ended_at: float
 
 
-class Ticket:
+class Waiter:
     """One call in the queues, for this many keys. Only its own thread or task waits with it."""
 
-    def __init__(self, sidecar: Sidecar, keys: int) -> None:
-        self.keys = keys
+    def __init__(self, sidecar: Sidecar, key_count: int) -> None:
+        self.key_count = key_count
         self._sidecar = sidecar
         self._event = sidecar.runtime.event()
         self._is_waiting = False
@@ -50,152 +50,160 @@ class Ticket:
         if self._is_waiting:
             self._event.set()
 
-    async def wait(self, is_due: Callable[[], bool], until: float) -> bool:
-        if is_due():
+    async def wait(self, is_ready: Callable[[], bool], deadline: float) -> bool:
+        if is_ready():
             return True
         try:
             self._is_waiting = True
             self._sidecar.on_close.add(self.wake)
-            while not is_due():
+            while not is_ready():
                 self._sidecar.require_open()
-                if now() >= until:
+                if now() >= deadline:
                     return False
                 # It checks again, because a signal handler may raise in the call that would wake it.
-                await pause(min(until - now(), TIMEOUT), self._event)
+                await pause(min(deadline - now(), TIMEOUT), self._event)
             return True
         finally:
             self._is_waiting = False
             self._sidecar.on_close.discard(self.wake)
 
 
-Tickets = OrderedDict[Ticket, None]
+OrderedWaiters = OrderedDict[Waiter, None]
 
 
-def _first(tickets: Tickets, count: int) -> list[Ticket]:
+def _first_waiters(waiters: OrderedWaiters, count: int) -> list[Waiter]:
     while True:
         with contextlib.suppress(RuntimeError, KeyError):  # Without the GIL, another thread may change it meanwhile.
-            return list(islice(tickets, count))
+            return list(islice(waiters, count))
 
 
-class Line:
+class KeyQueue:
     """The calls of one kind for one key, of which the first few are at the sidecar."""
 
-    def __init__(self, size: int, most: int, extra_places: "dict[Line, int]") -> None:
-        self.refusal: Outcome | None = None
-        self.failure: Outcome | None = None
-        self._size = size
-        self._most = most
-        self._extra_places = extra_places
-        self._tickets: Tickets = OrderedDict()
+    def __init__(self, initial_permits: int, max_permits: int, shared_permits: "dict[KeyQueue, int]") -> None:
+        self.last_refusal: FailedOutcome | None = None
+        self.last_failure: FailedOutcome | None = None
+        self._initial_permits = initial_permits
+        self._max_permits = max_permits
+        self._shared_permits_by_queue = shared_permits
+        self._waiters: OrderedWaiters = OrderedDict()
 
-    async def enter(self, ticket: Ticket, until: float) -> bool:
+    async def acquire_permit(self, waiter: Waiter, deadline: float) -> bool:
         """Returns whether the call has reached the front in time. Call ``exit`` in any case."""
-        self._tickets[ticket] = None
-        extra, limit = self._extra_places, _EXTRA_PLACES - (0 if ticket.keys > 1 else _GROUP_PLACES)
-        if self._places() < min(len(self._tickets), self._most) and sum(extra.copy().values()) < limit:
-            extra[self] = min(extra.get(self, 0) + 1, self._most - self._size)
-            self._wake()
-        return len(self._tickets) <= self._places() or await ticket.wait(
-            lambda: ticket in _first(self._tickets, self._places()), until
+        self._waiters[waiter] = None
+        shared = self._shared_permits_by_queue
+        limit = _MAX_SHARED_PERMITS - (0 if waiter.key_count > 1 else _MULTI_KEY_ONLY_PERMITS)
+        if self._permits() < min(len(self._waiters), self._max_permits) and sum(shared.copy().values()) < limit:
+            shared[self] = min(shared.get(self, 0) + 1, self._max_permits - self._initial_permits)
+            self._wake_permit_holders()
+        return len(self._waiters) <= self._permits() or await waiter.wait(
+            lambda: waiter in _first_waiters(self._waiters, self._permits()), deadline
         )
 
-    def exit(self, ticket: Ticket) -> None:
-        self._tickets.pop(ticket, None)
-        if self._tickets:
-            self._wake()
+    def leave(self, waiter: Waiter) -> None:
+        self._waiters.pop(waiter, None)
+        if self._waiters:
+            self._wake_permit_holders()
         else:
-            self._extra_places.pop(self, None)
+            self._shared_permits_by_queue.pop(self, None)
 
-    def _places(self) -> int:
-        return self._size + self._extra_places.get(self, 0)
+    def _permits(self) -> int:
+        return self._initial_permits + self._shared_permits_by_queue.get(self, 0)
 
-    def _wake(self) -> None:
-        for each in _first(self._tickets, self._places()):
+    def _wake_permit_holders(self) -> None:
+        for each in _first_waiters(self._waiters, self._permits()):
             each.wake()
 
 
-class Queue:
+class CallLimiter:
     """The calls to one sidecar, of all threads or of one event loop."""
 
     def __init__(self) -> None:
-        self.asking: set[Ticket] = set()  # The calls that have room, and no outcome yet.
-        self._lines: WeakValueDictionary[Hashable, Line] = WeakValueDictionary()
-        self._extra_places: dict[Line, int] = {}
-        self._used: dict[Ticket, int] = {}  # The keys that are held or requested.
-        self._wanted: dict[Ticket, int] = {}  # Those, and the keys that wait for room.
-        self._cancelling: set[Ticket] = set()
-        self._urgent: Tickets = OrderedDict()
-        self._ordinary: Tickets = OrderedDict()
+        self.calls_in_flight: set[Waiter] = set()  # The calls that have room, and no outcome yet.
+        self._queues: WeakValueDictionary[Hashable, KeyQueue] = WeakValueDictionary()
+        self._shared_permits_by_queue: dict[KeyQueue, int] = {}
+        self._admitted_keys: dict[Waiter, int] = {}  # The keys that are held or requested.
+        self._admitted_or_waiting_keys: dict[Waiter, int] = {}  # Those, and the keys that wait for room.
+        self._pending_cancellations: set[Waiter] = set()
+        self._priority_waiters: OrderedWaiters = OrderedDict()
+        self._regular_waiters: OrderedWaiters = OrderedDict()
 
-    def line(self, name: Hashable, size: int, most: int) -> Line:
+    def queue(self, name: Hashable, initial_permits: int, max_permits: int) -> KeyQueue:
         """A line lasts while a call refers to it. It grows from ``size`` places to ``most`` while any are left."""
-        return self._lines.setdefault(name, Line(size, most, self._extra_places))
+        return self._queues.setdefault(name, KeyQueue(initial_permits, max_permits, self._shared_permits_by_queue))
 
-    async def reserve(self, ticket: Ticket, until: float, *, is_urgent: bool) -> None:
+    async def reserve_keys(self, waiter: Waiter, deadline: float, *, has_priority: bool) -> None:
         """Waits for room among the pod's keys. Call ``free`` in any case."""
-        self._wanted[ticket] = ticket.keys
-        if self._urgent or self._ordinary or not self._may_pass(ticket, is_urgent=is_urgent):
-            if not is_urgent and not self._has_room(ticket, is_urgent=False) and self._fits_all():
+        self._admitted_or_waiting_keys[waiter] = waiter.key_count
+        if self._priority_waiters or self._regular_waiters or not self._can_admit(waiter, has_priority=has_priority):
+            if not has_priority and not self._has_room(waiter, has_priority=False) and self._all_calls_fit():
                 # Any call may use the reserve, unless more calls follow than the pod has room for.
-                await ticket.wait(lambda: False, now() + RETRY_DELAY)
-                is_urgent = self._fits_all()
-            waiting = self._urgent if is_urgent else self._ordinary
-            waiting[ticket] = None
-            if not await ticket.wait(
-                lambda: self._next() == [ticket] and self._may_pass(ticket, is_urgent=is_urgent), until
+                await waiter.wait(lambda: False, now() + RETRY_DELAY)
+                has_priority = self._all_calls_fit()
+            waiting = self._priority_waiters if has_priority else self._regular_waiters
+            waiting[waiter] = None
+            if not await waiter.wait(
+                lambda: self._next_waiter() == [waiter] and self._can_admit(waiter, has_priority=has_priority), deadline
             ):
-                raise overloaded()
-        self._used[ticket] = ticket.keys
-        self._stop_waiting(ticket)
+                raise overload_error()
+        self._admitted_keys[waiter] = waiter.key_count
+        self._stop_waiting(waiter)
 
-    def cancel(self, ticket: Ticket) -> None:
+    def track_cancellation(self, waiter: Waiter) -> None:
         """Ending a request costs the sidecar more than a call, so further calls wait for ``free``."""
-        self._cancelling.add(ticket)
-        self._used[ticket] = self._wanted[ticket] = ticket.keys
+        self._pending_cancellations.add(waiter)
+        self._admitted_keys[waiter] = self._admitted_or_waiting_keys[waiter] = waiter.key_count
 
-    def free(self, ticket: Ticket) -> None:
-        self._cancelling.discard(ticket)
-        self._used.pop(ticket, None)
-        self._wanted.pop(ticket, None)
-        self._stop_waiting(ticket)
+    def free_keys(self, waiter: Waiter) -> None:
+        self._pending_cancellations.discard(waiter)
+        self._admitted_keys.pop(waiter, None)
+        self._admitted_or_waiting_keys.pop(waiter, None)
+        self._stop_waiting(waiter)
 
     def retry_delay(self) -> float:
         """Grows with the number of calls, so that together they retry about a thousand times a second at most."""
-        return max(RETRY_DELAY, len(self._used) / 1000) * _random.uniform(0.5, 1.5)
+        return max(RETRY_DELAY, len(self._admitted_keys) / 1000) * _random.uniform(0.5, 1.5)
 
-    def _stop_waiting(self, ticket: Ticket) -> None:
-        if self._urgent or self._ordinary:
-            self._urgent.pop(ticket, None)
-            self._ordinary.pop(ticket, None)
-            for each in self._next():
+    def _stop_waiting(self, waiter: Waiter) -> None:
+        if self._priority_waiters or self._regular_waiters:
+            self._priority_waiters.pop(waiter, None)
+            self._regular_waiters.pop(waiter, None)
+            for each in self._next_waiter():
                 each.wake()
 
-    def _next(self) -> list[Ticket]:
-        return _first(self._urgent, 1) or _first(self._ordinary, 1)
+    def _next_waiter(self) -> list[Waiter]:
+        return _first_waiters(self._priority_waiters, 1) or _first_waiters(self._regular_waiters, 1)
 
-    def _may_pass(self, ticket: Ticket, *, is_urgent: bool) -> bool:
-        return (is_urgent or len(self._cancelling) < _MOST_CANCELLING) and self._has_room(ticket, is_urgent=is_urgent)
+    def _can_admit(self, waiter: Waiter, *, has_priority: bool) -> bool:
+        is_throttled = not has_priority and len(self._pending_cancellations) >= _MAX_PENDING_CANCELLATIONS
+        return not is_throttled and self._has_room(waiter, has_priority=has_priority)
 
-    def _has_room(self, ticket: Ticket, *, is_urgent: bool) -> bool:
-        return sum(self._used.copy().values()) + ticket.keys <= _POD_KEYS - (0 if is_urgent else _RESERVED_KEYS)
+    def _has_room(self, waiter: Waiter, *, has_priority: bool) -> bool:
+        limit = _MAX_POD_KEYS - (0 if has_priority else _RESERVED_POD_KEYS)
+        return sum(self._admitted_keys.copy().values()) + waiter.key_count <= limit
 
-    def _fits_all(self) -> bool:
-        return len(self._wanted) <= _POD_KEYS and sum(self._wanted.copy().values()) <= _POD_KEYS
+    def _all_calls_fit(self) -> bool:
+        demand = self._admitted_or_waiting_keys
+        return len(demand) <= _MAX_POD_KEYS and sum(demand.copy().values()) <= _MAX_POD_KEYS
 
 
 # By the sidecar's URL. A blocking call must not wait behind the tasks of an event loop that it may block.
-_of_threads: dict[str, Queue] = {}
-_of_loops: WeakKeyDictionary[asyncio.AbstractEventLoop, dict[str, Queue]] = WeakKeyDictionary()
-after_fork(_of_threads.clear)
+_thread_limiters: dict[str, CallLimiter] = {}
+_event_loop_limiters: WeakKeyDictionary[asyncio.AbstractEventLoop, dict[str, CallLimiter]] = WeakKeyDictionary()
+after_fork(_thread_limiters.clear)
 
 
-def queue_of(sidecar: Sidecar) -> Queue:
-    queues = _of_loops.setdefault(asyncio.get_running_loop(), {}) if isinstance(sidecar.runtime, Tasks) else _of_threads
-    return queues.get(sidecar.url) or queues.setdefault(sidecar.url, Queue())
+def limiter_for(sidecar: Sidecar) -> CallLimiter:
+    limiters = (
+        _event_loop_limiters.setdefault(asyncio.get_running_loop(), {})
+        if isinstance(sidecar.runtime, Tasks)
+        else _thread_limiters
+    )
+    return limiters.get(sidecar.url) or limiters.setdefault(sidecar.url, CallLimiter())
 
 
-def overloaded() -> UnavailableError:
+def overload_error() -> UnavailableError:
     return UnavailableError(
-        f"the call has timed out behind other calls of this process; a pod holds or awaits at most {_POD_KEYS} keys"
+        f"the call has timed out behind other calls of this process; a pod holds or awaits at most {_MAX_POD_KEYS} keys"
         " at once"
     )
