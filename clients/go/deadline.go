@@ -9,13 +9,13 @@ import (
 	"github.com/holdfast-dev/holdfast/clients/go/internal/clock"
 )
 
-// warnOfWaitUntilDeadline logs one warning for each sidecar if a failed call has spent over three quarters of its
+// warnIfWaitConsumedDeadline logs one warning for each sidecar if a failed call has spent over three quarters of its
 // timeout in the queue for a busy key. Calls get a key in order, so under overload each of them gets it too late to
 // finish, and almost none succeeds.
 //
 // It ignores timeouts that a shorter wait would not prevent: those of slow work, and those of calls during which this
 // process never got the key, as in an outage or behind one slow holder.
-func (c *callLimiter) warnOfWaitUntilDeadline(ctx context.Context, k keyRequest, o callOutcome) {
+func (c *callLimiter) warnIfWaitConsumedDeadline(ctx context.Context, k keyRequest, o callOutcome) {
 	deadline, hasDeadline := ctx.Deadline()
 	if !hasDeadline || !errors.Is(ctx.Err(), context.DeadlineExceeded) || !o.keyWasGranted || k.keepFor != nil {
 		return

@@ -42,7 +42,7 @@ func TestOnlyAWaitUntilTheDeadlineForABusyKeyIsReported(t *testing.T) {
 		each.request.startedAt = clock.Now() - timeout
 		var limiter callLimiter
 		for range 2 {
-			limiter.warnOfWaitUntilDeadline(each.ctx, each.request, callOutcome{at: each.request.startedAt + each.waited, keyWasGranted: each.keyWasGranted})
+			limiter.warnIfWaitConsumedDeadline(each.ctx, each.request, callOutcome{at: each.request.startedAt + each.waited, keyWasGranted: each.keyWasGranted})
 		}
 		if got := strings.Count(log.String(), "deadline;"); got != each.warnings {
 			t.Errorf("%s: got %d warnings, want %d", each.name, got, each.warnings)

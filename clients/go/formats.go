@@ -21,8 +21,8 @@ func ShardOf(key string, of int) int {
 	return floorMod(int64(hash), of)
 }
 
-func floorMod(number int64, of int) int {
-	return (int(number%int64(of)) + of) % of
+func floorMod(number int64, divisor int) int {
+	return (int(number%int64(divisor)) + divisor) % divisor
 }
 
 // keyName returns the key itself, or its hash if it is too long for released sidecars.

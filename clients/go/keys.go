@@ -96,7 +96,7 @@ func (c *Client) WithKey(ctx context.Context, lock, key string, work func(contex
 	}
 	k := keyRequest{path: lockPath(lock) + "/keys/" + url.PathEscape(name) + "/acquire"}
 	return c.runWithKeys(ctx, lock, []string{name}, k, options, func(ctx context.Context, t *term, r response) error {
-		return work(ctx, t.lease(lock, name, r.Slot, r.FencingToken))
+		return work(ctx, t.newLease(lock, name, r.Slot, r.FencingToken))
 	})
 }
 
@@ -126,7 +126,7 @@ func (c *Client) WithKeys(ctx context.Context, lock string, keys []string, work 
 	return c.runWithKeys(ctx, lock, names, k, options, func(ctx context.Context, t *term, r response) error {
 		leases := make(map[string]Lease, len(keys))
 		for i, key := range keys {
-			leases[key] = t.lease(lock, names[i], 0, r.FencingTokens[names[i]])
+			leases[key] = t.newLease(lock, names[i], 0, r.FencingTokens[names[i]])
 		}
 		return work(ctx, leases)
 	})
@@ -165,7 +165,7 @@ func (c *Client) runWithKeys(ctx context.Context, lock string, names []string, k
 	limiter := limiterFor(c.url)
 	o := limiter.acquire(ctx, k, acquire)
 	if o.err != nil {
-		limiter.warnOfWaitUntilDeadline(ctx, k, o)
+		limiter.warnIfWaitConsumedDeadline(ctx, k, o)
 		return o.err
 	}
 	defer limiter.freeKeys(k.keyCount())
@@ -180,16 +180,16 @@ func (c *Client) runWithKeys(ctx context.Context, lock string, names []string, k
 		return fmt.Errorf("%w: %w, but %s allows several holders, so the work could run in several pods; give the work a separate lock", ErrRefused, supervision.ErrSeveralHolders, lock)
 	}
 	renewal := request{method: http.MethodPost, path: "/v1/leases/" + r.LeaseID + "/renew"}
-	defer time.AfterFunc(t.interval(renewalsPerLease, r.pollAfter()), func() { c.renew(t, renewal) }).Stop()
+	defer time.AfterFunc(t.refreshInterval(renewalsPerLease, r.pollAfter()), func() { c.renewUntilLost(t, renewal) }).Stop()
 	ctx = context.WithValue(t.ctx, innermostKeyContextKey{c.url}, t)
 	if r.Slot == noSlot {
 		for _, name := range names {
 			ctx = context.WithValue(ctx, heldKeyContextKey{c.url, lock, name}, t)
 		}
 	}
-	err := t.result(work(ctx, t, r))
+	err := t.joinLossError(work(ctx, t, r))
 	if err != nil {
-		limiter.warnOfWaitUntilDeadline(ctx, k, o)
+		limiter.warnIfWaitConsumedDeadline(ctx, k, o)
 	} else if k.keepFor != nil {
 		releaseRequest.path += fmt.Sprintf("?keepFor=%dms", k.keepFor.Milliseconds())
 	}
@@ -336,13 +336,13 @@ func (k keyRequest) withoutWait() keyRequest {
 // abandon ends a cancelled request, and releases its lease. The transport may have read its response, and dropped it.
 func (c *Client) cancelRequest(k keyRequest) {
 	ctx, header := context.Background(), http.Header{"Holdfast-Cancel": {"true"}}
-	r, _ := c.sendWithin(ctx, requestTimeout, request{method: http.MethodPost, path: k.path, body: k.withoutWait(), header: header})
+	r, _ := c.sendWithTimeout(ctx, requestTimeout, request{method: http.MethodPost, path: k.path, body: k.withoutWait(), header: header})
 	// An older sidecar ignores the header. It responds to the original request at once if that has a lease.
 	if r.isDuplicateRequest() {
-		r, _ = c.sendWithin(ctx, time.Second, request{method: http.MethodPost, path: k.path, body: k})
+		r, _ = c.sendWithTimeout(ctx, time.Second, request{method: http.MethodPost, path: k.path, body: k})
 	}
 	if r.LeaseID != "" {
-		_, _ = c.sendWithin(ctx, requestTimeout, r.releaseRequest())
+		_, _ = c.sendWithTimeout(ctx, requestTimeout, r.releaseRequest())
 	}
 }
 
@@ -352,7 +352,7 @@ func (c *Client) sendWithLivenessChecks(ctx context.Context, wait time.Duration,
 	defer cancel(nil)
 	defer time.AfterFunc(wait+pingTimeout, func() {
 		for ; ctx.Err() == nil; sleep(ctx, pingTimeout, nil) {
-			if r, _ := c.sendWithin(ctx, pingTimeout, request{method: http.MethodGet, path: "/v1.0/healthz/outbound"}); r.status == 0 {
+			if r, _ := c.sendWithTimeout(ctx, pingTimeout, request{method: http.MethodGet, path: "/v1.0/healthz/outbound"}); r.status == 0 {
 				cancel(errors.New("timeout"))
 			}
 		}

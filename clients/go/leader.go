@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-dev/holdfast/clients/go/internal/supervision"
 )
 
-const atOnce = time.Second
+const earlyReturnThreshold = time.Second
 
 // Lead runs work whenever this call leads a lock of mode Leader. Of all processes in all pods that call it, one leads.
 // After a hand-over or a loss, it waits until it leads again. It also waits for a sidecar that is unavailable.
@@ -23,17 +23,17 @@ func (c *Client) Lead(ctx context.Context, lock string, work func(context.Contex
 	if err != nil {
 		return err
 	}
-	defer w.end()
-	w.join()
+	defer w.close()
+	w.joinBatcher()
 	for {
 		// Only an older sidecar waits with its response.
-		r, err := w.poll(ctx, "Leader", 30*time.Second+requestTimeout, "?until=held&timeout=30s")
+		r, err := w.pollWithRetry(ctx, "Leader", 30*time.Second+requestTimeout, "?until=held&timeout=30s")
 		if err != nil {
 			return err
 		}
 		if r.FencingToken == 0 {
-			sleep(ctx, cmp.Or(w.pollAfter(), retryDelay), w.changes)
-		} else if isDone, err := w.leadOnce(ctx, r, work); isDone {
+			sleep(ctx, cmp.Or(w.pollAfter(), retryDelay), w.stateChanged)
+		} else if isDone, err := w.runLeaderTerm(ctx, r, work); isDone {
 			return err
 		} else {
 			sleep(ctx, retryDelay, nil)
@@ -44,64 +44,64 @@ func (c *Client) Lead(ctx context.Context, lock string, work func(context.Contex
 // HasStandby reports whether this pod leads the lock while another pod waits for it, and could work. A leader that cannot
 // do its work can use that to decide whether giving way would help. An older sidecar causes [ErrRefused].
 func (c *Client) HasStandby(ctx context.Context, lock string) (bool, error) {
-	r, err := c.sendWithin(ctx, requestTimeout, request{method: http.MethodGet, path: lockPath(lock) + "/standby"})
+	r, err := c.sendWithTimeout(ctx, requestTimeout, request{method: http.MethodGet, path: lockPath(lock) + "/standby"})
 	return r.HasStandby, err
 }
 
-func (w *worker) leadOnce(ctx context.Context, r response, work func(context.Context, Lease) error) (isDone bool, err error) {
+func (w *worker) runLeaderTerm(ctx context.Context, r response, work func(context.Context, Lease) error) (isDone bool, err error) {
 	t := newTerm(ctx, w.lock, r.grant, r.sentAt)
 	defer func() {
 		body := map[string]any{"fencingToken": t.token}
-		if report := supervision.Of(ctx); report != nil && report.HasFailed.Load() {
+		if report := supervision.FromContext(ctx); report != nil && report.HasFailed.Load() {
 			body["standDown"] = "10s"
 		}
-		w.client.release(t, w.resignation(body))
+		w.client.release(t, w.resignRequest(body))
 	}()
-	if !w.mayStart(0, t) {
+	if !w.admitTerm(0, t) {
 		return false, nil
 	}
 	polling, stop := context.WithCancel(context.WithoutCancel(ctx))
 	stopped := make(chan struct{})
 	go func() {
 		defer close(stopped)
-		w.keepPolling(polling, t)
+		w.pollDuringTerm(polling, t)
 	}()
 	defer func() {
 		stop()
 		<-stopped
 	}()
-	begun := time.Now()
-	err = work(t.ctx, t.lease(w.lock, "", r.Slot, t.token))
+	startedAt := time.Now()
+	err = work(t.ctx, t.newLease(w.lock, "", r.Slot, t.token))
 	switch {
 	case t.check() != nil:
-		t.logEnd(err)
+		t.logStopReason(err)
 		return false, nil
 	case ctx.Err() != nil:
 	case err != nil: // A go statement drops the result.
 		slog.Warn("this process no longer leads, because the work has failed", "lock", w.lock, "error", err)
-	case time.Since(begun) < atOnce:
-		w.earlyEnd.Do(func() {
+	case time.Since(startedAt) < earlyReturnThreshold:
+		w.earlyReturnWarning.Do(func() {
 			slog.Warn("the work has returned at once, so this process no longer leads; if it starts a scheduler or another task in the background, wait in the work until its context ends, and stop that task then", "lock", w.lock)
 		})
 	}
 	return true, err
 }
 
-// keepPolling goes on while the work stops, because a hand-over waits for that. An older sidecar does not wait.
-func (w *worker) keepPolling(ctx context.Context, t *term) {
-	for delay := t.interval(pollsPerLease, w.pollAfter()); ; {
-		if sleep(ctx, delay, w.changes); ctx.Err() != nil || (t.check() != nil && w.pollAfter() == 0) {
+// pollDuringTerm goes on while the work stops, because a hand-over waits for that. An older sidecar does not wait.
+func (w *worker) pollDuringTerm(ctx context.Context, t *term) {
+	for delay := t.refreshInterval(pollsPerLease, w.pollAfter()); ; {
+		if sleep(ctx, delay, w.stateChanged); ctx.Err() != nil || (t.check() != nil && w.pollAfter() == 0) {
 			return
 		}
-		r, err := w.send(ctx, requestTimeout, "", t)
+		r, err := w.pollOnce(ctx, requestTimeout, "", t)
 		if errors.Is(err, ErrUnavailable) {
-			delay = min(retryDelay, t.interval(pollsPerLease, 0))
+			delay = min(retryDelay, t.refreshInterval(pollsPerLease, 0))
 			continue
 		}
 		if err == nil {
-			w.onPoll(r)
+			w.recordPollInterval(r)
 		}
 		t.update(r.grant, r.sentAt, r.Detail)
-		delay = t.interval(pollsPerLease, w.pollAfter())
+		delay = t.refreshInterval(pollsPerLease, w.pollAfter())
 	}
 }

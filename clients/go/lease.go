@@ -46,19 +46,19 @@ type term struct {
 	token  int64
 	name   string // for the log
 
-	mu       sync.Mutex
-	deadline time.Duration // a reading of clock.Now
-	longest  time.Duration // of all validForMs, because the first one may be short
-	timer    *time.Timer
-	checkAt  time.Duration // when the timer is due
-	stalled  time.Duration // the delays of the timer since renewals are overdue
-	warning  *time.Timer
-	lost     error
-	isOver   bool // after the release
+	mu               sync.Mutex
+	deadline         time.Duration // a reading of clock.Now
+	maxValidity      time.Duration // of all validForMs, because the first one may be short
+	expiryTimer      *time.Timer
+	timerDueAt       time.Duration // when the timer is due
+	accumulatedStall time.Duration // the delays of the timer since renewals are overdue
+	overrunTimer     *time.Timer
+	lossErr          error
+	isReleased       bool // after the release
 }
 
 // After a pause of the process, the lease is over before the work can notice that.
-const timeToNotice = time.Second
+const overrunGracePeriod = time.Second
 
 var (
 	errReleased    = fmt.Errorf("%w: its work has ended", ErrLost)
@@ -66,85 +66,85 @@ var (
 )
 
 func newTerm(ctx context.Context, name string, g grant, sentAt time.Duration) *term {
-	t := &term{name: name, token: g.FencingToken, checkAt: clock.Now()}
+	t := &term{name: name, token: g.FencingToken, timerDueAt: clock.Now()}
 	t.ctx, t.cancel = context.WithCancelCause(ctx)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.timer = time.AfterFunc(time.Hour, t.onTimer)
+	t.expiryTimer = time.AfterFunc(time.Hour, t.onExpiryTimer)
 	t.extendLocked(g, sentAt)
 	return t
 }
 
-func (t *term) lease(lock, name string, slot int, token int64) Lease {
+func (t *term) newLease(lock, name string, slot int, token int64) Lease {
 	slot = max(slot, 0)
 	return Lease{term: t, token: token, fence: fenceName(lock, name, slot), slot: slot}
 }
 
-// timeToWorkLocked leaves the last tenth of the lease for stopping.
-func (t *term) timeToWorkLocked() time.Duration {
-	return t.deadline - clock.Now() - t.longest/10
+// workTimeLeftLocked leaves the last tenth of the lease for stopping.
+func (t *term) workTimeLeftLocked() time.Duration {
+	return t.deadline - clock.Now() - t.maxValidity/10
 }
 
 func (t *term) extendLocked(g grant, sentAt time.Duration) {
 	if until := sentAt + time.Duration(g.WaitedMs+g.ValidForMs)*time.Millisecond; until > t.deadline {
-		t.deadline, t.longest = until, max(t.longest, time.Duration(g.ValidForMs)*time.Millisecond)
+		t.deadline, t.maxValidity = until, max(t.maxValidity, time.Duration(g.ValidForMs)*time.Millisecond)
 	}
-	t.scheduleLocked()
-	if report := supervision.Of(t.ctx); report != nil {
+	t.scheduleExpiryCheckLocked()
+	if report := supervision.FromContext(t.ctx); report != nil {
 		report.AwaitsHealth.Store(g.Unhealthy != "")
 		report.IsUnhealthy.Store(g.Unhealthy != "" && g.HandingOver)
 	}
 	if g.HandingOver && g.Unhealthy != "" {
-		t.loseLocked(fmt.Errorf("%w, because %s", errHandingOver, g.Unhealthy))
+		t.markLostLocked(fmt.Errorf("%w, because %s", errHandingOver, g.Unhealthy))
 	} else if g.HandingOver {
-		t.loseLocked(errHandingOver)
+		t.markLostLocked(errHandingOver)
 	}
 }
 
-// scheduleLocked lets the timer fire often once renewals are overdue, because its delay shows a stalled process.
-func (t *term) scheduleLocked() {
-	left := t.timeToWorkLocked()
-	delay := left - t.longest/2
-	if t.stalled = t.stallLocked(); delay > 0 {
-		t.stalled = 0
+// scheduleExpiryCheckLocked lets the timer fire often once renewals are overdue, because its delay shows a stalled process.
+func (t *term) scheduleExpiryCheckLocked() {
+	left := t.workTimeLeftLocked()
+	delay := left - t.maxValidity/2
+	if t.accumulatedStall = t.stallTimeLocked(); delay > 0 {
+		t.accumulatedStall = 0
 	} else {
-		delay = min(left, t.longest/20)
+		delay = min(left, t.maxValidity/20)
 	}
-	t.checkAt = clock.Now() + delay
-	t.timer.Reset(delay)
+	t.timerDueAt = clock.Now() + delay
+	t.expiryTimer.Reset(delay)
 }
 
-func (t *term) stallLocked() time.Duration {
-	return t.stalled + max(0, clock.Now()-t.checkAt)
+func (t *term) stallTimeLocked() time.Duration {
+	return t.accumulatedStall + max(0, clock.Now()-t.timerDueAt)
 }
 
-func (t *term) onTimer() {
+func (t *term) onExpiryTimer() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.checkLocked() == nil {
-		t.scheduleLocked()
+		t.scheduleExpiryCheckLocked()
 	}
 }
 
-func (t *term) loseLocked(reason error) {
-	if t.lost == nil {
-		t.lost = reason
+func (t *term) markLostLocked(reason error) {
+	if t.lossErr == nil {
+		t.lossErr = reason
 		t.cancel(reason)
-		t.warnUnlessOverLocked()
+		t.scheduleOverrunWarningLocked()
 	}
 }
 
-// warnUnlessOverLocked reports work that outlives the validity, which a hand-over extends while the work stops.
-func (t *term) warnUnlessOverLocked() {
+// scheduleOverrunWarningLocked reports work that outlives the validity, which a hand-over extends while the work stops.
+func (t *term) scheduleOverrunWarningLocked() {
 	left := t.deadline - clock.Now()
-	t.warning = time.AfterFunc(cmp.Or(max(left, 0), timeToNotice), func() {
+	t.overrunTimer = time.AfterFunc(cmp.Or(max(left, 0), overrunGracePeriod), func() {
 		t.mu.Lock()
-		isOver := t.isOver
-		if !isOver && left > 0 {
-			t.warnUnlessOverLocked()
+		isReleased := t.isReleased
+		if !isReleased && left > 0 {
+			t.scheduleOverrunWarningLocked()
 		}
 		t.mu.Unlock()
-		if !isOver && left <= 0 {
+		if !isReleased && left <= 0 {
 			slog.Warn("the work still runs, and another pod may do the same now; pass its context to each step, or stop it with context.AfterFunc", "lock", t.name, "reason", t.check())
 		}
 	})
@@ -157,19 +157,19 @@ func (t *term) check() error {
 }
 
 func (t *term) checkLocked() error {
-	if t.lost != nil || t.timeToWorkLocked() > 0 {
-		return t.lost
+	if t.lossErr != nil || t.workTimeLeftLocked() > 0 {
+		return t.lossErr
 	}
-	if stall := t.stallLocked(); stall > t.longest/4 {
-		t.loseLocked(fmt.Errorf("%w: this process was blocked or paused for at least %.1f s, so it could not renew the lease; give it more CPU", ErrLost, stall.Seconds()))
+	if stall := t.stallTimeLocked(); stall > t.maxValidity/4 {
+		t.markLostLocked(fmt.Errorf("%w: this process was blocked or paused for at least %.1f s, so it could not renew the lease; give it more CPU", ErrLost, stall.Seconds()))
 	} else {
-		t.loseLocked(fmt.Errorf("%w: the sidecar or most Redis nodes did not respond in time, or maxHold is over", ErrLost))
+		t.markLostLocked(fmt.Errorf("%w: the sidecar or most Redis nodes did not respond in time, or maxHold is over", ErrLost))
 	}
-	return t.lost
+	return t.lossErr
 }
 
-// logEnd reports why the work of a leader or a shard had to stop, and its error if that says more.
-func (t *term) logEnd(err error) {
+// logStopReason reports why the work of a leader or a shard had to stop, and its error if that says more.
+func (t *term) logStopReason(err error) {
 	if lost := t.check(); lost == errHandingOver {
 		slog.Info("this pod has stopped leading", "lock", t.name, "reason", lost)
 	} else if lost != nil {
@@ -187,8 +187,8 @@ func (t *term) update(g grant, sentAt time.Duration, detail string) {
 	_ = t.checkLocked() // After a stall, that is the reason, whatever the sidecar says.
 	if g.FencingToken != t.token || g.ValidForMs == 0 {
 		t.deadline = 0
-		t.loseLocked(fmt.Errorf("%w: %s", ErrLost, cmp.Or(detail, "this pod no longer holds the lock")))
-	} else if !t.isOver {
+		t.markLostLocked(fmt.Errorf("%w: %s", ErrLost, cmp.Or(detail, "this pod no longer holds the lock")))
+	} else if !t.isReleased {
 		t.extendLocked(g, sentAt)
 	}
 }
@@ -204,37 +204,37 @@ const (
 	pollsPerLease    = 10 // for an older sidecar, which does not say when to poll
 )
 
-// interval is pollAfter, or a part of the lease if that is 0. It is shorter after a slow response, which has used up a
+// refreshInterval is pollAfter, or a part of the lease if that is 0. It is shorter after a slow response, which has used up a
 // part of its validity.
-func (t *term) interval(perLease, pollAfter time.Duration) time.Duration {
-	if supervision.Of(t.ctx) != nil {
-		perLease, pollAfter = 4*perLease, 0 // A supervisor stops its program seconds before the deadline, so it needs a fresher one.
+func (t *term) refreshInterval(requestsPerLease, pollAfter time.Duration) time.Duration {
+	if supervision.FromContext(t.ctx) != nil {
+		requestsPerLease, pollAfter = 4*requestsPerLease, 0 // A supervisor stops its program seconds before the deadline, so it needs a fresher one.
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	interval := cmp.Or(pollAfter, t.longest/perLease)
-	if left := t.timeToWorkLocked(); left > 0 {
+	interval := cmp.Or(pollAfter, t.maxValidity/requestsPerLease)
+	if left := t.workTimeLeftLocked(); left > 0 {
 		interval = min(interval, left/2)
 	}
 	return max(interval, 10*time.Millisecond)
 }
 
-// result is the error of work that has ended. Success counts only if the lease has lasted.
-func (t *term) result(err error) error {
+// joinLossError is the error of work that has ended. Success counts only if the lease has lasted.
+func (t *term) joinLossError(err error) error {
 	if lost := t.check(); lost != nil && !errors.Is(err, lost) {
 		return errors.Join(lost, err)
 	}
 	return err
 }
 
-// renew goes on after the caller's context has ended, because the work may need time to stop.
-func (c *Client) renew(t *term, renewal request) {
+// renewUntilLost goes on after the caller's context has ended, because the work may need time to stop.
+func (c *Client) renewUntilLost(t *term, renewal request) {
 	for t.check() == nil {
-		r, err := c.sendWithin(context.WithoutCancel(t.ctx), requestTimeout, renewal)
-		delay := min(retryDelay, t.interval(renewalsPerLease, 0))
+		r, err := c.sendWithTimeout(context.WithoutCancel(t.ctx), requestTimeout, renewal)
+		delay := min(retryDelay, t.refreshInterval(renewalsPerLease, 0))
 		if !errors.Is(err, ErrUnavailable) {
 			t.update(r.grant, r.sentAt, r.Detail)
-			delay = t.interval(renewalsPerLease, r.pollAfter())
+			delay = t.refreshInterval(renewalsPerLease, r.pollAfter())
 		}
 		time.Sleep(delay)
 	}
@@ -245,10 +245,10 @@ func (c *Client) release(t *term, r request) (isConfirmed bool) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.ctx), min(max(t.validFor(), time.Second), requestTimeout))
 	defer cancel()
 	t.mu.Lock()
-	t.lost, t.deadline, t.isOver = cmp.Or(t.lost, errReleased), 0, true
-	t.timer.Stop()
-	if t.warning != nil {
-		t.warning.Stop()
+	t.lossErr, t.deadline, t.isReleased = cmp.Or(t.lossErr, errReleased), 0, true
+	t.expiryTimer.Stop()
+	if t.overrunTimer != nil {
+		t.overrunTimer.Stop()
 	}
 	t.mu.Unlock()
 	t.cancel(errReleased)

@@ -8,13 +8,13 @@ import (
 )
 
 // warningTimes polls once a second, while all 16 shards have rounds of the given age. It returns the seconds with a warning.
-func warningTimes(l *longRounds, from, until int, age func(second int) int) (times []int) {
+func warningTimes(l *longRoundMonitor, from, until int, age func(second int) int) (times []int) {
 	for second := from; second < until; second++ {
-		var rounds []round
+		var rounds []runningRound
 		for shard := range 16 {
-			rounds = append(rounds, round{shard, time.Duration(age(second)) * time.Second})
+			rounds = append(rounds, runningRound{shard, time.Duration(age(second)) * time.Second})
 		}
-		if l.warning("outbox", rounds, 30*time.Second, time.Duration(second)*time.Second) != "" {
+		if l.nextWarning("outbox", rounds, 30*time.Second, time.Duration(second)*time.Second) != "" {
 			times = append(times, second)
 		}
 	}
@@ -22,7 +22,7 @@ func warningTimes(l *longRounds, from, until int, age func(second int) int) (tim
 }
 
 func TestWarningIntervalDoublesUpToTenMinutesAndResetsAfterAQuietPeriod(t *testing.T) {
-	var l longRounds
+	var l longRoundMonitor
 	for _, start := range []int{0, 4000} {
 		got := warningTimes(&l, start, start+2200, func(second int) int { return second - start })
 		for i := range got {
@@ -35,14 +35,14 @@ func TestWarningIntervalDoublesUpToTenMinutesAndResetsAfterAQuietPeriod(t *testi
 }
 
 func TestLongBatchesShareTheWarningInterval(t *testing.T) {
-	if got := warningTimes(&longRounds{}, 0, 3600, func(second int) int { return second % 51 }); len(got) != 10 {
+	if got := warningTimes(&longRoundMonitor{}, 0, 3600, func(second int) int { return second % 51 }); len(got) != 10 {
 		t.Errorf("warnings at %v, want ten in the first hour", got)
 	}
 }
 
 func TestWarningNamesTheOldestRoundFirst(t *testing.T) {
-	rounds := []round{{7, 40 * time.Second}, {3, time.Hour}, {2, time.Second}, {1, 31 * time.Second}}
-	got := new(longRounds).warning("outbox", rounds, 30*time.Second, 0)
+	rounds := []runningRound{{7, 40 * time.Second}, {3, time.Hour}, {2, time.Second}, {1, 31 * time.Second}}
+	got := new(longRoundMonitor).nextWarning("outbox", rounds, 30*time.Second, 0)
 	if !strings.HasPrefix(got, "shard 3 of outbox: a round has run for 3600 s") || !strings.HasSuffix(got, "rounds: 1 (31 s), 7 (40 s)") {
 		t.Error(got)
 	}

@@ -12,36 +12,36 @@ import (
 	"github.com/holdfast-dev/holdfast/clients/go/internal/clock"
 )
 
-const longestBackoff = 30 * time.Second
+const maxShardBackoff = 30 * time.Second
 
 // A Shard is one part of a lock's work, which this process owns under one fencing token.
 type Shard struct {
 	Lease
-	of       int
-	selector string
+	shardCount int
+	selector   string
 }
 
 // Number is from 0 to Of()-1.
 func (s Shard) Number() int { return s.slot }
 
 // Of is the number of shards. Use it instead of a constant, because the lock's number can change.
-func (s Shard) Of() int { return s.of }
+func (s Shard) Of() int { return s.shardCount }
 
 // Selector is the shardSelector with which a controller lists and watches the objects of this shard.
 func (s Shard) Selector() string { return s.selector }
 
 // Owns reports whether a key belongs to this shard, by [ShardOf].
-func (s Shard) Owns(key string) bool { return ShardOf(key, s.of) == s.slot }
+func (s Shard) Owns(key string) bool { return ShardOf(key, s.shardCount) == s.slot }
 
 // OwnsID reports whether an id or a hash belongs to this shard. Unlike %, it is right for negative numbers.
-func (s Shard) OwnsID(id int64) bool { return floorMod(id, s.of) == s.slot }
+func (s Shard) OwnsID(id int64) bool { return floorMod(id, s.shardCount) == s.slot }
 
 // JoinShards returns when the other pods know this one. Call it before the application reports Ready, so that a rollout
 // can move the shards of an old pod straight to this one. Then call [Client.RunShards] at once. It returns the cause of
 // ctx, or [ErrRefused].
 func (c *Client) JoinShards(ctx context.Context, lock string) error {
-	_, err := state(ctx, lock, "Shards", func() (response, error) {
-		return c.sendWithin(ctx, requestTimeout, request{method: http.MethodGet, path: lockPath(lock)})
+	_, err := readLockState(ctx, lock, "Shards", func() (response, error) {
+		return c.sendWithTimeout(ctx, requestTimeout, request{method: http.MethodGet, path: lockPath(lock)})
 	})
 	return err
 }
@@ -61,31 +61,31 @@ func (c *Client) RunShards(ctx context.Context, lock string, work func(context.C
 	if err != nil {
 		return err
 	}
-	defer w.end()
+	defer w.close()
 	// This checks the mode first, because a poll with an id would take the term of a Leader lock.
 	if err := c.JoinShards(ctx, lock); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	run := shardRun{worker: w, work: work, tasks: map[int]*shardTask{}}
+	runner := shardRunner{worker: w, work: work, tasks: map[int]*shardTask{}}
 	for ctx.Err() == nil {
-		if r, err := w.poll(ctx, "Shards", requestTimeout, "", run.terms()...); err != nil {
+		if r, err := w.pollWithRetry(ctx, "Shards", requestTimeout, "", runner.runningTerms()...); err != nil {
 			cancel(err)
 		} else {
-			run.update(ctx, r)
-			sleep(ctx, run.interval(), run.changes)
+			runner.applyResponse(ctx, r)
+			sleep(ctx, runner.pollInterval(), runner.stateChanged)
 		}
 	}
-	run.drain(ctx)
+	runner.drain(ctx)
 	return context.Cause(ctx)
 }
 
-type shardRun struct {
+type shardRunner struct {
 	*worker
-	work       func(context.Context, Shard) error
-	tasks      map[int]*shardTask // the last one of each shard
-	longRounds longRounds
+	work         func(context.Context, Shard) error
+	tasks        map[int]*shardTask // the last one of each shard
+	roundMonitor longRoundMonitor
 }
 
 type shardTask struct {
@@ -96,7 +96,7 @@ type shardTask struct {
 	roundStart atomic.Pointer[time.Duration] // a reading of clock.Now; nil between rounds
 }
 
-func (s *shardRun) running() (tasks []*shardTask) {
+func (s *shardRunner) runningTasks() (tasks []*shardTask) {
 	for _, task := range s.tasks {
 		if !task.isDone.Load() {
 			tasks = append(tasks, task)
@@ -105,44 +105,44 @@ func (s *shardRun) running() (tasks []*shardTask) {
 	return tasks
 }
 
-func (s *shardRun) terms() (terms []*term) {
-	for _, each := range s.running() {
+func (s *shardRunner) runningTerms() (terms []*term) {
+	for _, each := range s.runningTasks() {
 		terms = append(terms, each.shard.term)
 	}
 	return terms
 }
 
-func (s *shardRun) interval() time.Duration {
+func (s *shardRunner) pollInterval() time.Duration {
 	interval := cmp.Or(s.pollAfter(), time.Second)
-	for _, task := range s.running() {
-		interval = min(interval, task.shard.term.interval(pollsPerLease, s.pollAfter()))
+	for _, task := range s.runningTasks() {
+		interval = min(interval, task.shard.term.refreshInterval(pollsPerLease, s.pollAfter()))
 	}
 	return interval
 }
 
-func (s *shardRun) warnOfLongRounds(r response) {
+func (s *shardRunner) warnAboutLongRounds(r response) {
 	now := clock.Now()
-	var rounds []round
+	var rounds []runningRound
 	for number, task := range s.tasks {
 		if start := task.roundStart.Load(); start != nil {
-			rounds = append(rounds, round{number, now - *start})
+			rounds = append(rounds, runningRound{number, now - *start})
 		}
 	}
 	timeout := cmp.Or(time.Duration(r.HandOverTimeoutMs)*time.Millisecond, defaultHandOverTimeout)
-	if warning := s.longRounds.warning(s.lock, rounds, timeout, now); warning != "" {
+	if warning := s.roundMonitor.nextWarning(s.lock, rounds, timeout, now); warning != "" {
 		slog.Warn(warning, "lock", s.lock)
 	}
 }
 
-func (s *shardRun) update(ctx context.Context, r response) {
-	s.warnOfLongRounds(r)
+func (s *shardRunner) applyResponse(ctx context.Context, r response) {
+	s.warnAboutLongRounds(r)
 	grants := map[int]grant{}
 	for i, g := range append(r.Shards, r.Leaving...) {
 		g.HandingOver = i >= len(r.Shards)
 		grants[g.Shard] = g
 	}
-	running := s.running()
-	if len(running) > 0 && running[0].shard.of != r.Of {
+	running := s.runningTasks()
+	if len(running) > 0 && running[0].shard.shardCount != r.Of {
 		clear(grants) // Any old shard may have rows of a new one, so all old work ends first.
 	}
 	for _, task := range running {
@@ -151,24 +151,24 @@ func (s *shardRun) update(ctx context.Context, r response) {
 	}
 	for number, g := range grants {
 		t := newTerm(ctx, fmt.Sprintf("shard %d of %s", number, s.lock), g, r.sentAt)
-		task := &shardTask{shard: Shard{t.lease(s.lock, "", number, t.token), r.Of, g.ShardSelector}}
+		task := &shardTask{shard: Shard{t.newLease(s.lock, "", number, t.token), r.Of, g.ShardSelector}}
 		if last := s.tasks[number]; last != nil {
 			task.backoff, task.failedAt = last.backoff, last.failedAt
 		}
 		s.tasks[number] = task
-		mayStart := s.mayStart(number, t)
+		mayStart := s.admitTerm(number, t)
 		go func() {
 			if mayStart {
-				s.repeat(task)
+				s.runRounds(task)
 			}
-			s.client.release(t, s.resignation(map[string]any{"shard": number, "fencingToken": t.token}))
+			s.client.release(t, s.resignRequest(map[string]any{"shard": number, "fencingToken": t.token}))
 			task.isDone.Store(true)
-			s.changes.wake()
+			s.stateChanged.wake()
 		}()
 	}
 }
 
-func (s *shardRun) repeat(task *shardTask) {
+func (s *shardRunner) runRounds(task *shardTask) {
 	t := task.shard.term
 	for sleep(t.ctx, task.backoff-time.Since(task.failedAt), nil); t.check() == nil && t.ctx.Err() == nil; sleep(t.ctx, time.Second, nil) {
 		start := clock.Now()
@@ -177,31 +177,31 @@ func (s *shardRun) repeat(task *shardTask) {
 		task.roundStart.Store(nil)
 		if t.ctx.Err() != nil {
 			task.backoff = 0
-			t.logEnd(err)
+			t.logStopReason(err)
 			return
 		}
 		if err != nil {
-			task.backoff, task.failedAt = min(max(2*task.backoff, time.Second), longestBackoff), time.Now()
+			task.backoff, task.failedAt = min(max(2*task.backoff, time.Second), maxShardBackoff), time.Now()
 			slog.Error("the work has failed, so this pod gives up its shard", "lock", s.lock, "shard", task.shard.slot, "error", err)
 			return
 		}
 		task.backoff = 0
 	}
-	t.logEnd(nil)
+	t.logStopReason(nil)
 }
 
 // drain renews the shards until their work has ended. Only then does the pod leave, because that ends all renewals.
-func (s *shardRun) drain(ended context.Context) {
+func (s *shardRunner) drain(cancelledCtx context.Context) {
 	send := func(r request) {
-		if r, err := s.client.sendWithin(context.Background(), time.Second, r); err == nil {
-			s.update(ended, r)
+		if r, err := s.client.sendWithTimeout(context.Background(), time.Second, r); err == nil {
+			s.applyResponse(cancelledCtx, r)
 		}
 	}
-	for ; len(s.running()) > 0; sleep(context.Background(), retryDelay, s.changes) {
-		send(s.get("?more=false", s.terms()...))
+	for ; len(s.runningTasks()) > 0; sleep(context.Background(), retryDelay, s.stateChanged) {
+		send(s.newRequest("?more=false", s.runningTerms()...))
 	}
-	send(s.resignation(map[string]any{}))
-	for len(s.running()) > 0 {
-		<-s.changes
+	send(s.resignRequest(map[string]any{}))
+	for len(s.runningTasks()) > 0 {
+		<-s.stateChanged
 	}
 }

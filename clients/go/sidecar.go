@@ -79,47 +79,47 @@ func lockPath(lock string) string {
 	return "/v1/locks/" + url.PathEscape(lock)
 }
 
-func (c *Client) open(ctx context.Context, r request) (*http.Response, error) {
+func (c *Client) startRequest(ctx context.Context, r request) (*http.Response, error) {
 	var body []byte
 	if r.body != nil {
 		body, _ = json.Marshal(r.body) // Strings and numbers cannot fail.
 	}
-	sent, err := http.NewRequestWithContext(ctx, r.method, c.url+r.path, bytes.NewReader(body))
-	if err != nil || sent.URL.Scheme != "http" {
+	httpRequest, err := http.NewRequestWithContext(ctx, r.method, c.url+r.path, bytes.NewReader(body))
+	if err != nil || httpRequest.URL.Scheme != "http" {
 		return nil, fmt.Errorf("%w: the sidecar's URL is %q; write it as http://127.0.0.1:4040", ErrRefused, c.url)
 	}
-	maps.Copy(sent.Header, r.header)
-	if report := supervision.Of(ctx); report != nil {
-		sent.Header.Set(supervision.Header, report.Value())
+	maps.Copy(httpRequest.Header, r.header)
+	if report := supervision.FromContext(ctx); report != nil {
+		httpRequest.Header.Set(supervision.Header, report.HeaderValue())
 		if report.RunsOnce {
-			sent.Header.Set(supervision.OnceHeader, "true")
+			httpRequest.Header.Set(supervision.OnceHeader, "true")
 		}
 		if report.HasFailed.Load() {
-			sent.Header.Set(supervision.FailedHeader, "true")
+			httpRequest.Header.Set(supervision.FailedHeader, "true")
 		}
 	}
-	received, err := transport.RoundTrip(sent)
+	httpResponse, err := transport.RoundTrip(httpRequest)
 	if err != nil && ctx.Err() != nil && !errors.Is(context.Cause(ctx), context.Canceled) {
 		return nil, fmt.Errorf("%w at %s; it may lack CPU, see kubectl holdfast why: %v", ErrUnavailable, c.url, err)
 	} else if err != nil {
 		return nil, fmt.Errorf("%w at %s; does this pod have the label holdfast.dev/inject? %v", ErrUnavailable, c.url, err)
 	}
-	return received, nil
+	return httpResponse, nil
 }
 
 // send returns no error for the statuses 409 and 410, whose meaning depends on the request.
 func (c *Client) send(ctx context.Context, r request) (response, error) {
 	result := response{sentAt: clock.Now(), grant: grant{Slot: noSlot}}
-	received, err := c.open(ctx, r)
+	httpResponse, err := c.startRequest(ctx, r)
 	if err != nil {
 		return result, err
 	}
-	defer received.Body.Close()
-	body, err := io.ReadAll(received.Body)
+	defer httpResponse.Body.Close()
+	body, err := io.ReadAll(httpResponse.Body)
 	if err != nil {
 		return result, fmt.Errorf("%w: its response is incomplete: %v", ErrUnavailable, err)
 	}
-	result.status = received.StatusCode
+	result.status = httpResponse.StatusCode
 	isJSON := len(body) == 0 || json.Unmarshal(body, &result) == nil
 	switch status := result.status; {
 	case status >= 500 || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout:
@@ -134,14 +134,14 @@ func (c *Client) send(ctx context.Context, r request) (response, error) {
 	return result, fmt.Errorf("%w: %s", ErrRefused, result.Detail)
 }
 
-func (c *Client) sendWithin(ctx context.Context, timeout time.Duration, r request) (response, error) {
+func (c *Client) sendWithTimeout(ctx context.Context, timeout time.Duration, r request) (response, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	return c.send(ctx, r)
 }
 
-// state reads a lock of this mode, and retries until the sidecar responds or ctx ends.
-func state(ctx context.Context, lock, mode string, send func() (response, error)) (response, error) {
+// readLockState reads a lock of this mode, and retries until the sidecar responds or ctx ends.
+func readLockState(ctx context.Context, lock, mode string, send func() (response, error)) (response, error) {
 	for loggedAt := time.Now(); ctx.Err() == nil; sleep(ctx, retryDelay, nil) {
 		r, err := send()
 		if r.status == http.StatusBadRequest || (err == nil && r.Mode != mode) {
@@ -158,14 +158,14 @@ func state(ctx context.Context, lock, mode string, send func() (response, error)
 	return response{}, context.Cause(ctx)
 }
 
-// follow opens a stream whenever it is wanted, until ctx ends. It passes on the data of each event, and none at the end of
+// streamEvents opens a stream whenever it is wanted, until ctx ends. It passes on the data of each event, and none at the end of
 // a stream. It never closes a stream that the sidecar keeps open, unless ctx ends.
-func (c *Client) follow(ctx context.Context, events request, isWanted func() bool, onEvent func(data string)) {
+func (c *Client) streamEvents(ctx context.Context, events request, isWanted func() bool, onEvent func(data string)) {
 	for ; ctx.Err() == nil; sleep(ctx, time.Second, nil) {
 		if !isWanted() {
 			continue
 		}
-		if stream, err := c.open(ctx, events); err == nil {
+		if stream, err := c.startRequest(ctx, events); err == nil {
 			for lines := bufio.NewScanner(stream.Body); lines.Scan(); {
 				if data, isData := strings.CutPrefix(lines.Text(), "data:"); isData {
 					onEvent(data)
@@ -177,12 +177,12 @@ func (c *Client) follow(ctx context.Context, events request, isWanted func() boo
 	}
 }
 
-func sleep(ctx context.Context, duration time.Duration, early wakeup) {
+func sleep(ctx context.Context, duration time.Duration, wake wakeSignal) {
 	timer := time.NewTimer(duration)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
-	case <-early:
+	case <-wake:
 	case <-ctx.Done():
 	}
 }

@@ -17,7 +17,7 @@ func TestOnlyAMissingSidecarIsBlamedOnTheLabel(t *testing.T) {
 	}
 	client := NewAt("http://" + silent.Addr().String())
 	expect := func(timeout time.Duration, advice string) {
-		_, err := client.sendWithin(context.Background(), timeout, request{method: http.MethodGet, path: "/"})
+		_, err := client.sendWithTimeout(context.Background(), timeout, request{method: http.MethodGet, path: "/"})
 		if err == nil || !strings.Contains(err.Error(), advice) {
 			t.Errorf("got %v, want %q", err, advice)
 		}

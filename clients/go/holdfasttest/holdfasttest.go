@@ -20,17 +20,17 @@ import (
 // Each pod listens on a port of 127.0.0.1. Every name is a lock with one holder, whose first use sets its mode, unless
 // you declare shards. The work learns of Hold, Revoke and HandOver some milliseconds after the call.
 type Locks struct {
-	mu    sync.Mutex
-	pods  []*httptest.Server
-	locks map[string]*lock
-	ended map[string]bool // requests that must neither get nor renew a key
+	mu            sync.Mutex
+	pods          []*httptest.Server
+	locks         map[string]*lockState
+	endedRequests map[string]bool // requests that must neither get nor renew a key
 }
 
 // New returns locks that the caller must close.
 func New() *Locks {
 	// Tokens start above those of earlier tests, which a database may have stored.
 	lastToken.CompareAndSwap(0, time.Now().UnixMicro())
-	return &Locks{locks: map[string]*lock{}, ended: map[string]bool{}}
+	return &Locks{locks: map[string]*lockState{}, endedRequests: map[string]bool{}}
 }
 
 var lastToken atomic.Int64
@@ -59,10 +59,10 @@ func (l *Locks) DeclareShards(name string, shards int) {
 	if shards < 2 || shards > 64 || l.locks[name] != nil {
 		panic(fmt.Sprintf("holdfasttest: declare %s once, before its first call, with 2 to 64 shards", name))
 	}
-	declared := l.lock(name, "Shards")
-	declared.parts = nil
+	declared := l.getOrCreateLock(name, "Shards")
+	declared.slotKeys = nil
 	for shard := range shards {
-		declared.parts = append(declared.parts, strconv.Itoa(shard))
+		declared.slotKeys = append(declared.slotKeys, strconv.Itoa(shard))
 	}
 }
 
@@ -71,15 +71,15 @@ func (l *Locks) DeclareShards(name string, shards int) {
 func (l *Locks) Hold(name string, keys ...string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	held := l.lock(name, map[bool]string{true: "Mutex", false: "Leader"}[len(keys) > 0])
+	held := l.getOrCreateLock(name, map[bool]string{true: "Mutex", false: "Leader"}[len(keys) > 0])
 	if (held.mode == "Mutex") != (len(keys) > 0) {
 		panic(fmt.Sprintf("holdfasttest: %s has mode %s; name keys only for mode Mutex", name, held.mode))
 	}
 	if len(keys) == 0 {
-		keys = held.parts
+		keys = held.slotKeys
 	}
 	for _, key := range keys {
-		l.take(held, keyname.Of(key))
+		l.evict(held, keyname.Of(key))
 		held.holders[keyname.Of(key)] = newHolder("", -1)
 	}
 }
@@ -94,19 +94,19 @@ func (l *Locks) Revoke(name string, keys ...string) {
 		return
 	}
 	for _, key := range keys {
-		l.take(revoked, keyname.Of(key))
+		l.evict(revoked, keyname.Of(key))
 	}
 	if len(keys) == 0 {
 		clear(revoked.keptUntil)
 		for part := range revoked.holders {
-			l.take(revoked, part)
+			l.evict(revoked, part)
 		}
 	}
 }
 
-func (l *Locks) take(from *lock, part string) {
+func (l *Locks) evict(from *lockState, part string) {
 	if h := from.holders[part]; h != nil {
-		l.ended[h.id] = true // With one of several keys, the whole lease is lost.
+		l.endedRequests[h.id] = true // With one of several keys, the whole lease is lost.
 	}
 	delete(from.holders, part)
 	delete(from.keptUntil, part)

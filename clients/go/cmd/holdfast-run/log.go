@@ -11,7 +11,7 @@ import (
 // A logQueue drops lines instead of blocking, because a full pipe must not delay SIGKILL.
 type logQueue chan func()
 
-func startLog() logQueue {
+func startAsyncLog() logQueue {
 	queue := make(logQueue, 64)
 	go func() {
 		for write := range queue {
@@ -24,7 +24,7 @@ func startLog() logQueue {
 	return queue
 }
 
-func (q logQueue) add(write func()) {
+func (q logQueue) tryEnqueue(write func()) {
 	select {
 	case q <- write:
 	default:
@@ -33,15 +33,15 @@ func (q logQueue) add(write func()) {
 
 func (q logQueue) Write(data []byte) (int, error) {
 	line := string(data)
-	q.add(func() { _, _ = os.Stderr.WriteString(line) })
+	q.tryEnqueue(func() { _, _ = os.Stderr.WriteString(line) })
 	return len(data), nil
 }
 
 func (q logQueue) flush() {
 	done := make(chan struct{})
-	q.add(func() { close(done) })
+	q.tryEnqueue(func() { close(done) })
 	select {
 	case <-done:
-	case <-time.After(margin / 10):
+	case <-time.After(killMargin / 10):
 	}
 }

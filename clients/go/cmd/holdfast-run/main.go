@@ -62,7 +62,7 @@ type options struct {
 func init() { runtime.LockOSThread() }
 
 func main() {
-	output := startLog()
+	output := startAsyncLog()
 	exit := func(code int, err error) {
 		if err != nil {
 			log.Print(err)
@@ -75,7 +75,7 @@ func main() {
 
 // run returns the exit code. Only abort ends the process without releasing the lock.
 func run(arguments []string, abort func(int, error)) (int, error) {
-	o, err := parse(arguments)
+	o, err := parseOptions(arguments)
 	switch {
 	case errors.Is(err, flag.ErrHelp):
 		fmt.Println(usage)
@@ -86,7 +86,7 @@ func run(arguments []string, abort func(int, error)) (int, error) {
 		fmt.Println("holdfast-run", version)
 		return 0, nil
 	case o.install != "":
-		return install(o.install)
+		return installBinary(o.install)
 	case o.ready:
 		return probeReadiness(o)
 	}
@@ -102,7 +102,7 @@ func run(arguments []string, abort func(int, error)) (int, error) {
 	return supervise(o, path, abort)
 }
 
-func parse(arguments []string) (o options, err error) {
+func parseOptions(arguments []string) (o options, err error) {
 	flags := flag.NewFlagSet("holdfast-run", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	flags.StringVar(&o.key, "key", "", "")
@@ -147,7 +147,7 @@ func parse(arguments []string) (o options, err error) {
 		return o, errors.New("--no-wait needs --key, and a lock of mode Mutex")
 	case o.noWait && o.keepFor != nil:
 		return o, errors.New("--keep-for waits until the work is done, so it excludes --no-wait; remove one of them")
-	case o.grace < 0 || o.grace > longestGrace:
+	case o.grace < 0 || o.grace > maxGracePeriod:
 		return o, errors.New("--grace must be from 0s to 6s, because a sidecar gives a validity of 10s at most")
 	}
 	o.once = o.once || o.noWait // After an interrupted run, exitHeld would claim that the program has not started.
@@ -155,7 +155,7 @@ func parse(arguments []string) (o options, err error) {
 	return o, nil
 }
 
-func install(file string) (int, error) {
+func installBinary(file string) (int, error) {
 	self, err := os.ReadFile("/proc/self/exe")
 	if err == nil {
 		err = os.WriteFile(file, self, 0o755)

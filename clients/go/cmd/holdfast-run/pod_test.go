@@ -32,7 +32,7 @@ func TestMain(m *testing.M) {
 // A pod has a fake sidecar, whose state only the test changes, and real processes.
 type pod struct {
 	testing.TB
-	url, folder   string
+	url, dir      string
 	token         atomic.Int64
 	validForMs    atomic.Int64
 	isHandingOver atomic.Bool
@@ -40,7 +40,7 @@ type pod struct {
 	hasOneHolder  atomic.Bool                      // Otherwise each response has slot 1.
 	fault         atomic.Pointer[http.HandlerFunc] // runs before the body of a response
 	requests      atomic.Int64
-	promisedUntil atomic.Int64 // in milliseconds of the wall clock
+	validUntilMs  atomic.Int64 // in milliseconds of the wall clock
 	releases      chan string
 }
 
@@ -48,14 +48,14 @@ func newPod(t testing.TB) *pod {
 	if test, ok := t.(*testing.T); ok {
 		test.Parallel()
 	}
-	p := &pod{TB: t, folder: t.TempDir(), releases: make(chan string, 1000)}
+	p := &pod{TB: t, dir: t.TempDir(), releases: make(chan string, 1000)}
 	p.token.Store(7)
 	p.validForMs.Store(4000)
 	server := httptest.NewServer(p)
 	p.url = server.URL
 	t.Cleanup(func() {
 		for _, key := range []string{"", "k"} {
-			for _, suffix := range []string{"", sharedSuffix, probedSuffix} {
+			for _, suffix := range []string{"", sharedFileSuffix, probeMarkerSuffix} {
 				os.Remove(statePath(p.url, "beat", key) + suffix)
 			}
 		}
@@ -72,7 +72,7 @@ func (p *pod) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case strings.HasSuffix(r.URL.Path, "/events"):
 		<-r.Context().Done()
 	case r.Method == http.MethodDelete || strings.HasSuffix(r.URL.Path, "/resign"):
-		if p.isWorking() {
+		if p.isProgramAlive() {
 			p.Error("the lock was released while a process of the program lived")
 		}
 		p.releases <- r.Header.Get(supervision.Header) + string(body)
@@ -82,7 +82,7 @@ func (p *pod) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if fault := p.fault.Load(); fault != nil {
 			(*fault)(w, r)
 		}
-		p.promisedUntil.Store(until)
+		p.validUntilMs.Store(until)
 		slot := `"slot":1,`
 		if p.hasOneHolder.Load() {
 			slot = ""
@@ -92,15 +92,15 @@ func (p *pod) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (p *pod) breakSidecar(fault http.HandlerFunc) { p.fault.Store(&fault) }
+func (p *pod) injectSidecarFault(fault http.HandlerFunc) { p.fault.Store(&fault) }
 
-var checking sync.Mutex
+var aliveCheckMutex sync.Mutex
 
-// isWorking tries the lock on a file that each process of the program inherits.
-func (p *pod) isWorking() bool {
-	checking.Lock()
-	defer checking.Unlock()
-	file, err := os.Open(filepath.Join(p.folder, "alive"))
+// isProgramAlive tries the lock on a file that each process of the program inherits.
+func (p *pod) isProgramAlive() bool {
+	aliveCheckMutex.Lock()
+	defer aliveCheckMutex.Unlock()
+	file, err := os.Open(filepath.Join(p.dir, "alive"))
 	if err != nil {
 		return false
 	}
@@ -112,8 +112,8 @@ func (p *pod) isWorking() bool {
 func (p *pod) command(arguments ...string) *exec.Cmd {
 	self, _ := os.Executable()
 	command := exec.Command(self, arguments...)
-	command.Dir, command.Env = p.folder, append(os.Environ(), "BE_HOLDFAST_RUN=1", "HOLDFAST_URL="+p.url)
-	log, _ := os.OpenFile(filepath.Join(p.folder, "log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	command.Dir, command.Env = p.dir, append(os.Environ(), "BE_HOLDFAST_RUN=1", "HOLDFAST_URL="+p.url)
+	log, _ := os.OpenFile(filepath.Join(p.dir, "log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
 	command.Stdout, command.Stderr = log, log
 	p.Cleanup(func() {
 		log.Close()
@@ -126,7 +126,7 @@ func (p *pod) command(arguments ...string) *exec.Cmd {
 }
 
 // The function work of a script runs until the test's folder is gone.
-func (p *pod) script(script string, flags ...string) *exec.Cmd {
+func (p *pod) scriptCommand(script string, flags ...string) *exec.Cmd {
 	const prelude = `exec 9>alive; flock -s 9; work() { echo "working $HOLDFAST_FENCING_TOKEN/$HOLDFAST_SLOT"; while [ -e alive ]; do sleep 0.1; done; }; export -f work; `
 	return p.command(append(flags, "--grace", "500ms", "beat", "--", "bash", "-c", prelude+script)...)
 }
@@ -141,7 +141,7 @@ func (p *pod) start(command *exec.Cmd, logged string) *exec.Cmd {
 }
 
 func (p *pod) log() string {
-	text, _ := os.ReadFile(filepath.Join(p.folder, "log"))
+	text, _ := os.ReadFile(filepath.Join(p.dir, "log"))
 	return string(text)
 }
 

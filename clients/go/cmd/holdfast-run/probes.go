@@ -14,11 +14,11 @@ import (
 	"github.com/holdfast-dev/holdfast/clients/go/internal/clock"
 )
 
-const probedSuffix = ".probed"
+const probeMarkerSuffix = ".probed"
 
 // awaitState waits a moment, because the first probe may come before the supervisor has begun.
-func awaitState(o options) (*state, error) {
-	var s *state
+func awaitState(o options) (*supervisorState, error) {
+	var s *supervisorState
 	var err error
 	for range 25 {
 		if s, err = readState(o); err == nil {
@@ -27,14 +27,14 @@ func awaitState(o options) (*state, error) {
 		time.Sleep(20 * time.Millisecond)
 	}
 	if errors.Is(err, fs.ErrPermission) {
-		return nil, explain(o.statePath(), err)
+		return nil, explainStateFileError(o.statePath(), err)
 	}
 	return nil, fmt.Errorf("no holdfast-run of this pod uses %s; give the probe the lock and the --key of the program", o.lock)
 }
 
 // markProbed silences warnUnlessProbed, and protects the state file from removeOldJobStates.
 func markProbed(o options) {
-	_ = os.Mkdir(o.statePath()+probedSuffix, 0o755)
+	_ = os.Mkdir(o.statePath()+probeMarkerSuffix, 0o755)
 }
 
 func probeReadiness(o options) (int, error) {
@@ -66,9 +66,9 @@ func probeLiveness(o options, check string) (int, error) {
 	return exitCannotStart, syscall.Exec(check, o.command, os.Environ())
 }
 
-// warnUnlessProbed covers an ENTRYPOINT, which the cluster's policy cannot see.
-func warnUnlessProbed(o options) {
-	if _, err := os.Stat(o.statePath() + probedSuffix); err != nil && os.Getenv("KUBERNETES_SERVICE_HOST") != "" && !o.once && o.key == "" {
+// warnIfNoReadinessProbe covers an ENTRYPOINT, which the cluster's policy cannot see.
+func warnIfNoReadinessProbe(o options) {
+	if _, err := os.Stat(o.statePath() + probeMarkerSuffix); err != nil && os.Getenv("KUBERNETES_SERVICE_HOST") != "" && !o.once && o.key == "" {
 		log.Printf("a release that crashes would replace all pods; add the readiness probe [holdfast-run, --ready, %s] and minReadySeconds: 30", o.lock)
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"syscall"
 )
 
-// adoptOrphans keeps daemons among this process's descendants.
-func adoptOrphans() error {
+// becomeSubreaper keeps daemons among this process's descendants.
+func becomeSubreaper() error {
 	const setChildSubreaper = 36
 	if _, _, err := syscall.RawSyscall(syscall.SYS_PRCTL, setChildSubreaper, 1, 0); err != 0 {
 		return os.NewSyscallError("prctl", err)
@@ -21,10 +21,10 @@ func adoptOrphans() error {
 
 // A program is one run of the command, with all its descendants.
 type program struct {
-	pid        int // 0 when the main process has ended, because another process may get its id
-	status     syscall.WaitStatus
-	stopSignal syscall.Signal
-	isTold     map[int]bool // A second signal makes many programs drop their work.
+	pid            int // 0 when the main process has ended, because another process may get its id
+	status         syscall.WaitStatus
+	stopSignal     syscall.Signal
+	stopSignalSent map[int]bool // A second signal makes many programs drop their work.
 }
 
 func startProgram(path string, command []string, stopSignal syscall.Signal) (*program, error) {
@@ -33,7 +33,7 @@ func startProgram(path string, command []string, stopSignal syscall.Signal) (*pr
 		Files: []uintptr{0, 1, 2},
 		Sys:   &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL},
 	})
-	return &program{pid: pid, stopSignal: stopSignal, isTold: map[int]bool{}}, err
+	return &program{pid: pid, stopSignal: stopSignal, stopSignalSent: map[int]bool{}}, err
 }
 
 func (p *program) exitCode() int {
@@ -52,7 +52,7 @@ func (p *program) reap() (hasReaped, areAllGone bool) {
 			return hasReaped, err == syscall.ECHILD
 		}
 		hasReaped = true
-		delete(p.isTold, pid)
+		delete(p.stopSignalSent, pid)
 		if pid == p.pid {
 			p.pid, p.status = 0, status
 		}
@@ -60,37 +60,37 @@ func (p *program) reap() (hasReaped, areAllGone bool) {
 	return hasReaped, false
 }
 
-// signal passes a signal on to the main process. Each SIGTERM counts as the stop signal.
-func (p *program) signal(signal syscall.Signal) {
+// signalMainProcess passes a signal on to the main process. Each SIGTERM counts as the stop signal.
+func (p *program) signalMainProcess(signal syscall.Signal) {
 	if signal == syscall.SIGTERM {
 		signal = p.stopSignal
 	}
 	if p.pid != 0 {
-		p.send(p.pid, signal)
+		p.signalProcess(p.pid, signal)
 	}
 }
 
 // stopOrphans tells the processes that have lost their parent to stop. Each stops its own children, as it would in a
 // container of its own. A pool whose processes got the signal too would drop its tasks.
 func (p *program) stopOrphans() {
-	for _, pid := range readChildren()[os.Getpid()] {
-		if !p.isTold[pid] {
-			p.send(pid, p.stopSignal)
+	for _, pid := range readProcessTree()[os.Getpid()] {
+		if !p.stopSignalSent[pid] {
+			p.signalProcess(pid, p.stopSignal)
 		}
 	}
 }
 
-func (p *program) send(pid int, signal syscall.Signal) {
-	p.isTold[pid] = p.isTold[pid] || signal == p.stopSignal
-	if isSu(pid) {
-		if children := readChildren()[pid]; len(children) > 0 {
+func (p *program) signalProcess(pid int, signal syscall.Signal) {
+	p.stopSignalSent[pid] = p.stopSignalSent[pid] || signal == p.stopSignal
+	if isSuOrRunuser(pid) {
+		if children := readProcessTree()[pid]; len(children) > 0 {
 			for _, child := range children {
-				p.send(child, signal)
+				p.signalProcess(child, signal)
 			}
 			return
 		}
 	}
-	if signal == p.stopSignal && signal != syscall.SIGTERM && !stopsOn(pid, signal) {
+	if signal == p.stopSignal && signal != syscall.SIGTERM && !handlesStopSignal(pid, signal) {
 		signal = syscall.SIGTERM // If it is an entry script, its children are orphans next.
 	}
 	if syscall.Kill(pid, signal) == syscall.EPERM {
@@ -99,7 +99,7 @@ func (p *program) send(pid int, signal syscall.Signal) {
 }
 
 // kill begins with one call for many processes, because reading /proc takes long under a CPU limit.
-func (p *program) kill() (isRefused bool) {
+func (p *program) kill() (isPermissionDenied bool) {
 	if os.Getpid() == 1 {
 		_ = syscall.Kill(-1, syscall.SIGKILL) // all other processes of the container
 	} else if p.pid != 0 {
@@ -109,16 +109,16 @@ func (p *program) kill() (isRefused bool) {
 }
 
 // killDescendants may miss a process that starts meanwhile, so it must be repeated.
-func killDescendants() (isRefused bool) {
-	children := readChildren()
+func killDescendants() (isPermissionDenied bool) {
+	children := readProcessTree()
 	for queue := children[os.Getpid()]; len(queue) > 0; queue = append(queue[1:], children[queue[0]]...) {
-		isRefused = syscall.Kill(queue[0], syscall.SIGKILL) == syscall.EPERM || isRefused
+		isPermissionDenied = syscall.Kill(queue[0], syscall.SIGKILL) == syscall.EPERM || isPermissionDenied
 	}
-	return isRefused
+	return isPermissionDenied
 }
 
-// readChildren returns the children of each process.
-func readChildren() map[int][]int {
+// readProcessTree returns the children of each process.
+func readProcessTree() map[int][]int {
 	children := map[int][]int{}
 	entries, _ := os.ReadDir("/proc")
 	for _, entry := range entries {

@@ -9,33 +9,33 @@ import (
 
 const (
 	// From SIGKILL to the end of the lease. BenchmarkLateKill shows how much of it a CPU limit takes.
-	margin = time.Second
+	killMargin = time.Second
 
-	longestGrace = 6 * time.Second
-	never        = time.Duration(math.MaxInt64)
+	maxGracePeriod = 6 * time.Second
+	never          = time.Duration(math.MaxInt64)
 )
 
-// A schedule decides when one run of the program gets SIGTERM and SIGKILL. It reads no clock.
-type schedule struct {
+// A stopSchedule decides when one run of the program gets SIGTERM and SIGKILL. It reads no clock.
+type stopSchedule struct {
 	grace      time.Duration
 	killAt     time.Duration // regardless of renewals
 	isStopping bool
 }
 
-func newSchedule(grace time.Duration) schedule {
-	return schedule{grace: grace, killAt: never}
+func newStopSchedule(grace time.Duration) stopSchedule {
+	return stopSchedule{grace: grace, killAt: never}
 }
 
-// neededToStart is the validity at which a start is not followed by SIGTERM before the next renewal. The validity falls
+// minValidityToStart is the validity at which a start is not followed by SIGTERM before the next renewal. The validity falls
 // to about 0.62 of its peak by then. A sidecar promises ten seconds at most, however long the lease is.
-func neededToStart(grace time.Duration) time.Duration {
-	return min((grace+margin+400*time.Millisecond)*100/62, 9700*time.Millisecond)
+func minValidityToStart(grace time.Duration) time.Duration {
+	return min((grace+killMargin+400*time.Millisecond)*100/62, 9700*time.Millisecond)
 }
 
-// next returns the signals that are due, and the time until it must be called again. SIGTERM is due once at most,
+// dueSignals returns the signals that are due, and the time until it must be called again. SIGTERM is due once at most,
 // because a second one makes many programs drop their work.
-func (s *schedule) next(now, validFor time.Duration, mustStop bool) (terminate, kill bool, wait time.Duration) {
-	untilKill := min(validFor-margin, s.killAt-now)
+func (s *stopSchedule) dueSignals(now, validFor time.Duration, mustStop bool) (terminate, kill bool, wait time.Duration) {
+	untilKill := min(validFor-killMargin, s.killAt-now)
 	if !s.isStopping && (mustStop || untilKill <= s.grace) {
 		// This time stays, so that a program that hangs in its shutdown cannot keep a lock that has recovered.
 		terminate, s.isStopping, s.killAt = true, true, now+untilKill
@@ -46,13 +46,13 @@ func (s *schedule) next(now, validFor time.Duration, mustStop bool) (terminate, 
 	return false, false, untilKill - s.grace
 }
 
-// onPodEnd leaves the program the pod's grace period, as long as renewals succeed.
-func (s *schedule) onPodEnd() {
+// onPodTermination leaves the program the pod's grace period, as long as renewals succeed.
+func (s *stopSchedule) onPodTermination() {
 	s.isStopping = true
 }
 
-// onProgramEnd limits the time of the descendants that are left.
-func (s *schedule) onProgramEnd(now time.Duration) {
+// onProgramExit limits the time of the descendants that are left.
+func (s *stopSchedule) onProgramExit(now time.Duration) {
 	if !s.isStopping {
 		s.isStopping, s.killAt = true, now+s.grace
 	}

@@ -14,11 +14,11 @@ import (
 )
 
 // The C libraries keep the first two real-time signals for themselves.
-const firstRealTime = 34
+const sigRTMin = 34
 
 var stopSignals = map[string]syscall.Signal{
 	"HUP": syscall.SIGHUP, "INT": syscall.SIGINT, "QUIT": syscall.SIGQUIT, "USR1": syscall.SIGUSR1, "USR2": syscall.SIGUSR2,
-	"TERM": syscall.SIGTERM, "WINCH": syscall.SIGWINCH, "PWR": syscall.SIGPWR, "RTMIN+3": firstRealTime + 3,
+	"TERM": syscall.SIGTERM, "WINCH": syscall.SIGWINCH, "PWR": syscall.SIGPWR, "RTMIN+3": sigRTMin + 3,
 }
 
 // parseSignal takes what STOPSIGNAL takes in a Dockerfile.
@@ -31,7 +31,7 @@ func parseSignal(text string) (syscall.Signal, error) {
 	return 0, errors.New("write the image's STOPSIGNAL: TERM, INT, QUIT, WINCH, HUP, USR1, USR2, PWR or RTMIN+3")
 }
 
-func nameOf(signal syscall.Signal) string {
+func signalName(signal syscall.Signal) string {
 	for name, known := range stopSignals {
 		if known == signal {
 			return "SIG" + name
@@ -40,29 +40,29 @@ func nameOf(signal syscall.Signal) string {
 	return signal.String()
 }
 
-// status returns a field of a process's status, or nothing if the process has ended.
-func status(pid int, field string) string {
+// procStatusField returns a field of a process's status, or nothing if the process has ended.
+func procStatusField(pid int, field string) string {
 	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	_, rest, _ := strings.Cut("\n"+string(text), "\n"+field+":\t")
 	value, _, _ := strings.Cut(rest, "\n")
 	return value
 }
 
-// isSu reports whether a process only changes the user. It passes no signal on, but kills its child two seconds later.
-func isSu(pid int) bool {
-	return slices.Contains([]string{"su", "runuser"}, status(pid, "Name"))
+// isSuOrRunuser reports whether a process only changes the user. It passes no signal on, but kills its child two seconds later.
+func isSuOrRunuser(pid int) bool {
+	return slices.Contains([]string{"su", "runuser"}, procStatusField(pid, "Name"))
 }
 
-// stopsOn reports whether a process acts on an image's stop signal. The shell of an entry script does not: it ignores
+// handlesStopSignal reports whether a process acts on an image's stop signal. The shell of an entry script does not: it ignores
 // WINCH and QUIT, and after INT it waits for its child.
-func stopsOn(pid int, signal syscall.Signal) bool {
+func handlesStopSignal(pid int, signal syscall.Signal) bool {
 	if signal == syscall.SIGINT {
 		binary, _ := os.Readlink(fmt.Sprintf("/proc/%d/exe", pid))
 		if slices.Contains([]string{"ash", "bash", "busybox", "dash", "sh", "zsh"}, filepath.Base(binary)) {
 			return false
 		}
 	}
-	caught, _ := strconv.ParseUint(status(pid, "SigCgt"), 16, 64)
-	blocked, _ := strconv.ParseUint(status(pid, "SigBlk"), 16, 64) // It may wait for the signal with sigwait or signalfd.
+	caught, _ := strconv.ParseUint(procStatusField(pid, "SigCgt"), 16, 64)
+	blocked, _ := strconv.ParseUint(procStatusField(pid, "SigBlk"), 16, 64) // It may wait for the signal with sigwait or signalfd.
 	return (caught|blocked)&(1<<(signal-1)) != 0
 }

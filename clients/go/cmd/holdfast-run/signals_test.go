@@ -60,14 +60,14 @@ func TestOnlyTheServerGetsTheStopSignal(t *testing.T) {
 func TestStandbyEndsOnTheStopSignalOrNamesTheOption(t *testing.T) {
 	p := newPod(t)
 	p.token.Store(0)
-	run := p.start(p.script("work"), "waiting")
+	run := p.start(p.scriptCommand("work"), "waiting")
 	_ = run.Process.Signal(syscall.SIGWINCH)
 	p.awaitLog("ignores SIGWINCH; if that is the image's STOPSIGNAL, name it with --stop-signal")
 	_ = run.Process.Signal(syscall.SIGTERM)
 	p.expectExit(run, 143)
 
-	_ = os.Truncate(filepath.Join(p.folder, "log"), 0)
-	run = p.start(p.script("work", "--stop-signal=SIGWINCH"), "waiting")
+	_ = os.Truncate(filepath.Join(p.dir, "log"), 0)
+	run = p.start(p.scriptCommand("work", "--stop-signal=SIGWINCH"), "waiting")
 	_ = run.Process.Signal(syscall.SIGWINCH)
 	p.expectExit(run, exitSignal+int(syscall.SIGWINCH))
 	p.expectStarts(0)
@@ -77,7 +77,7 @@ func TestProgramThatTurnsIntoADaemonGetsAdvice(t *testing.T) {
 	for script, isDaemon := range map[string]bool{"setsid bash -c work &": true, "true": false} {
 		t.Run(script, func(t *testing.T) {
 			p := newPod(t)
-			p.expectExit(p.script(script), 0)
+			p.expectExit(p.scriptCommand(script), 0)
 			if strings.Contains(p.log(), "keep it in the foreground") != isDaemon {
 				t.Errorf("want advice only for a daemon:\n%s", p.log())
 			}

@@ -15,8 +15,8 @@ import (
 	"time"
 )
 
-// A state lies in /dev/shm, which all containers of a pod share, and which outlasts their restarts.
-type state struct {
+// A supervisorState lies in /dev/shm, which all containers of a pod share, and which outlasts their restarts.
+type supervisorState struct {
 	Token      int64         // of the last start
 	StartedAt  time.Duration // a reading of clock.Now; 0 in a standby
 	IsStarting bool          // the program has not run for the startup period yet, or is late
@@ -25,19 +25,19 @@ type state struct {
 	WasKilled  bool          // the last run has ended with SIGKILL
 	IsJob      bool          // the supervisor has --keep-for, so removeOldJobStates may delete the file
 
-	lock *os.File // stays open until the process ends
-	file *os.File
+	lockFile *os.File // stays open until the process ends
+	file     *os.File
 }
 
 const (
-	statePrefix = "/dev/shm/.holdfast_run-"
-	jobStateTTL = 25 * time.Hour // A daily job with a fixed key keeps its file.
+	statePathPrefix = "/dev/shm/.holdfast_run-"
+	jobStateTTL     = 25 * time.Hour // A daily job with a fixed key keeps its file.
 )
 
 // statePath includes the host name and the sidecar, because pods with hostIPC and ./holdfast local share /dev/shm.
 func statePath(url, lock, key string) string {
 	host, _ := os.Hostname()
-	return fmt.Sprintf("%s%.12x", statePrefix, sha256.Sum256(fmt.Appendf(nil, "%q", []string{host, url, lock, key})))
+	return fmt.Sprintf("%s%.12x", statePathPrefix, sha256.Sum256(fmt.Appendf(nil, "%q", []string{host, url, lock, key})))
 }
 
 func (o options) statePath() string {
@@ -45,19 +45,19 @@ func (o options) statePath() string {
 }
 
 // sharedSuffix names a second file, for the users that may not write the first. Only its owner could replace the first.
-const sharedSuffix = ".shared"
+const sharedFileSuffix = ".shared"
 
 // readState returns what the last supervisor of any user has saved.
-func readState(o options) (*state, error) {
+func readState(o options) (*supervisorState, error) {
 	s, savedAt, err := readStateFile(o.statePath())
-	if shared, sharedAt, sharedErr := readStateFile(o.statePath() + sharedSuffix); sharedErr == nil && !sharedAt.Before(savedAt) {
+	if shared, sharedAt, sharedErr := readStateFile(o.statePath() + sharedFileSuffix); sharedErr == nil && !sharedAt.Before(savedAt) {
 		return shared, nil
 	}
 	return s, err
 }
 
-func readStateFile(path string) (s *state, savedAt time.Time, err error) {
-	s = &state{}
+func readStateFile(path string) (s *supervisorState, savedAt time.Time, err error) {
+	s = &supervisorState{}
 	file, err := openExisting(path, os.O_RDONLY)
 	if err != nil {
 		return s, savedAt, err
@@ -72,9 +72,9 @@ func readStateFile(path string) (s *state, savedAt time.Time, err error) {
 
 var errSecondSupervisor = errors.New("another holdfast-run of this pod")
 
-// claimState admits one supervisor for each lock and pod. A second would resign while the first one's program works.
+// lockAndLoadState admits one supervisor for each lock and pod. A second would resign while the first one's program works.
 // All users and all versions lock the same file, which needs only the right to read it.
-func claimState(o options) (*state, error) {
+func lockAndLoadState(o options) (*supervisorState, error) {
 	path := o.statePath()
 	lock, err := openOrCreate(path, 0o644)
 	isReadOnly := errors.Is(err, fs.ErrPermission)
@@ -82,7 +82,7 @@ func claimState(o options) (*state, error) {
 		lock, err = openExisting(path, os.O_RDONLY)
 	}
 	if err != nil {
-		return nil, explain(path, err)
+		return nil, explainStateFileError(path, err)
 	}
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); errors.Is(err, syscall.EWOULDBLOCK) {
 		return nil, fmt.Errorf("%w uses %s; wait until it has ended, or give each program its own lock or key", errSecondSupervisor, o.lock)
@@ -91,18 +91,18 @@ func claimState(o options) (*state, error) {
 	}
 	s, _ := readState(o)  // A new file is empty.
 	if s.StartedAt != 0 { // The last supervisor was killed with its program.
-		*s = state{Token: s.Token, HasFailed: s.IsStarting, WasKilled: true}
+		*s = supervisorState{Token: s.Token, HasFailed: s.IsStarting, WasKilled: true}
 	}
 	s.IsJob = o.keepFor != nil
-	if s.lock, s.file = lock, lock; isReadOnly {
-		path += sharedSuffix
+	if s.lockFile, s.file = lock, lock; isReadOnly {
+		path += sharedFileSuffix
 		s.file, err = openOrCreate(path, 0o666)
 	}
 	if err == nil {
 		err = s.save()
 	}
 	if err != nil {
-		return nil, explain(path, err)
+		return nil, explainStateFileError(path, err)
 	}
 	return s, nil
 }
@@ -110,13 +110,13 @@ func claimState(o options) (*state, error) {
 // removeOldJobStates deletes the state files of earlier runs with --keep-for. A scheduled job has a new key for each
 // run, so its files would fill /dev/shm. A file stays if its program still runs, or if a probe reads it.
 func removeOldJobStates() {
-	paths, _ := filepath.Glob(statePrefix + "*")
+	paths, _ := filepath.Glob(statePathPrefix + "*")
 	for _, path := range paths {
 		if info, err := os.Lstat(path); err != nil || time.Since(info.ModTime()) < jobStateTTL {
 			continue
 		}
 		s, _, err := readStateFile(path)
-		if _, notProbed := os.Lstat(strings.TrimSuffix(path, sharedSuffix) + probedSuffix); err == nil && s.IsJob && s.StartedAt == 0 && notProbed != nil {
+		if _, markerErr := os.Lstat(strings.TrimSuffix(path, sharedFileSuffix) + probeMarkerSuffix); err == nil && s.IsJob && s.StartedAt == 0 && markerErr != nil {
 			_ = os.Remove(path) // The file of another user stays.
 		}
 	}
@@ -139,8 +139,8 @@ func openOrCreate(path string, mode fs.FileMode) (*os.File, error) {
 	return file, err
 }
 
-// explain adds the cause and the remedy to the error of a state's file.
-func explain(path string, err error) error {
+// explainStateFileError adds the cause and the remedy to the error of a state's file.
+func explainStateFileError(path string, err error) error {
 	if info, statErr := os.Lstat(path); statErr == nil && errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("%w; the file belongs to user %d and has the mode %#o, and this is user %d; run each holdfast-run of the pod as one user, or upgrade the one that created the file",
 			err, info.Sys().(*syscall.Stat_t).Uid, info.Mode().Perm(), os.Geteuid())
@@ -149,7 +149,7 @@ func explain(path string, err error) error {
 }
 
 // save writes in place, so that it works after the program has filled /dev/shm.
-func (s *state) save() error {
+func (s *supervisorState) save() error {
 	text, _ := json.Marshal(s)
 	_, err := s.file.WriteAt(fmt.Appendf(nil, "%-200s", text), 0)
 	return err

@@ -22,8 +22,8 @@ func newPodWithUsers(t *testing.T) *pod {
 	return p
 }
 
-// as runs holdfast-run with the strictest umask. Only root may enter the test's folders, so the binary is a descriptor.
-func (p *pod) as(user uint32, arguments string) *exec.Cmd {
+// commandAsUser runs holdfast-run with the strictest umask. Only root may enter the test's folders, so the binary is a descriptor.
+func (p *pod) commandAsUser(user uint32, arguments string) *exec.Cmd {
 	command := p.command(strings.Fields(arguments)...)
 	binary, err := os.Open(command.Path)
 	if err != nil {
@@ -36,8 +36,8 @@ func (p *pod) as(user uint32, arguments string) *exec.Cmd {
 	return command
 }
 
-// openAsReleased opens the state as released versions do, whose umask decides the mode.
-func (p *pod) openAsReleased(mode os.FileMode) *os.File {
+// openStateAsOldRelease opens the state as released versions do, whose umask decides the mode.
+func (p *pod) openStateAsOldRelease(mode os.FileMode) *os.File {
 	file, err := os.OpenFile(statePath(p.url, "beat", ""), os.O_RDWR|os.O_CREATE, mode)
 	if err != nil || file.Chmod(mode) != nil {
 		p.Fatal(err)
@@ -52,9 +52,9 @@ func TestUsersRunOneAfterAnotherAndProbesSeeTheLastRun(t *testing.T) {
 			p := newPodWithUsers(t)
 			for i, user := range users {
 				p.token.Add(1)
-				p.expectExit(p.as(user, "--once beat -- "+[]string{"true", "false"}[i%2]), i%2)
+				p.expectExit(p.commandAsUser(user, "--once beat -- "+[]string{"true", "false"}[i%2]), i%2)
 				for _, prober := range []uint32{root, alice, bob} {
-					p.expectExit(p.as(prober, "--ready beat"), i%2)
+					p.expectExit(p.commandAsUser(prober, "--ready beat"), i%2)
 				}
 			}
 			p.expectStarts(len(users))
@@ -66,10 +66,10 @@ func TestRunningSupervisorExcludesEachUser(t *testing.T) {
 	for name, user := range map[string]uint32{"owner of the file": root, "another user": alice} {
 		t.Run(name, func(t *testing.T) {
 			p := newPodWithUsers(t)
-			released := p.openAsReleased(0o644)
-			p.start(p.as(user, "beat -- sleep 60"), "has started")
+			released := p.openStateAsOldRelease(0o644)
+			p.start(p.commandAsUser(user, "beat -- sleep 60"), "has started")
 			for _, second := range []uint32{root, alice, bob} {
-				p.expectExit(p.as(second, "--once beat -- true"), exitOwnFailure)
+				p.expectExit(p.commandAsUser(second, "--once beat -- true"), exitOwnFailure)
 			}
 			if refusals := strings.Count(p.log(), "another holdfast-run"); refusals != 3 {
 				t.Errorf("want 3 refusals:\n%s", p.log())
@@ -83,14 +83,14 @@ func TestRunningSupervisorExcludesEachUser(t *testing.T) {
 
 func TestAnotherUserFollowsAReleasedSupervisorButNotUnderItsToken(t *testing.T) {
 	p := newPodWithUsers(t)
-	released := p.openAsReleased(0o644)
+	released := p.openStateAsOldRelease(0o644)
 	_, _ = released.WriteString(`{"Token":7,"StartedAt":0,"IsStarting":true,"HasFailed":false,"WasKilled":false}`)
 	_ = syscall.Flock(int(released.Fd()), syscall.LOCK_EX)
-	p.expectExit(p.as(alice, "--once beat -- true"), exitOwnFailure)
+	p.expectExit(p.commandAsUser(alice, "--once beat -- true"), exitOwnFailure)
 	p.awaitLog("another holdfast-run")
 
 	_ = syscall.Flock(int(released.Fd()), syscall.LOCK_UN)
-	run := p.start(p.as(alice, "--once beat -- true"), "waiting")
+	run := p.start(p.commandAsUser(alice, "--once beat -- true"), "waiting")
 	p.expectRelease(inOrder)
 	p.expectStarts(0)
 	p.token.Store(8)
@@ -99,9 +99,9 @@ func TestAnotherUserFollowsAReleasedSupervisorButNotUnderItsToken(t *testing.T) 
 
 func TestUnreadableStateIsBlamedOnItsOwner(t *testing.T) {
 	p := newPodWithUsers(t)
-	p.openAsReleased(0o600)
-	p.expectExit(p.as(alice, "--once beat -- true"), exitOwnFailure)
-	p.expectExit(p.as(alice, "--ready beat"), 1)
+	p.openStateAsOldRelease(0o600)
+	p.expectExit(p.commandAsUser(alice, "--once beat -- true"), exitOwnFailure)
+	p.expectExit(p.commandAsUser(alice, "--ready beat"), 1)
 	if strings.Count(p.log(), "belongs to user 0 and has the mode 0600, and this is user 1001") != 2 {
 		t.Errorf("want the cause twice:\n%s", p.log())
 	}
@@ -130,7 +130,7 @@ func TestJobRemovesOnlyOldStatesThatNothingUses(t *testing.T) {
 				p.expectExit(p.command(strings.Fields(command)...), 0)
 			}
 			if c.isRunning {
-				p.start(p.script("work", "--key", "k", "--keep-for", "1h"), "working")
+				p.start(p.scriptCommand("work", "--key", "k", "--keep-for", "1h"), "working")
 			}
 			path, savedAt := statePath(p.url, "beat", "k"), time.Now().Add(-c.age)
 			if err := os.Chtimes(path, savedAt, savedAt); err != nil {

@@ -37,13 +37,13 @@ func TestProgramIsGoneBeforeTheLeaseEnds(t *testing.T) {
 		for key, release := range map[string]string{"": killed, "k": "killed"} {
 			t.Run(name+key, func(t *testing.T) {
 				p := newPod(t)
-				run := p.start(p.script("trap 'echo terminated' TERM; work", "--once", "--key", key), "working 7/1")
-				p.breakSidecar(func(w http.ResponseWriter, r *http.Request) {
+				run := p.start(p.scriptCommand("trap 'echo terminated' TERM; work", "--once", "--key", key), "working 7/1")
+				p.injectSidecarFault(func(w http.ResponseWriter, r *http.Request) {
 					fault(w, r)
 					panic(http.ErrAbortHandler)
 				})
-				p.await("the end", func() bool { return !p.isWorking() })
-				if late := time.Now().UnixMilli() - p.promisedUntil.Load(); late >= 0 {
+				p.await("the end", func() bool { return !p.isProgramAlive() })
+				if late := time.Now().UnixMilli() - p.validUntilMs.Load(); late >= 0 {
 					t.Errorf("the program outlived its lease by %d ms", late)
 				}
 				p.awaitLog("terminated")
@@ -59,8 +59,8 @@ func TestSlowResponsesCountFromTheirRequests(t *testing.T) {
 		t.Run(delay.String(), func(t *testing.T) {
 			p := newPod(t)
 			p.validForMs.Store(5000)
-			run := p.start(p.script("sleep 7", "--once"), "has started")
-			p.breakSidecar(func(http.ResponseWriter, *http.Request) { time.Sleep(delay) })
+			run := p.start(p.scriptCommand("sleep 7", "--once"), "has started")
+			p.injectSidecarFault(func(http.ResponseWriter, *http.Request) { time.Sleep(delay) })
 			p.expectExit(run, code)
 		})
 	}
@@ -69,7 +69,7 @@ func TestSlowResponsesCountFromTheirRequests(t *testing.T) {
 func TestChangedTokenKillsAtOnceAndStartsAgain(t *testing.T) {
 	p := newPod(t)
 	p.validForMs.Store(60_000)
-	p.start(p.script(stubborn), "working 7")
+	p.start(p.scriptCommand(stubborn), "working 7")
 	p.token.Store(8)
 	p.expectRelease(killed)
 	p.awaitLog("working 8")
@@ -78,7 +78,7 @@ func TestChangedTokenKillsAtOnceAndStartsAgain(t *testing.T) {
 // The sidecar goes on showing the token, as if the resignation were delayed.
 func TestResignedTokenStartsNothingEvenAfterARestart(t *testing.T) {
 	p := newPod(t)
-	run := p.start(p.script("work"), "working 7")
+	run := p.start(p.scriptCommand("work"), "working 7")
 	p.isHandingOver.Store(true)
 	p.expectRelease(inOrder)
 	p.isHandingOver.Store(false)
@@ -87,7 +87,7 @@ func TestResignedTokenStartsNothingEvenAfterARestart(t *testing.T) {
 		p.await("polls", func() bool { return p.requests.Load() > seen+3 })
 		_ = run.Process.Signal(syscall.SIGTERM)
 		p.expectExit(run, 143)
-		run = p.start(p.script("work"), "")
+		run = p.start(p.scriptCommand("work"), "")
 	}
 	p.expectStarts(1)
 	p.token.Store(8)
@@ -99,7 +99,7 @@ func TestDaemonsEndBeforeTheRelease(t *testing.T) {
 	for daemon, release := range map[string]string{"work": inOrder, stubborn: killed} {
 		t.Run(daemon, func(t *testing.T) {
 			p := newPod(t)
-			run := p.start(p.script(`trap 'exit 0' TERM; (setsid bash -c "`+daemon+`" &); work >/dev/null`, "--once"), "working")
+			run := p.start(p.scriptCommand(`trap 'exit 0' TERM; (setsid bash -c "`+daemon+`" &); work >/dev/null`, "--once"), "working")
 			p.isHandingOver.Store(true)
 			p.expectExit(run, exitInterrupted)
 			p.expectRelease(release)
@@ -109,7 +109,7 @@ func TestDaemonsEndBeforeTheRelease(t *testing.T) {
 
 func TestDaemonOfAFinishedProgramGetsOnlyTheGracePeriod(t *testing.T) {
 	p := newPod(t)
-	p.expectExit(p.script("trap '' TERM; setsid bash -c work &", "--once"), 0)
+	p.expectExit(p.scriptCommand("trap '' TERM; setsid bash -c work &", "--once"), 0)
 	p.expectRelease(killed)
 }
 
@@ -118,7 +118,7 @@ func TestConstantForkingWithAFullLogPipe(t *testing.T) {
 	unread, pipe, _ := os.Pipe()
 	defer unread.Close()
 	defer pipe.Close()
-	run := p.script("trap '' TERM; yes >&2 & echo working; while [ -e alive ]; do (setsid sleep 2 &); sleep 0.005; done", "--once")
+	run := p.scriptCommand("trap '' TERM; yes >&2 & echo working; while [ -e alive ]; do (setsid sleep 2 &); sleep 0.005; done", "--once")
 	run.Stderr = pipe
 	p.start(run, "working")
 	p.isHandingOver.Store(true)
@@ -129,7 +129,7 @@ func TestConstantForkingWithAFullLogPipe(t *testing.T) {
 // https://github.com/hashicorp/consul/issues/2489
 func TestSignalsReachTheProgramAndLeaveNoOrphan(t *testing.T) {
 	p := newPod(t)
-	run := p.start(p.script(`for s in 1 2 3 10 12 28; do trap "echo got $s." $s; done; trap 'sleep 5; exit 3' TERM; work`), "working")
+	run := p.start(p.scriptCommand(`for s in 1 2 3 10 12 28; do trap "echo got $s." $s; done; trap 'sleep 5; exit 3' TERM; work`), "working")
 	_ = run.Process.Signal(syscall.SIGTSTP)
 	for _, signal := range []syscall.Signal{syscall.SIGHUP, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGWINCH, syscall.SIGINT, syscall.SIGQUIT} {
 		_ = run.Process.Signal(signal)
@@ -142,13 +142,13 @@ func TestSignalsReachTheProgramAndLeaveNoOrphan(t *testing.T) {
 
 // https://github.com/hashicorp/consul/issues/1155 and https://github.com/hashicorp/consul/issues/4439
 func TestStandbyEndsOnASignalAndStartsNothing(t *testing.T) {
-	for _, signal := range endingSignals {
+	for _, signal := range terminationSignals {
 		for _, key := range []string{"", "k"} {
 			t.Run(signal.String()+key, func(t *testing.T) {
 				p := newPod(t)
 				granted := make(chan struct{})
-				p.breakSidecar(func(http.ResponseWriter, *http.Request) { <-granted })
-				run := p.start(p.script("work", "--key", key), "waiting")
+				p.injectSidecarFault(func(http.ResponseWriter, *http.Request) { <-granted })
+				run := p.start(p.scriptCommand("work", "--key", key), "waiting")
 				p.await("a request", func() bool { return p.requests.Load() > 0 })
 				_ = run.Process.Signal(syscall.SIGHUP)
 				_ = run.Process.Signal(signal)
@@ -176,7 +176,7 @@ func TestProgramThatDoesNotPassAppHealthIsNotReady(t *testing.T) {
 			p.validForMs.Store(9000)
 			p.isUnhealthy.Store(true)
 			isReady := func() bool { return p.command("--ready", "beat").Run() == nil }
-			p.start(p.script("work"), "working")
+			p.start(p.scriptCommand("work"), "working")
 			p.await("an unready pod", func() bool { return !isReady() })
 			if passes {
 				p.isUnhealthy.Store(false)
@@ -193,7 +193,7 @@ func TestProgramThatDoesNotPassAppHealthIsNotReady(t *testing.T) {
 func TestExitCodes(t *testing.T) {
 	p := newPod(t)
 	p.validForMs.Store(9000)
-	_ = os.WriteFile(filepath.Join(p.folder, "text"), []byte("no program"), 0o755)
+	_ = os.WriteFile(filepath.Join(p.dir, "text"), []byte("no program"), 0o755)
 	for arguments, code := range map[string]int{
 		"beat -- true": 0, "beat -- false": 1, "beat -- perl -e kill(9,$$)": 137, "beat -- ./text": 126, "beat -- ./log": 126,
 		"beat -- missing": 127, "": 125, "beat true": 125, "beat --once -- true": 125, "--grace 7s beat -- true": 125,
@@ -210,7 +210,7 @@ func TestExitCodes(t *testing.T) {
 
 func TestKeepForRefusesALockWithSeveralHolders(t *testing.T) {
 	p := newPod(t)
-	p.expectExit(p.script("true", "--key", "k", "--keep-for", "1h"), exitOwnFailure)
+	p.expectExit(p.scriptCommand("true", "--key", "k", "--keep-for", "1h"), exitOwnFailure)
 	p.expectStarts(0)
 	p.expectRelease("true")
 	if log := p.log(); !strings.Contains(log, "--keep-for needs a lock with holders: 1") || strings.Contains(log, "mode Leader") {
@@ -221,22 +221,22 @@ func TestKeepForRefusesALockWithSeveralHolders(t *testing.T) {
 func TestNoWaitNeverWaitsForTheKeyAgain(t *testing.T) {
 	t.Run("interrupted", func(t *testing.T) {
 		p := newPod(t)
-		run := p.start(p.script("work", "--key", "k", "--no-wait"), "working")
+		run := p.start(p.scriptCommand("work", "--key", "k", "--no-wait"), "working")
 		p.isHandingOver.Store(true)
 		p.expectExit(run, exitInterrupted)
 	})
 	t.Run("unavailable", func(t *testing.T) {
 		p := newPod(t)
-		p.breakSidecar(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
-		p.expectExit(p.script("work", "--key", "k", "--no-wait"), exitOwnFailure)
+		p.injectSidecarFault(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+		p.expectExit(p.scriptCommand("work", "--key", "k", "--no-wait"), exitOwnFailure)
 		p.awaitLog("the sidecar is unavailable")
 	})
 }
 
 func TestSecondSupervisorIsRefused(t *testing.T) {
 	p := newPod(t)
-	p.start(p.script("work"), "working")
-	p.expectExit(p.script("work"), exitOwnFailure)
+	p.start(p.scriptCommand("work"), "working")
+	p.expectExit(p.scriptCommand("work"), exitOwnFailure)
 	p.awaitLog("its own lock or key")
 }
 
@@ -249,13 +249,13 @@ func TestProbes(t *testing.T) {
 		p.expectExit(p.command("--live-after", "1h", "beat", "--", "false"), 0)
 	}
 	p.token.Store(0)
-	run := p.start(p.script("exit 3"), "waiting")
+	run := p.start(p.scriptCommand("exit 3"), "waiting")
 	probe(0, 0)
 	p.token.Store(7)
 	p.expectExit(run, 3)
 	p.expectRelease(`true{"fencingToken":7,"standDown":"10s"}`)
 	p.token.Store(8)
-	p.start(p.script("work"), "working 8")
+	p.start(p.scriptCommand("work"), "working 8")
 	probe(1, 4)
 	time.Sleep(startupPeriod)
 	p.await("readiness", func() bool { return p.command("--ready", "beat").Run() == nil })
@@ -263,11 +263,11 @@ func TestProbes(t *testing.T) {
 
 func TestKilledSupervisorTakesItsProgramAndItsTokenAlong(t *testing.T) {
 	p := newPod(t)
-	run := p.start(p.script(stubborn), "working")
+	run := p.start(p.scriptCommand(stubborn), "working")
 	_ = run.Process.Kill()
 	p.expectExit(run, -1)
-	p.await("the end", func() bool { return !p.isWorking() })
-	p.start(p.script("work"), "")
+	p.await("the end", func() bool { return !p.isProgramAlive() })
+	p.start(p.scriptCommand("work"), "")
 	p.expectRelease(`killed{"fencingToken":7,"standDown":"10s"}`)
 	p.expectExit(p.command("--ready", "beat"), 1)
 }
@@ -277,13 +277,13 @@ func TestChildThatCannotBeSignalledEndsTheContainer(t *testing.T) {
 		t.Skip("needs root, to create a PID namespace and to change the user")
 	}
 	p := newPod(t)
-	run := p.script("setpriv --reuid=65534 sh -c 'echo working; exec sleep 60' & wait")
+	run := p.scriptCommand("setpriv --reuid=65534 sh -c 'echo working; exec sleep 60' & wait")
 	run.Args = append(strings.Fields("unshare --pid --kill-child --mount-proc setpriv --bounding-set=-kill --inh-caps=-kill"), run.Args...)
 	run.Path, run.Err = exec.LookPath("unshare")
 	p.start(run, "working")
 	p.token.Store(8)
 	p.expectExit(run, exitOwnFailure)
-	if p.isWorking() || len(p.releases) > 0 {
+	if p.isProgramAlive() || len(p.releases) > 0 {
 		t.Errorf("the child lives, or the lock was released:\n%s", p.log())
 	}
 }

@@ -21,8 +21,8 @@ import (
 )
 
 var (
-	errThrown = errors.New("the work has failed")
-	errDone   = errors.New("another call has done the work")
+	errWorkFailed  = errors.New("the work has failed")
+	errAlreadyDone = errors.New("another call has done the work")
 )
 
 type call struct {
@@ -41,13 +41,13 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	var calls sync.WaitGroup
-	go serve(ctx, &calls)
+	go serveCommands(ctx, &calls)
 	<-ctx.Done()
 	calls.Wait()
 }
 
-// serve starts the calls of the standard input, and ends the process when that ends.
-func serve(root context.Context, calls *sync.WaitGroup) {
+// serveCommands starts the calls of the standard input, and ends the process when that ends.
+func serveCommands(root context.Context, calls *sync.WaitGroup) {
 	cancels := map[string]context.CancelFunc{}
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {
@@ -71,7 +71,7 @@ func serve(root context.Context, calls *sync.WaitGroup) {
 			if errors.Is(err, holdfast.ErrRefused) {
 				c.log("refusal", url.QueryEscape(err.Error()))
 			}
-			c.log("result", outcome(err))
+			c.log("result", outcomeName(err))
 		}()
 	}
 	os.Exit(0)
@@ -83,7 +83,7 @@ func (c call) log(words ...any) {
 
 func (c call) run(ctx context.Context) error {
 	client := holdfast.New()
-	work := func(ctx context.Context, lease holdfast.Lease) error { return c.work(ctx, lease) }
+	work := func(ctx context.Context, lease holdfast.Lease) error { return c.simulateWork(ctx, lease) }
 	switch c.kind {
 	case "key":
 		return client.WithKey(ctx, c.lock, c.keys[0], work, holdfast.Wait(c.wait))
@@ -94,7 +94,7 @@ func (c call) run(ctx context.Context) error {
 	case "once":
 		hasRun, err := client.Once(ctx, c.lock, c.keys[0], c.wait, work)
 		if !hasRun && err == nil {
-			return errDone
+			return errAlreadyDone
 		}
 		return err
 	case "keys":
@@ -105,7 +105,7 @@ func (c call) run(ctx context.Context) error {
 					leases = append(leases, byKey[key])
 				}
 			}
-			return c.work(ctx, leases...)
+			return c.simulateWork(ctx, leases...)
 		}, holdfast.Wait(c.wait))
 	case "leader":
 		return client.Lead(ctx, c.lock, work)
@@ -119,11 +119,11 @@ func (c call) run(ctx context.Context) error {
 				c.log("owns", url.QueryEscape(key), shard.Number())
 			}
 		}
-		return c.work(ctx, shard.Lease)
+		return c.simulateWork(ctx, shard.Lease)
 	})
 }
 
-func (c call) work(ctx context.Context, leases ...holdfast.Lease) error {
+func (c call) simulateWork(ctx context.Context, leases ...holdfast.Lease) error {
 	for _, lease := range leases {
 		c.log("start", url.QueryEscape(lease.Fence()), lease.FencingToken())
 		defer c.log("stop", url.QueryEscape(lease.Fence()), lease.FencingToken())
@@ -132,14 +132,14 @@ func (c call) work(ctx context.Context, leases ...holdfast.Lease) error {
 	case "return":
 		return nil
 	case "throw":
-		return errThrown
+		return errWorkFailed
 	case "stray":
 		go func() {
 			for ; ; time.Sleep(100 * time.Millisecond) {
 				_, _ = ctx.Err(), leases[0].ValidFor()
 			}
 		}()
-		return errThrown
+		return errWorkFailed
 	case "busy":
 		time.Sleep(300 * time.Millisecond)
 		return nil
@@ -158,11 +158,11 @@ func (c call) work(ctx context.Context, leases ...holdfast.Lease) error {
 	return context.Cause(ctx)
 }
 
-func outcome(err error) string {
+func outcomeName(err error) string {
 	for name, kind := range map[string]error{
 		"ok": nil, "held": holdfast.ErrHeld, "lost": holdfast.ErrLost, "unavailable": holdfast.ErrUnavailable,
-		"nested": holdfast.ErrNested, "refused": holdfast.ErrRefused, "cancelled": context.Canceled, "thrown": errThrown,
-		"done": errDone,
+		"nested": holdfast.ErrNested, "refused": holdfast.ErrRefused, "cancelled": context.Canceled, "thrown": errWorkFailed,
+		"done": errAlreadyDone,
 	} {
 		if errors.Is(err, kind) {
 			return name

@@ -6,17 +6,17 @@ import (
 	"fmt"
 )
 
-const longest = 256
+const maxEscapedKeyBytes = 256
 
 // Of returns the key itself, or its hash if it is too long for released sidecars.
 func Of(key string) string {
-	stored := len(key)
+	escapedLength := len(key)
 	for _, b := range []byte(key) {
 		if b <= ' ' || b >= 0x7f || b == '%' || b == '#' {
-			stored += 2
+			escapedLength += 2
 		}
 	}
-	if stored > longest {
+	if escapedLength > maxEscapedKeyBytes {
 		return fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(key)))
 	}
 	return key

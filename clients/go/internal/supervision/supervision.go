@@ -30,23 +30,23 @@ type Report struct {
 	IsUnhealthy  atomic.Bool // The term ends because of appHealth.
 }
 
-// Value returns the value of [Header].
-func (r *Report) Value() string {
+// HeaderValue returns the value of [Header].
+func (r *Report) HeaderValue() string {
 	if r.WasKilled.Load() {
 		return "killed"
 	}
 	return "true"
 }
 
-type key struct{}
+type contextKey struct{}
 
-// With marks the calls that get this context as those of a supervisor.
-func With(ctx context.Context, report *Report) context.Context {
-	return context.WithValue(ctx, key{}, report)
+// NewContext marks the calls that get this context as those of a supervisor.
+func NewContext(ctx context.Context, report *Report) context.Context {
+	return context.WithValue(ctx, contextKey{}, report)
 }
 
-// Of returns nil for the call of an ordinary application.
-func Of(ctx context.Context) *Report {
-	report, _ := ctx.Value(key{}).(*Report)
+// FromContext returns nil for the call of an ordinary application.
+func FromContext(ctx context.Context) *Report {
+	report, _ := ctx.Value(contextKey{}).(*Report)
 	return report
 }
