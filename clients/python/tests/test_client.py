@@ -14,11 +14,11 @@ import pytest
 
 import holdfast
 from holdfast._formats import fence_name, key_name
-from holdfast._runtime import Threads, run_blocking
-from holdfast._sidecar import Request, Response, Sidecar, parse
+from holdfast._runtime import ThreadRuntime, run_blocking
+from holdfast._sidecar import Request, Response, Sidecar, parse_response
 
 
-class Granting(http.server.BaseHTTPRequestHandler):
+class GrantingHandler(http.server.BaseHTTPRequestHandler):
     """Grants each key for a second. The id of the lease is the port of the connection, and so is the token."""
 
     protocol_version = "HTTP/1.1"
@@ -34,7 +34,7 @@ class Granting(http.server.BaseHTTPRequestHandler):
 
 @pytest.fixture
 def url():
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Granting) as server:
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), GrantingHandler) as server:
         threading.Thread(target=server.serve_forever, args=[0.01]).start()
         yield f"http://127.0.0.1:{server.server_port}"
         server.shutdown()
@@ -59,8 +59,8 @@ def test_only_a_whole_response_is_parsed():
         body = json.dumps(fields, ensure_ascii=False).encode()
         headers = seeded.sample([b"x-content-length: 1\r\n", b"Content-Length: %d\r\n" % len(body), b"a: b\r\n"], 3)
         whole = b"HTTP/1.1 409 Conflict\r\n" + b"".join(headers) + b"\r\n" + body
-        assert parse(whole) == (409, fields)
-        assert not any(parse(whole[:end]) for end in range(len(whole)))
+        assert parse_response(whole) == (409, fields)
+        assert not any(parse_response(whole[:end]) for end in range(len(whole)))
 
 
 def test_wrong_calls_say_what_to_do(url):
@@ -113,7 +113,7 @@ def test_outer_timeout_stays_a_timeout_on_each_event_loop(url):
 
 def test_only_a_missing_sidecar_is_blamed_on_the_label():
     with socket.create_server(("127.0.0.1", 0)) as silent:
-        sidecar = Sidecar(f"http://127.0.0.1:{silent.getsockname()[1]}", Threads())
+        sidecar = Sidecar(f"http://127.0.0.1:{silent.getsockname()[1]}", ThreadRuntime())
         assert "it may lack CPU" in run_blocking(sidecar.send(Request("GET", "/"), 0.05)).body["detail"]
 
     assert "the label holdfast.dev/inject" in run_blocking(sidecar.send(Request("GET", "/"))).body["detail"]

@@ -21,7 +21,7 @@ django.setup()
 
 @pytest.fixture
 def warnings(monkeypatch, caplog):
-    monkeypatch.setattr(_django, "_warned", threading.Lock())
+    monkeypatch.setattr(_django, "_warn_once_lock", threading.Lock())
     return lambda: [message for message in caplog.messages if "non_atomic_requests" in message]
 
 

@@ -13,7 +13,7 @@ import time
 import pytest
 
 import holdfast
-from holdfast._runtime import THREADS
+from holdfast._runtime import THREAD_RUNTIME
 
 
 def is_free(locks, key):
@@ -260,7 +260,7 @@ def test_callback_runs_although_no_thread_can_start(locks, monkeypatch):
 
     with locks.pod().key("orders", "a") as lease:
         lease.on_end(lambda: seen.append("called"))
-        monkeypatch.setattr(THREADS, "start", refuse)
+        monkeypatch.setattr(THREAD_RUNTIME, "start", refuse)
 
     assert seen == ["called"]
 

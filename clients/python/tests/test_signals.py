@@ -11,7 +11,7 @@ import time
 import pytest
 
 import holdfast
-from holdfast._runtime import THREADS, Threads
+from holdfast._runtime import THREAD_RUNTIME, ThreadRuntime
 
 ERRORS = [TimeoutError(), TimeoutError(errno.ETIMEDOUT, "too slow"), ConnectionResetError(), ValueError()]
 
@@ -71,13 +71,13 @@ def test_error_in_the_start_of_the_renewals_releases_the_lock(locks, monkeypatch
     client, rival = locks.pod(), locks.pod()
 
     def start(job):
-        if not client._sidecar.on_close or "_follow" in repr(job):
-            return Threads.start(THREADS, job)
+        if not client._sidecar.close_callbacks or "_reconnect_loop" in repr(job):
+            return ThreadRuntime.start(THREAD_RUNTIME, job)
         raise TimeoutError
 
     with monkeypatch.context() as patch, pytest.raises(TimeoutError):
-        patch.setattr(THREADS, "start", start)
-        patch.setattr(THREADS, "_has_timer", threading.Lock())
+        patch.setattr(THREAD_RUNTIME, "start", start)
+        patch.setattr(THREAD_RUNTIME, "_timer_lock", threading.Lock())
         CALLS[call](client, pytest.fail)
 
     limit = threading.Timer(5, rival.close)  # That is less than the validity.

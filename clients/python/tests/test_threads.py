@@ -19,13 +19,15 @@ import asgiref.sync
 import pytest
 
 import holdfast
-from holdfast._runtime import TASKS
+from holdfast._runtime import ASYNCIO_RUNTIME
 
 KINDS = ["key", "keys", "once", "leader", "shards"]
-THREADS_OF_A_SEARCH = "_current_frames" if getattr(sys, "_is_gil_enabled", lambda: True)() else "_current_exceptions"
+THREAD_LISTING_FUNCTION = (
+    "_current_frames" if getattr(sys, "_is_gil_enabled", lambda: True)() else "_current_exceptions"
+)
 
 
-async def hold(locks, kind, work):
+async def run_under_lock(locks, kind, work):
     """Runs the work under the lock that has the name of its kind."""
     client = locks.async_pod()
     if kind == "key":
@@ -48,14 +50,14 @@ async def take_over(locks, kind):
     async def work(_):
         works.set()
 
-    rival = asyncio.create_task(hold(locks, kind, work))
+    rival = asyncio.create_task(run_under_lock(locks, kind, work))
     async with asyncio.timeout(5):  # That is less than the usual validity.
         await works.wait()
     rival.cancel()
     await asyncio.wait([rival])
 
 
-async def until(condition):
+async def wait_until(condition):
     async with asyncio.timeout(5):
         while not condition():
             await asyncio.sleep(0.005)
@@ -68,7 +70,7 @@ def shards(locks):
 
 @pytest.fixture
 def short_leases(monkeypatch):
-    monkeypatch.setattr("holdfast._memory._LEASE", 1)
+    monkeypatch.setattr("holdfast._memory._LEASE_SECONDS", 1)
 
 
 @pytest.fixture
@@ -100,14 +102,14 @@ class Step:
         with contextlib.suppress(holdfast.HoldfastError):
             lease.sleep(5)
         time.sleep(0.2)
-        left, limit = lease._term.validity.left, time.monotonic() + 2  # valid_for would make this thread known.
+        left, limit = lease._term.validity.remaining, time.monotonic() + 2  # valid_for would make this thread known.
         while not self.was_renewed and time.monotonic() < limit:
             before = left()
             time.sleep(0.01)
             self.was_renewed = left() > before
 
     async def fail(self):
-        await until(lambda: self.has_begun)
+        await wait_until(lambda: self.has_begun)
         raise ArithmeticError
 
 
@@ -121,7 +123,7 @@ IN_THREAD = {
 
 async def timeout(step, call):
     async with asyncio.timeout(None) as limit:
-        asyncio.ensure_future(until(lambda: step.has_begun)).add_done_callback(lambda _: limit.reschedule(0))
+        asyncio.ensure_future(wait_until(lambda: step.has_begun)).add_done_callback(lambda _: limit.reschedule(0))
         await call
 
 
@@ -148,7 +150,7 @@ def test_failed_block_is_renewed_while_its_step_runs(locks, way, failure):
 
     async def main():
         with pytest.raises((TimeoutError, ArithmeticError, ExceptionGroup)):
-            await hold(locks, "key", lambda lease: failure(step, IN_THREAD[way](step, lease)))
+            await run_under_lock(locks, "key", lambda lease: failure(step, IN_THREAD[way](step, lease)))
         assert step.was_renewed
 
     asyncio.run(main())
@@ -171,16 +173,16 @@ def test_lease_is_renewed_while_the_program_exits(locks, kind, way, end):
 
     async def work(lease):
         await asyncio.sleep(0.05)  # By now the renewals of a key have begun.
-        asyncio.ensure_future(until(lambda: step.has_begun)).add_done_callback(lambda _: end())
+        asyncio.ensure_future(wait_until(lambda: step.has_begun)).add_done_callback(lambda _: end())
         await IN_THREAD[way](step, lease)
 
-    previous, earlier = signal.signal(signal.SIGINT, signal.default_int_handler), TASKS._running.copy()
+    previous, earlier = signal.signal(signal.SIGINT, signal.default_int_handler), ASYNCIO_RUNTIME._tasks.copy()
     with pytest.raises((SystemExit, KeyboardInterrupt)):
-        asyncio.run(hold(locks, kind, work))
+        asyncio.run(run_under_lock(locks, kind, work))
     signal.signal(signal.SIGINT, previous)
 
     assert step.was_renewed
-    assert TASKS._running <= earlier
+    assert ASYNCIO_RUNTIME._tasks <= earlier
     asyncio.run(take_over(locks, kind))
 
 
@@ -195,12 +197,12 @@ def test_work_is_told_of_a_loss_while_the_program_exits(locks):
         locks.revoke("leader")
         with contextlib.suppress(asyncio.CancelledError):
             await asyncio.sleep(5)
-        await until(lambda: told)
+        await wait_until(lambda: told)
         told.append("in time")
         raise asyncio.CancelledError
 
     with pytest.raises(SystemExit):
-        asyncio.run(hold(locks, "leader", work))
+        asyncio.run(run_under_lock(locks, "leader", work))
 
     assert told == [True, "in time"]
 
@@ -218,8 +220,8 @@ def test_task_that_outlives_the_work_gets_only_the_last_validity(locks, kind, sh
 
     async def main():
         stuck.use_pool()
-        first = asyncio.create_task(hold(locks, kind, work))
-        await until(lambda: "may belong to the work" in caplog.text)
+        first = asyncio.create_task(run_under_lock(locks, kind, work))
+        await wait_until(lambda: "may belong to the work" in caplog.text)
         valid_until = time.monotonic() + leases[0].valid_for()
         if kind == "shards":
             first.cancel()  # In memory, a shard returns to the same worker.
@@ -228,7 +230,7 @@ def test_task_that_outlives_the_work_gets_only_the_last_validity(locks, kind, sh
 
         assert time.monotonic() >= valid_until
         if kind != "shards":
-            await until(first.done)
+            await wait_until(first.done)
             assert isinstance(first.exception(), ArithmeticError)
 
     asyncio.run(main())
@@ -243,14 +245,14 @@ def test_anyio_job_of_an_unknown_shape_keeps_the_lock(locks, monkeypatch, caplog
 
     async def main():
         first = asyncio.create_task(
-            hold(locks, "key", lambda _: anyio.to_thread.run_sync(step, abandon_on_cancel=True))
+            run_under_lock(locks, "key", lambda _: anyio.to_thread.run_sync(step, abandon_on_cancel=True))
         )
-        await until(begun.is_set)
+        await wait_until(begun.is_set)
         rename_all_variables(monkeypatch)
         monkeypatch.setattr("holdfast._heap._anyio_calls", lambda _: [])
-        monkeypatch.setattr("holdfast._heap._JOB_VARIABLES", frozenset({"renamed"}))
+        monkeypatch.setattr("holdfast._heap._ANYIO_JOB_VARIABLES", frozenset({"renamed"}))
         first.cancel()
-        await until(lambda: "may belong to the work" in caplog.text)
+        await wait_until(lambda: "may belong to the work" in caplog.text)
         assert not first.done()
         end.set()
         await take_over(locks, "key")
@@ -263,13 +265,13 @@ def rename_contexts(monkeypatch):
 
 
 def rename_futures(monkeypatch):
-    monkeypatch.setattr("holdfast._stacks.held_by", lambda _: [])
+    monkeypatch.setattr("holdfast._stacks.objects_captured_by", lambda _: [])
 
 
 def rename_all_variables(monkeypatch):
-    read = holdfast._stacks._read
-    monkeypatch.setattr("holdfast._stacks._read", lambda *args: {} if "f_locals" in args else read(*args))
-    monkeypatch.setattr("holdfast._heap._variables", lambda _: [])
+    read = holdfast._stacks._read_without_gc
+    monkeypatch.setattr("holdfast._stacks._read_without_gc", lambda *args: {} if "f_locals" in args else read(*args))
+    monkeypatch.setattr("holdfast._heap._work_item_values", lambda _: [])
 
 
 @pytest.mark.parametrize("change", [None, rename_contexts, rename_futures, rename_all_variables])
@@ -286,10 +288,10 @@ def test_thread_of_an_unknown_owner_keeps_the_lock(locks, change, monkeypatch, c
         await (asyncio.to_thread(step) if change else asyncio.get_running_loop().run_in_executor(None, step))
 
     async def main():
-        first = asyncio.create_task(hold(locks, "key", work))
-        await until(begun.is_set)
+        first = asyncio.create_task(run_under_lock(locks, "key", work))
+        await wait_until(begun.is_set)
         first.cancel()
-        await until(lambda: "may belong to the work" in caplog.text)
+        await wait_until(lambda: "may belong to the work" in caplog.text)
         assert not first.done()
         end.set()
         await take_over(locks, "key")
@@ -334,15 +336,15 @@ def test_cancelled_call_without_a_context_holds_up_no_later_block(locks, short_l
 
 
 def test_only_a_failed_block_reads_stacks_and_the_collector_stays_on(locks, monkeypatch):
-    seen, read = [], getattr(sys, THREADS_OF_A_SEARCH)
-    monkeypatch.setattr(sys, THREADS_OF_A_SEARCH, lambda: seen.append(gc.isenabled()) or read())
+    seen, read = [], getattr(sys, THREAD_LISTING_FUNCTION)
+    monkeypatch.setattr(sys, THREAD_LISTING_FUNCTION, lambda: seen.append(gc.isenabled()) or read())
 
     async def main():
         for kind in ("key", "leader"):
-            await hold(locks, kind, lambda lease: asyncio.to_thread(lease.valid_for))
+            await run_under_lock(locks, kind, lambda lease: asyncio.to_thread(lease.valid_for))
         assert not seen
         with pytest.raises(ZeroDivisionError):
-            await hold(locks, "key", lambda _: 1 / 0)
+            await run_under_lock(locks, "key", lambda _: 1 / 0)
 
     asyncio.run(main())
     assert seen and all(seen)
@@ -353,13 +355,13 @@ def test_no_frame_of_another_thread_is_read_without_the_gil(locks, monkeypatch):
     monkeypatch.delattr(sys, "_current_frames")
 
     with pytest.raises(ZeroDivisionError):
-        asyncio.run(hold(locks, "key", lambda _: 1 / 0))
+        asyncio.run(run_under_lock(locks, "key", lambda _: 1 / 0))
 
 
 BUSY_COLLECTOR = """
 import concurrent.futures, contextlib, gc, os, threading, time
-from holdfast._stacks import CollectionDue
-from holdfast._threads import WorkThreads
+from holdfast._stacks import GcImminentError
+from holdfast._threads import WorkThreadTracker
 
 class Garbage:
     def __init__(self): self.cycle = self
@@ -378,8 +380,8 @@ gc.set_threshold(100)
 end, reads = time.monotonic() + 2, 0
 while time.monotonic() < end or reads < 100:
     Garbage(), time.sleep(0)
-    with contextlib.suppress(CollectionDue):
-        reads += bool(WorkThreads().busy_threads())
+    with contextlib.suppress(GcImminentError):
+        reads += bool(WorkThreadTracker().busy_threads())
 os._exit(0)
 """
 
@@ -399,19 +401,19 @@ class TestToThread:
             with pytest.raises(queue.Empty):
                 await lease.to_thread(queue.Queue().get_nowait)
 
-        asyncio.run(hold(locks, "key", work))
+        asyncio.run(run_under_lock(locks, "key", work))
 
     @pytest.mark.parametrize("kind", ["key", "once", "leader"])
     def test_block_that_succeeds_waits_for_its_step(self, locks, kind, monkeypatch):
         step = Step()
-        monkeypatch.delattr(sys, THREADS_OF_A_SEARCH)
+        monkeypatch.delattr(sys, THREAD_LISTING_FUNCTION)
 
         async def work(lease):
             with contextlib.suppress(TimeoutError):
                 await timeout(step, lease.to_thread(step, lease))
 
         async def main():
-            await hold(locks, kind, work)
+            await run_under_lock(locks, kind, work)
             assert step.was_renewed
 
         asyncio.run(main())

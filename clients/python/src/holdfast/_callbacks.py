@@ -3,7 +3,7 @@ import inspect
 import threading
 from collections.abc import Callable
 
-from ._runtime import Tasks, Threads, run_blocking
+from ._runtime import AsyncioRuntime, ThreadRuntime, run_blocking
 from ._sidecar import log
 from ._work import require_blocking
 
@@ -11,31 +11,31 @@ from ._work import require_blocking
 class EndCallbacks:
     """The callbacks for the end of one term. Each gets a thread or a task, because it may wait for running jobs."""
 
-    def __init__(self, runtime: Threads | Tasks, name: str) -> None:
+    def __init__(self, runtime: ThreadRuntime | AsyncioRuntime, name: str) -> None:
         self._runtime = runtime
         self._name = name
         self._mutex = threading.Lock()
-        self._waiting: list[Callable[[], object]] = []
-        self._started: list[Callable[[], bool]] = []
+        self._pending: list[Callable[[], object]] = []
+        self._running_checks: list[Callable[[], bool]] = []
 
     def add(self, callback: Callable[[], object]) -> None:
-        self._waiting.append(callback if isinstance(self._runtime, Tasks) else require_blocking(callback))
+        self._pending.append(callback if isinstance(self._runtime, AsyncioRuntime) else require_blocking(callback))
 
-    def run(self) -> bool:
+    def start_pending(self) -> bool:
         """Starts those that have not started, and returns whether any still runs."""
         with self._mutex:
-            while self._waiting:
-                job = functools.partial(self._call, self._waiting.pop(0))
+            while self._pending:
+                job = functools.partial(self._invoke, self._pending.pop(0))
                 try:
-                    self._started.append(self._runtime.start(job))
+                    self._running_checks.append(self._runtime.start(job))
                 except RuntimeError:  # Python 3.12 starts no thread while it exits.
                     run_blocking(job())
-            return any(is_running() for is_running in self._started)
+            return any(is_running() for is_running in self._running_checks)
 
-    async def _call(self, callback: Callable[[], object]) -> None:
+    async def _invoke(self, callback: Callable[[], object]) -> None:
         try:
             result = callback()
-            if isinstance(self._runtime, Tasks) and inspect.isawaitable(result):
+            if isinstance(self._runtime, AsyncioRuntime) and inspect.isawaitable(result):
                 await result
         except Exception:
             log.exception("%s: a callback of on_end has failed, so its work may go on", self._name)

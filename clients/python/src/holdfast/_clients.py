@@ -7,13 +7,13 @@ from ._clock import Duration
 from ._errors import HoldfastError, LeaseLostError
 from ._formats import Key, key_name
 from ._keys import KeyCall
-from ._leader import await_leadership, campaign, log_failure, warn_of_early_end
+from ._leader import await_leadership, campaign, log_failure, warn_on_early_return
 from ._lease import Lease, Shard, lease_of
-from ._runtime import TASKS, THREADS, run_blocking
-from ._shards import ShardRun
+from ._runtime import ASYNCIO_RUNTIME, THREAD_RUNTIME, run_blocking
+from ._shards import ShardRunner
 from ._sidecar import Sidecar
 from ._term import Term
-from ._work import block, require_blocking
+from ._work import lock_context_manager, require_blocking
 from ._worker import new_worker
 
 T = TypeVar("T")
@@ -31,9 +31,9 @@ class Client:
 
     def __init__(self, url: str | None = None) -> None:
         """The default URL is ``HOLDFAST_URL``, or else ``http://127.0.0.1:4040``."""
-        self._sidecar = Sidecar(url, THREADS)
+        self._sidecar = Sidecar(url, THREAD_RUNTIME)
 
-    @block
+    @lock_context_manager
     def key(
         self, lock: str, key: Key, *, wait: Duration = 0, keep_for: Duration | None = None, blocking: bool = True
     ) -> Iterator[Lease]:
@@ -59,13 +59,13 @@ class Client:
         with call, _hold(run_blocking(call.acquire())) as term:
             yield lease_of(term, lock, name)
 
-    @block
+    @lock_context_manager
     def keys(self, lock: str, keys: Iterable[K], *, wait: Duration = 0) -> Iterator[dict[K, Lease]]:
         """Like ``key`` for all of 1 to 16 keys, or none. Such calls never deadlock, whatever the order of their keys.
 
         To get the keys of a holder that has crashed, wait for longer than a lease.
         """
-        names = _names(keys)
+        names = _key_names(keys)
         call = KeyCall(self._sidecar, lock, [*names.values()], wait)
         with call, _hold(run_blocking(call.acquire())) as term:
             yield {key: lease_of(term, lock, name) for key, name in names.items()}
@@ -95,7 +95,7 @@ class Client:
                     work(lease_of(term, lock, name))
         return term is not None
 
-    @block
+    @lock_context_manager
     def leader(self, lock: str) -> Iterator[Lease]:
         """Waits until this call leads a lock of mode Leader, also while the sidecar is unavailable, for one term.
 
@@ -103,7 +103,7 @@ class Client:
         """
         with campaign(self._sidecar, lock) as worker:
             term = run_blocking(await_leadership(worker))
-            with _hold(term), warn_of_early_end(worker, term):
+            with _hold(term), warn_on_early_return(worker, term):
                 yield lease_of(term, lock)
 
     def lead(self, lock: str, work: Callable[[Lease], T]) -> T:
@@ -112,7 +112,7 @@ class Client:
         with campaign(self._sidecar, lock) as worker:
             while True:
                 term = run_blocking(await_leadership(worker))
-                with suppress(LeaseLostError), _hold(term, log_failure), warn_of_early_end(worker, term):
+                with suppress(LeaseLostError), _hold(term, log_failure), warn_on_early_return(worker, term):
                     return work(lease_of(term, lock))
 
     def join_shards(self, lock: str) -> None:
@@ -121,7 +121,7 @@ class Client:
         Call it before the application reports Ready, so that a rollout can move the shards of an old pod straight to
         this one.
         """
-        run_blocking(self._sidecar.state(lock, "Shards"))
+        run_blocking(self._sidecar.read_lock_state(lock, "Shards"))
 
     def run_shards(self, lock: str, work: Callable[[Shard], object]) -> NoReturn:
         """Runs work on one thread for each shard that this call owns of a lock of mode Shards.
@@ -141,7 +141,7 @@ class Client:
             work(shard)
 
         with new_worker(self._sidecar, lock) as worker:
-            run_blocking(ShardRun(worker, run_round).run())
+            run_blocking(ShardRunner(worker, run_round).run())
 
     def close(self) -> None:
         """Ends all waits and tells all work to stop, with ``ClosedError``. It is optional.
@@ -149,7 +149,7 @@ class Client:
         It never blocks, so a signal handler may call it.
         """
         self._sidecar.is_closed = True
-        for stop in self._sidecar.on_close.copy():
+        for stop in self._sidecar.close_callbacks.copy():
             stop()
 
 
@@ -163,7 +163,7 @@ class AsyncClient:
 
     def __init__(self, url: str | None = None) -> None:
         """The default URL is ``HOLDFAST_URL``, or else ``http://127.0.0.1:4040``."""
-        self._sidecar = Sidecar(url, TASKS)
+        self._sidecar = Sidecar(url, ASYNCIO_RUNTIME)
 
     @asynccontextmanager
     async def key(
@@ -177,7 +177,7 @@ class AsyncClient:
     @asynccontextmanager
     async def keys(self, lock: str, keys: Iterable[K], *, wait: Duration = 0) -> AsyncIterator[dict[K, Lease]]:
         """Holds several keys, as ``Client.keys`` does."""
-        names = _names(keys)
+        names = _key_names(keys)
         async with _hold_async(await KeyCall(self._sidecar, lock, [*names.values()], wait).acquire()) as term:
             yield {key: lease_of(term, lock, name) for key, name in names.items()}
 
@@ -196,7 +196,7 @@ class AsyncClient:
         """Leads for one term, as ``Client.leader`` does."""
         with campaign(self._sidecar, lock) as worker:
             async with _hold_async(await await_leadership(worker)) as term:
-                with warn_of_early_end(worker, term):
+                with warn_on_early_return(worker, term):
                     yield lease_of(term, lock)
 
     async def lead(self, lock: str, work: Callable[[Lease], Awaitable[T]]) -> T:
@@ -206,40 +206,40 @@ class AsyncClient:
                 term = await await_leadership(worker)
                 with suppress(LeaseLostError):
                     async with _hold_async(term, log_failure):
-                        with warn_of_early_end(worker, term):
+                        with warn_on_early_return(worker, term):
                             return await work(lease_of(term, lock))
 
     async def join_shards(self, lock: str) -> None:
         """Returns when the other pods know this one, as ``Client.join_shards`` does."""
-        await self._sidecar.state(lock, "Shards")
+        await self._sidecar.read_lock_state(lock, "Shards")
 
     async def run_shards(self, lock: str, work: Callable[[Shard], Awaitable[object]]) -> NoReturn:
         """Runs work in one task for each shard until it is cancelled, and otherwise as ``Client.run_shards`` does."""
 
         async def run_round(term: Term, shard: Shard, delay: float) -> None:
-            async with term.cancel_in_time():
+            async with term.cancel_on_loss():
                 await asyncio.sleep(delay)
                 shard.check()
                 await work(shard)
 
         with new_worker(self._sidecar, lock) as worker:
-            await ShardRun(worker, run_round).run()
+            await ShardRunner(worker, run_round).run()
 
 
-def _names(keys: Iterable[K]) -> dict[K, str]:
+def _key_names(keys: Iterable[K]) -> dict[K, str]:
     if isinstance(keys, str | bytes) or not isinstance(keys, Iterable):
         raise HoldfastError(f"keys is {keys!r}; pass a list of keys")
     return {key: key_name(key) for key in keys}
 
 
-Observer = Callable[[Term], AbstractContextManager[object]]
+TermObserver = Callable[[Term], AbstractContextManager[object]]
 
 
 @contextmanager
-def _hold(term: Term, observer: Observer = nullcontext) -> Iterator[Term]:
+def _hold(term: Term, observer: TermObserver = nullcontext) -> Iterator[Term]:
     has_failed = True
     try:
-        with observer(term), term.guard():
+        with observer(term), term.raise_if_lost():
             yield term
         has_failed = False
     finally:
@@ -247,12 +247,12 @@ def _hold(term: Term, observer: Observer = nullcontext) -> Iterator[Term]:
 
 
 @asynccontextmanager
-async def _hold_async(term: Term, observer: Observer = nullcontext) -> AsyncIterator[Term]:
+async def _hold_async(term: Term, observer: TermObserver = nullcontext) -> AsyncIterator[Term]:
     has_failed = True
     try:
-        term.threads.enter()
-        with observer(term), term.guard():
-            async with term.cancel_in_time():
+        term.thread_tracker.enter()
+        with observer(term), term.raise_if_lost():
+            async with term.cancel_on_loss():
                 yield term
         has_failed = False
     finally:

@@ -11,17 +11,17 @@ from types import ModuleType
 
 from ._sidecar import log
 
-_warned = threading.Lock()  # The thread that logs the warning acquires it, and never releases it.
+_warn_once_lock = threading.Lock()  # The thread that logs the warning acquires it, and never releases it.
 
 
 def warn_of_open_transaction(key: str) -> None:
     """Logs a warning, once per process, if this thread is in an ``atomic`` block of any database."""
     conf, transaction = sys.modules.get("django.conf"), sys.modules.get("django.db.transaction")
-    if not conf or not transaction or _warned.locked():
+    if not conf or not transaction or _warn_once_lock.locked():
         return
     with contextlib.suppress(Exception):  # A diagnostic must not fail work that has succeeded.
         for alias in conf.settings.DATABASES if conf.settings.configured else ():
-            if _is_in_transaction(transaction, alias) and _warned.acquire(blocking=False):
+            if _is_in_transaction(transaction, alias) and _warn_once_lock.acquire(blocking=False):
                 log.warning(
                     "%s was released before the transaction of the Django database %r was committed, so the next holder"
                     " can read stale rows and overwrite this update; begin transaction.atomic() inside the key's block,"

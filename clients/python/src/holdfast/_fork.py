@@ -11,27 +11,27 @@ def after_fork(reset: Callable[[], object]) -> None:
 
 
 # The thread that has forked this process, if its other threads live on too, as the greenlets of gevent do.
-_green_forker: int | None = None
+_forking_greenlet_id: int | None = None
 
 
 def _on_fork() -> None:
-    global _green_forker
-    _green_forker = None if threading.get_ident.__module__ == "_thread" else threading.get_ident()
+    global _forking_greenlet_id
+    _forking_greenlet_id = None if threading.get_ident.__module__ == "_thread" else threading.get_ident()
 
 
 after_fork(_on_fork)
 
 
-class Origin:
+class ForkDetector:
     """The process and the thread that have created something."""
 
     def __init__(self) -> None:
         self._pid = os.getpid()
-        self._thread = threading.get_ident()
+        self._thread_id = threading.get_ident()
 
-    def is_inherited(self) -> bool:
+    def is_forked(self) -> bool:
         return self._pid != os.getpid()
 
-    def is_cloned(self) -> bool:
+    def is_duplicated_by_gevent(self) -> bool:
         """Returns whether that thread runs in this process too, although it has not asked for the fork."""
-        return self.is_inherited() and _green_forker not in (None, self._thread)
+        return self.is_forked() and _forking_greenlet_id not in (None, self._thread_id)

@@ -9,9 +9,9 @@ from typing import SupportsIndex
 
 from ._errors import HoldfastError
 
-_LONGEST_KEY = 256
-_UNESCAPED = bytes(byte for byte in range(0x21, 0x7F) if byte not in b"%#")
-_TEXT = re.compile("[^\ud800-\udfff]+")
+_MAX_ESCAPED_KEY_BYTES = 256
+_UNESCAPED_BYTES = bytes(byte for byte in range(0x21, 0x7F) if byte not in b"%#")
+_VALID_KEY_PATTERN = re.compile("[^\ud800-\udfff]+")
 
 Key = str | int | uuid.UUID
 """As a key of a lock, an integer or a UUID is the same as its ``str``."""
@@ -25,12 +25,12 @@ def shard_of(key: Key, of: int) -> int:
     if isinstance(key, SupportsIndex):
         return operator.index(key) % of
     code = 0
-    for (unit,) in struct.iter_unpack(">H", _text(key).encode("utf-16-be", "surrogatepass")):
+    for (unit,) in struct.iter_unpack(">H", _key_to_str(key).encode("utf-16-be", "surrogatepass")):
         code = (31 * code + unit) % 2**32
     return (code if code < 2**31 else code - 2**32) % of
 
 
-def _text(key: Key) -> str:
+def _key_to_str(key: Key) -> str:
     if isinstance(key, str):
         return str.__str__(key)  # For a member of an Enum, str() would return its name.
     if isinstance(key, uuid.UUID):
@@ -42,11 +42,11 @@ def _text(key: Key) -> str:
 
 def key_name(key: Key) -> str:
     """Returns the key itself, or its hash if it is too long for released sidecars."""
-    if not _TEXT.fullmatch(key := _text(key)):
+    if not _VALID_KEY_PATTERN.fullmatch(key := _key_to_str(key)):
         raise HoldfastError(f"the key is {key!r}; use a str of whole Unicode characters that is not empty")
     data = key.encode()
-    stored = len(data) + 2 * len(data.translate(None, _UNESCAPED))
-    return key if stored <= _LONGEST_KEY else "sha256:" + hashlib.sha256(data).hexdigest()
+    escaped_length = len(data) + 2 * len(data.translate(None, _UNESCAPED_BYTES))
+    return key if escaped_length <= _MAX_ESCAPED_KEY_BYTES else "sha256:" + hashlib.sha256(data).hexdigest()
 
 
 def fence_name(lock: str, name: str, slot: int) -> str:

@@ -12,41 +12,45 @@ from collections.abc import Callable, Iterator
 from contextvars import Context
 from typing import Any
 
-from ._stacks import EXECUTOR, Call, Future, call_of, held_by
+from ._stacks import EXECUTOR_MODULE, Future, ThreadCall, describe_call, objects_captured_by
 
-_JOB_VARIABLES = frozenset({"context", "func", "future"})
+_ANYIO_JOB_VARIABLES = frozenset({"context", "func", "future"})
 
 
-def busy_threads(may_be_step: Callable[[Future], bool]) -> dict[int, Call]:
+def busy_threads(may_be_step: Callable[[Future], bool]) -> dict[int, ThreadCall]:
     """As that of the stacks. The heap does not say which thread runs a call, so calls have negative keys."""
     threads = {thread.ident: thread for thread in threading.enumerate()}
-    executors = [sys.modules.get(name) for name in (EXECUTOR, "asgiref.current_thread_executor")]
-    kinds = [kind for module in executors if (kind := getattr(module, "_WorkItem", None))]
-    found = gc.get_referrers(asyncio.Future, *kinds)
+    executors = [sys.modules.get(name) for name in (EXECUTOR_MODULE, "asgiref.current_thread_executor")]
+    work_item_types = [kind for module in executors if (kind := getattr(module, "_WorkItem", None))]
+    found = gc.get_referrers(asyncio.Future, *work_item_types)
     # A work item has no future yet while another thread constructs it.
-    items = [each for each in found if type(each) in kinds and hasattr(each, "future") and each.future.running()]
-    calls = [call_of(_variables(item), is_pool=True) for item in items]
+    items = [
+        each for each in found if type(each) in work_item_types and hasattr(each, "future") and each.future.running()
+    ]
+    calls = [describe_call(_work_item_values(item), is_pool=True) for item in items]
     if workers := list(filter(_runs_anyio_job, threads.values())):
         calls += _anyio_calls([each for each in found if type(each) is asyncio.Future and may_be_step(each)])
-        calls += [Call([], [], True) for worker in workers if not _unpacks_jobs(worker)]
+        calls += [ThreadCall([], [], True) for worker in workers if not _has_known_job_layout(worker)]
 
     def is_idle(thread: threading.Thread | None) -> bool:
         if type(thread).__module__.startswith("anyio"):
             return not _runs_anyio_job(thread)
-        return not items and getattr(getattr(thread, "_target", None), "__module__", "") == EXECUTOR
+        return not items and getattr(getattr(thread, "_target", None), "__module__", "") == EXECUTOR_MODULE
 
     # Unlike the module threading, this function also knows the threads that an extension has started.
     others = sys._current_exceptions().keys() - {threading.get_ident()}
-    busy = {ident: Call([], [], False) for ident in others if not is_idle(threads.get(ident))}
+    busy = {ident: ThreadCall([], [], False) for ident in others if not is_idle(threads.get(ident))}
     return busy | {-1 - index: call for index, call in enumerate(calls)}
 
 
-def _variables(work_item: object) -> list[object]:
+def _work_item_values(work_item: object) -> list[object]:
     values = list(vars(work_item).copy().values())
     for value in values[:]:
         function = value[0] if type(value) is tuple and value else value
         if type(function) is functools.partial:  # asgiref passes a function that encloses the context.
-            values += held_by(each for each in function.args if getattr(each, "__module__", "") == "asgiref.sync")
+            values += objects_captured_by(
+                each for each in function.args if getattr(each, "__module__", "") == "asgiref.sync"
+            )
     return values
 
 
@@ -54,14 +58,14 @@ def _runs_anyio_job(thread: Any) -> bool:
     return type(thread).__module__.startswith("anyio") and getattr(thread.queue, "unfinished_tasks", 1) > 0
 
 
-def _unpacks_jobs(worker: Any) -> bool:
+def _has_known_job_layout(worker: Any) -> bool:
     """Otherwise AnyIO has changed its jobs, and a search that finds none proves nothing."""
     codes = [method.__code__ for method in vars(type(worker)).values() if hasattr(method, "__code__")]
-    return any(_JOB_VARIABLES.issubset(code.co_varnames) for code in codes)
+    return any(_ANYIO_JOB_VARIABLES.issubset(code.co_varnames) for code in codes)
 
 
-def _anyio_calls(futures: list[Future]) -> Iterator[Call]:
+def _anyio_calls(futures: list[Future]) -> Iterator[ThreadCall]:
     """A job of AnyIO is a tuple of its context, function, arguments, future and scope."""
     for job in gc.get_referrers(*futures) if futures else ():
         if type(job) is tuple and any(type(each) is Context for each in gc.get_referents(job)):
-            yield call_of(gc.get_referents(job), is_pool=True)
+            yield describe_call(gc.get_referents(job), is_pool=True)

@@ -10,7 +10,7 @@ from ._clock import Duration, now, to_seconds
 from ._django import warn_of_open_transaction
 from ._errors import HeldError, HoldfastError, NestedError, UnavailableError
 from ._queue import FailedOutcome, KeyQueue, Waiter, limiter_for, overload_error
-from ._sidecar import PING_TIMEOUT, RETRY_DELAY, TIMEOUT, Json, Request, Response, Sidecar, lock_path
+from ._sidecar import PING_TIMEOUT, REQUEST_TIMEOUT, RETRY_DELAY, Json, Request, Response, Sidecar, lock_path
 from ._term import Term
 
 _MAX_REQUEST_WAIT = 300
@@ -70,7 +70,7 @@ class KeyCall:
 
     def __exit__(self, *_: object) -> None:
         """For the blocking client. A signal handler may raise just before a block begins, or as its release begins."""
-        if self._term and not self._term.is_over:
+        if self._term and not self._term.is_released:
             self._term.finish_blocking(has_failed=True)
         self._limiter.free_keys(self._waiter)
         if self._term:
@@ -88,7 +88,7 @@ class KeyCall:
         self._started_at, self._holds_other_key = now(), bool(outer)
         try:
             term = self._term = await (self._acquire_through_queues() if self._blocking else self._reserve_and_send())
-            term.jobs.append(lambda: self._limiter.free_keys(self._waiter))
+            term.cleanups.append(lambda: self._limiter.free_keys(self._waiter))
         except BaseException:
             self._limiter.free_keys(self._waiter)
             if pending := self._unanswered_body:
@@ -96,12 +96,14 @@ class KeyCall:
             raise
         renewal = Request("POST", f"/v1/leases/{term.grant['leaseId']}/renew")
         try:
-            term.jobs.append(self._sidecar.runtime.start_after(term.renewal_interval(), lambda: term.renew(renewal)))
+            term.cleanups.append(
+                self._sidecar.runtime.start_after(term.renewal_interval(), lambda: term.renew_until_lost(renewal))
+            )
         except BaseException:  # The start of a thread waits, so a signal handler may raise in it.
             await term.release()
             raise
         if self._keep_for:
-            term.keeping = _release_request(term.grant, f"?keepFor={round(self._keep_for * 1000)}ms")
+            term.keep_for_release = _release_request(term.grant, f"?keepFor={round(self._keep_for * 1000)}ms")
         # With several slots, an inner call may get the same key again.
         _held_keys.set((*outer, *((key, term) for key in ([""] if "slot" in term.grant else self._key_ids))))
         return term
@@ -182,7 +184,7 @@ class KeyCall:
             final_queue.leave(self._waiter)
 
     def _retry_deadline(self) -> float:
-        return self._started_at + max(self._wait, TIMEOUT)
+        return self._started_at + max(self._wait, REQUEST_TIMEOUT)
 
     async def _reserve_and_send(self, queue: KeyQueue | None = None) -> Term:
         """The line learns why the call has not got its keys."""
@@ -242,7 +244,7 @@ class KeyCall:
             except HeldError:
                 if (refusal := self._last_response).body.get("holder"):
                     break
-                if refusal.body.get("keptForMs") or now() - begun >= TIMEOUT:
+                if refusal.body.get("keptForMs") or now() - begun >= REQUEST_TIMEOUT:
                     raise
             # After split votes nobody may hold the key, and simultaneous callers must not all give up.
             await self._sidecar.sleep(_random.uniform(0, RETRY_DELAY))
@@ -267,7 +269,7 @@ class KeyCall:
                 self._unanswered_body = None
             if "leaseId" in response.body:
                 term = Term(self._sidecar, self._name, response.body, response.sent_at, _release_request(response.body))
-                if not term.error():
+                if not term.stop_error():
                     return term
                 await term.release()
                 expired_grants += 1
@@ -276,7 +278,7 @@ class KeyCall:
                 is_final = not earlier or (wait_fields and "holder" in response.body)
                 if is_final and (self._is_non_waiting or elapsed >= self._wait):
                     raise HeldError(response.body.get("detail"))
-            elif not response.may_retry() or elapsed >= max(self._wait, TIMEOUT):
+            elif not response.is_retryable() or elapsed >= max(self._wait, REQUEST_TIMEOUT):
                 raise response.error()
             elif earlier or response.status:  # At first the sidecar may only have closed an idle connection.
                 await self._sidecar.sleep(self._limiter.retry_delay())

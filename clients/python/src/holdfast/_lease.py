@@ -29,12 +29,12 @@ class Lease:
 
         If this process or its pod ends, that time may be cut short.
         """
-        self._term.threads.add_reader()
-        return self._term.validity.left()
+        self._term.thread_tracker.add_validity_reader()
+        return self._term.validity.remaining()
 
     def check(self) -> None:
         """Raises ``LeaseLostError`` or ``ClosedError`` if the work must stop. It reads the clock, and never blocks."""
-        if error := self._term.error():
+        if error := self._term.stop_error():
             raise error
 
     def sleep(self, seconds: Duration) -> None:
@@ -49,11 +49,11 @@ class Lease:
         succeeds, and ``check`` and ``sleep`` raise to tell the step. If the work must stop before a thread is free for
         the step, or has ended, the step does not run, and this raises as ``check`` does.
         """
-        if self._term.is_inherited():
+        if self._term.is_forked():
             raise HoldfastError("this process has inherited the lease by a fork; call to_thread in its parent")
 
         def run() -> T:
-            with self._term.threads.step():
+            with self._term.thread_tracker.track_step():
                 self.check()  # In this order, either the end of the block sees the step, or the step sees that end.
                 return step(*args, **kwargs)
 

@@ -12,15 +12,15 @@ from ._clock import now
 from ._errors import HoldfastError
 from ._sidecar import Json
 
-_LEASE = 10  # A sidecar's default, so that a slow test does not lose its lock.
-_WATCH = 3  # For that long, a sidecar watches the holder of a key for "vanished".
-_PATIENCE = {"Leader": 1, "Shards": _LEASE}  # For a worker that no longer polls.
-_MOST_KEYS = 16
-_POLL_AFTER: Json = {"pollAfterMs": 20}
-_GONE = 410, {"detail": "the test has taken the lease away, or it has ended"}
+_LEASE_SECONDS = 10  # A sidecar's default, so that a slow test does not lose its lock.
+_MAX_ACQUIRE_WAIT_SECONDS = 3  # For that long, a sidecar watches the holder of a key for "vanished".
+_WORKER_TIMEOUT_SECONDS = {"Leader": 1, "Shards": _LEASE_SECONDS}  # For a worker that no longer polls.
+_MAX_KEYS_PER_REQUEST = 16
+_POLL_AFTER_FIELD: Json = {"pollAfterMs": 20}
+_GONE_RESPONSE = 410, {"detail": "the test has taken the lease away, or it has ended"}
 
 # They start above the tokens of earlier tests, which a database may have stored.
-_tokens = itertools.count(time.time_ns() // 1000)
+_fencing_tokens = itertools.count(time.time_ns() // 1000)
 
 Response = tuple[int, Json]
 
@@ -30,60 +30,60 @@ class _Holder:
     id: str  # Of a request or a worker. The rival has none.
     pod: object
     token: int
-    until: float
+    expires_at: float
     is_handing_over: bool = False
 
     def renew(self) -> Json:
-        self.until = now() + _LEASE
-        return {"fencingToken": self.token, "validForMs": _LEASE * 1000, "handingOver": self.is_handing_over}
+        self.expires_at = now() + _LEASE_SECONDS
+        return {"fencingToken": self.token, "validForMs": _LEASE_SECONDS * 1000, "handingOver": self.is_handing_over}
 
 
-class Locks:
+class LockStore:
     def __init__(self) -> None:
         self._mutex = threading.Condition()
         self._modes: dict[str, str] = {}
-        self._shards: dict[str, int] = {}
+        self._shard_counts: dict[str, int] = {}
         self._holders: dict[tuple[str, str], _Holder] = {}  # By lock, and by key or shard. A leader has neither.
-        self._kept: dict[tuple[str, str], float] = {}
-        self._workers: dict[str, dict[str, float]] = {}  # The time of each one's last poll, in the order of arrival.
-        self._ended: set[str] = set()  # Requests that must neither get nor renew a key.
+        self._kept_until: dict[tuple[str, str], float] = {}
+        self._last_polls: dict[str, dict[str, float]] = {}  # The time of each one's last poll, in the order of arrival.
+        self._ended_requests: set[str] = set()  # Requests that must neither get nor renew a key.
 
     def declare_shards(self, lock: str, shards: int) -> None:
         with self._mutex:
             if lock in self._modes:
                 raise HoldfastError(f"{lock} is in use; declare each lock once, before its first call")
-            self._modes[lock], self._shards[lock] = "Shards", shards
+            self._modes[lock], self._shard_counts[lock] = "Shards", shards
 
     def hold(self, lock: str, key: str) -> None:
         with self._mutex:
             if (self._modes.setdefault(lock, "Mutex" if key else "Leader") == "Mutex") != bool(key):
                 raise HoldfastError(f"{lock} has mode {self._modes[lock]}; name a key only for mode Mutex")
-            for name in map(str, range(self._shards[lock])) if lock in self._shards else [key]:
-                self._take((lock, name))
-                self._holders[lock, name] = _Holder("", None, next(_tokens), math.inf)
+            for name in map(str, range(self._shard_counts[lock])) if lock in self._shard_counts else [key]:
+                self._evict((lock, name))
+                self._holders[lock, name] = _Holder("", None, next(_fencing_tokens), math.inf)
 
     def revoke(self, lock: str, key: str) -> None:
         with self._mutex:
-            for place in [*self._holders, *self._kept]:
-                if place[0] == lock and key in ("", place[1]):
-                    self._take(place)
+            for entry in [*self._holders, *self._kept_until]:
+                if entry[0] == lock and key in ("", entry[1]):
+                    self._evict(entry)
 
-    def _take(self, place: tuple[str, str]) -> None:
-        self._kept.pop(place, None)
-        if holder := self._holders.pop(place, None):
-            self._ended.add(holder.id)  # With one of several keys, the whole lease is lost.
+    def _evict(self, entry: tuple[str, str]) -> None:
+        self._kept_until.pop(entry, None)
+        if holder := self._holders.pop(entry, None):
+            self._ended_requests.add(holder.id)  # With one of several keys, the whole lease is lost.
 
     def hand_over(self, lock: str, pod: object = None, worker: str = "") -> None:
         with self._mutex:
-            for place, holder in self._holders.items():
-                if place[0] == lock and pod in (None, holder.pod) and worker in ("", holder.id):
+            for entry, holder in self._holders.items():
+                if entry[0] == lock and pod in (None, holder.pod) and worker in ("", holder.id):
                     holder.is_handing_over = True
 
     def serve(self, pod: object, method: str, target: str, headers: Message, body: Json) -> Response:
         url, worker = urlsplit(target), headers.get("Holdfast-Worker", "")
         query = {name: values[0] for name, values in parse_qs(url.query).items()}
         with self._mutex:
-            self._expire()
+            self._remove_expired_holders()
             match [method, *map(unquote, url.path.split("/")[2:])]:
                 case ["POST", "locks", lock, "keys", key, "acquire"]:
                     return self._acquire(pod, lock, [key], body)
@@ -92,63 +92,67 @@ class Locks:
                 case ["POST", "leases", lease, "renew"]:
                     return self._renew(lease)
                 case ["DELETE", "leases", lease]:
-                    return self._release(lease, _seconds(query.get("keepFor", "0")))
+                    return self._release(lease, _parse_seconds(query.get("keepFor", "0")))
                 case ["GET", "leases"]:
                     held = [(key, holder) for (lock, key), holder in self._holders.items() if lock == query.get("lock")]
                     return 200, {"leases": [{"key": key, "fencingToken": holder.token} for key, holder in held]}
-                case ["GET", "locks", lock] if "until" in query and lock in self._shards:
+                case ["GET", "locks", lock] if "until" in query and lock in self._shard_counts:
                     return 400, {"detail": f"{lock} has mode Shards, and no leader"}
                 case ["GET", "locks", lock]:
-                    wants_more = lock in self._shards or not headers.get("Holdfast-Tokens")
+                    wants_more = lock in self._shard_counts or not headers.get("Holdfast-Tokens")
                     return self._poll(pod, lock, worker, wants_more and "more" not in query)
                 case ["POST", "locks", lock, "resign"]:
                     return self._resign(pod, lock, worker, body.get("fencingToken"))
         return 404, {"detail": "the locks in memory serve only the calls of the clients"}
 
-    def _expire(self) -> None:
-        self._holders = {place: holder for place, holder in self._holders.items() if holder.until > now()}
+    def _remove_expired_holders(self) -> None:
+        self._holders = {entry: holder for entry, holder in self._holders.items() if holder.expires_at > now()}
 
     def _acquire(self, pod: object, lock: str, keys: list[str], body: Json) -> Response:
         if self._modes.setdefault(lock, "Mutex") != "Mutex":
             return 404, {"detail": f"{lock} has mode {self._modes[lock]}, and no keys"}
-        if not 1 <= len(keys) <= _MOST_KEYS:
-            return 400, {"detail": f"the request names {len(keys)} keys; allowed: 1 to {_MOST_KEYS}"}
-        lease, begun = body["requestId"], now()
-        while lease not in self._ended and not self._places(lease):
+        if not 1 <= len(keys) <= _MAX_KEYS_PER_REQUEST:
+            return 400, {"detail": f"the request names {len(keys)} keys; allowed: 1 to {_MAX_KEYS_PER_REQUEST}"}
+        lease, started_at = body["requestId"], now()
+        while lease not in self._ended_requests and not self._entries_held_by(lease):
             holders = [self._holders[lock, key] for key in keys if (lock, key) in self._holders]
-            kept = max(0, *(self._kept.get((lock, key), 0) - now() for key in keys))
-            watches = body.get("waitFor") == "vanished" and holders and holders[0].id
+            kept = max(0, *(self._kept_until.get((lock, key), 0) - now() for key in keys))
+            waits_for_vanished = body.get("waitFor") == "vanished" and holders and holders[0].id
             if not holders and not kept:
-                self._holders |= {(lock, key): _Holder(lease, pod, next(_tokens), math.inf) for key in keys}
-            elif now() - begun >= (_WATCH if watches else min(_seconds(body.get("wait", "0")), _WATCH)):
-                self._ended.add(lease)
+                self._holders |= {(lock, key): _Holder(lease, pod, next(_fencing_tokens), math.inf) for key in keys}
+            elif now() - started_at >= (
+                _MAX_ACQUIRE_WAIT_SECONDS
+                if waits_for_vanished
+                else min(_parse_seconds(body.get("wait", "0")), _MAX_ACQUIRE_WAIT_SECONDS)
+            ):
+                self._ended_requests.add(lease)
                 return 409, {"detail": "another caller holds the key", "holder": None, "keptForMs": kept * 1000}
             else:
                 self._mutex.wait(0.005)
-                self._expire()
-        if lease in self._ended:
+                self._remove_expired_holders()
+        if lease in self._ended_requests:
             return 409, {"detail": "this request has ended"}
-        return 200, self._renew(lease)[1] | {"waitedMs": int((now() - begun) * 1000)}
+        return 200, self._renew(lease)[1] | {"waitedMs": int((now() - started_at) * 1000)}
 
-    def _places(self, holder_id: str) -> list[tuple[str, str]]:
-        return [place for place, holder in self._holders.items() if holder.id == holder_id]
+    def _entries_held_by(self, holder_id: str) -> list[tuple[str, str]]:
+        return [entry for entry, holder in self._holders.items() if holder.id == holder_id]
 
     def _renew(self, lease: str) -> Response:
-        places = self._places(lease)
-        if not places or lease in self._ended:
-            return _GONE
-        grants = {key: self._holders[lock, key].renew() for lock, key in places}
+        entries = self._entries_held_by(lease)
+        if not entries or lease in self._ended_requests:
+            return _GONE_RESPONSE
+        grants = {key: self._holders[lock, key].renew() for lock, key in entries}
         tokens = {key: grant["fencingToken"] for key, grant in grants.items()}
-        grant = grants[places[0][1]] | _POLL_AFTER | {"leaseId": lease, "fencingTokens": tokens}
-        return 200, grant | ({"fencingToken": 0} if len(places) > 1 else {})
+        grant = grants[entries[0][1]] | _POLL_AFTER_FIELD | {"leaseId": lease, "fencingTokens": tokens}
+        return 200, grant | ({"fencingToken": 0} if len(entries) > 1 else {})
 
     def _release(self, lease: str, keep_for: float) -> Response:
-        self._ended.add(lease)
-        places = self._places(lease)
-        for place in places:
-            del self._holders[place]
-            self._kept[place] = now() + keep_for
-        return (200, {}) if places else _GONE
+        self._ended_requests.add(lease)
+        entries = self._entries_held_by(lease)
+        for entry in entries:
+            del self._holders[entry]
+            self._kept_until[entry] = now() + keep_for
+        return (200, {}) if entries else _GONE_RESPONSE
 
     def _poll(self, pod: object, lock: str, worker: str, wants_more: bool) -> Response:
         if not worker and lock not in self._modes:
@@ -156,40 +160,44 @@ class Locks:
         mode = self._modes.setdefault(lock, "Leader")
         if mode == "Mutex" or not worker:
             return 200, {"mode": mode}
-        workers = {each: at for each, at in self._workers.get(lock, {}).items() if now() - at < _PATIENCE[mode]}
+        workers = {
+            each: at
+            for each, at in self._last_polls.get(lock, {}).items()
+            if now() - at < _WORKER_TIMEOUT_SECONDS[mode]
+        }
         if wants_more:
             workers[worker] = now()
-        self._workers[lock], order = workers, [*workers]
+        self._last_polls[lock], order = workers, [*workers]
         grants = []
-        for number, name in enumerate(map(str, range(self._shards[lock])) if mode == "Shards" else [""]):
-            is_due = worker in order and order[number % len(order)] == worker
-            if is_due and wants_more and (lock, name) not in self._holders:
-                self._holders[lock, name] = _Holder(worker, pod, next(_tokens), math.inf)
+        for number, name in enumerate(map(str, range(self._shard_counts[lock])) if mode == "Shards" else [""]):
+            is_assigned = worker in order and order[number % len(order)] == worker
+            if is_assigned and wants_more and (lock, name) not in self._holders:
+                self._holders[lock, name] = _Holder(worker, pod, next(_fencing_tokens), math.inf)
             if (holder := self._holders.get((lock, name))) and holder.id == worker:
-                holder.is_handing_over |= mode == "Shards" and not is_due
+                holder.is_handing_over |= mode == "Shards" and not is_assigned
                 grants.append(holder.renew() | {"shard": number})
         if mode == "Leader":
             if grants:
                 workers.pop(worker, None)  # After its term, it waits behind the others.
-            return 200, {"mode": mode} | _POLL_AFTER | (grants[0] if grants else {})
-        of = self._shards[lock]
-        shards = [grant | {"shardSelector": _selector(grant["shard"], of)} for grant in grants]
+            return 200, {"mode": mode} | _POLL_AFTER_FIELD | (grants[0] if grants else {})
+        shard_count = self._shard_counts[lock]
+        shards = [grant | {"shardSelector": _shard_selector(grant["shard"], shard_count)} for grant in grants]
         staying, leaving = ([each for each in shards if each["handingOver"] == leaves] for leaves in (False, True))
-        return 200, {"mode": mode, "of": of, "shards": staying, "leaving": leaving} | _POLL_AFTER
+        return 200, {"mode": mode, "of": shard_count, "shards": staying, "leaving": leaving} | _POLL_AFTER_FIELD
 
     def _resign(self, pod: object, lock: str, worker: str, token: int | None) -> Response:
         if token:
-            self._holders = {place: holder for place, holder in self._holders.items() if holder.token != token}
+            self._holders = {entry: holder for entry, holder in self._holders.items() if holder.token != token}
         else:
-            self._workers.get(lock, {}).pop(worker, None)
+            self._last_polls.get(lock, {}).pop(worker, None)
             self.hand_over(lock, pod, worker)
         return self._poll(pod, lock, worker, wants_more=False)
 
 
-def _seconds(duration: str) -> float:
+def _parse_seconds(duration: str) -> float:
     return int(duration.removesuffix("ms")) / 1000
 
 
-def _selector(shard: int, of: int) -> str:
-    start, end = (f"'0x{(number << 64) // of:016x}'" for number in (shard, shard + 1))
+def _shard_selector(shard: int, shard_count: int) -> str:
+    start, end = (f"'0x{(number << 64) // shard_count:016x}'" for number in (shard, shard + 1))
     return f"shardRange(object.metadata.uid, {start}, {end})"

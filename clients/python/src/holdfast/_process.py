@@ -11,119 +11,119 @@ from collections.abc import Callable
 
 from ._clock import now
 from ._fork import after_fork
-from ._runtime import Tasks, pause
-from ._sidecar import POLL, TIMEOUT, Json, Request, Response, Sidecar
-from ._stream import Stream
+from ._runtime import AsyncioRuntime, pause
+from ._sidecar import REQUEST_TIMEOUT, STOP_CHECK_INTERVAL, Json, Request, Response, Sidecar
+from ._stream import EventStream
 
 _BATCH_DELAY = 0.005  # Workers that are due together wake up within this time.
 
 # By the URL and the event loop. A loop that is blocked must not delay the polls of others.
-_processes: dict[tuple[str, object], "Process"] = {}
-after_fork(_processes.clear)
+_batchers: dict[tuple[str, object], "PollBatcher"] = {}
+after_fork(_batchers.clear)
 
 
-class _Poll:
+class _BatchedPoll:
     """It comes from the worker itself, so a worker that has ended or is blocked does not live on through others."""
 
     def __init__(self, sidecar: Sidecar, body: Json) -> None:
         self.body = body
-        self.is_over = False
+        self.is_finished = False
         self.response: Response | None = None
-        self.done = sidecar.runtime.event()
+        self.done = sidecar.runtime.new_event()
 
 
-class Process:
+class PollBatcher:
     def __init__(self, sidecar: Sidecar, key: tuple[str, object]) -> None:
         self._sidecar = sidecar
         self._key = key
         self._path = f"/v1/processes/{os.urandom(16).hex()}"
-        self.stream = Stream(sidecar, Request("GET", f"{self._path}/events"), self.is_shared, self._on_event)
-        self._wakers: dict[str, Callable[[], object]] = {}  # By lock.
-        self._starts = iter([True])  # Two threads cannot both take the one item.
+        self.stream = EventStream(sidecar, Request("GET", f"{self._path}/events"), self.is_batching, self._on_event)
+        self._wake_callbacks: dict[str, Callable[[], object]] = {}  # By lock.
+        self._start_once = iter([True])  # Two threads cannot both take the one item.
         self._stop_sending: Callable[[], object] | None = None  # None until the second call.
-        self._is_refused = False  # By an older sidecar.
-        self._is_retired = False
-        self._pending: deque[_Poll] = deque()
-        self._has_polls = sidecar.runtime.event()
+        self._is_unsupported = False  # By an older sidecar.
+        self._is_closed = False
+        self._pending: deque[_BatchedPoll] = deque()
+        self._has_polls = sidecar.runtime.new_event()
 
     @staticmethod
-    def of(sidecar: Sidecar) -> "Process":
-        key = (sidecar.url, asyncio.get_running_loop() if isinstance(sidecar.runtime, Tasks) else None)
-        return _processes.setdefault(key, Process(sidecar, key))
+    def get_or_create(sidecar: Sidecar) -> "PollBatcher":
+        key = (sidecar.url, asyncio.get_running_loop() if isinstance(sidecar.runtime, AsyncioRuntime) else None)
+        return _batchers.setdefault(key, PollBatcher(sidecar, key))
 
     def join(self, lock: str, wake: Callable[[], object]) -> bool:
         """Returns False if the last worker has just left. Then leave, and join the next process."""
-        self._wakers[lock] = wake
-        if self._is_retired:
+        self._wake_callbacks[lock] = wake
+        if self._is_closed:
             return False
-        if len(self._wakers) > 1 and next(self._starts, False):
-            self._stop_sending = self._sidecar.runtime.keep(self._send_all)
+        if len(self._wake_callbacks) > 1 and next(self._start_once, False):
+            self._stop_sending = self._sidecar.runtime.start_persistent(self._send_loop)
             self.stream.start()
         return True
 
     def leave(self, lock: str, worker: str) -> None:
         """Must come after all work of the worker. Only the last one closes the connection."""
-        self._wakers.pop(lock, None)
-        if not self._wakers:
-            self._is_retired = True
-            if _processes.get(self._key) is self:
-                _processes.pop(self._key, None)
+        self._wake_callbacks.pop(lock, None)
+        if not self._wake_callbacks:
+            self._is_closed = True
+            if _batchers.get(self._key) is self:
+                _batchers.pop(self._key, None)
         # This second check sees each worker that has joined without noticing the retirement.
-        if self._is_retired and not self._wakers:
-            self.stream.end()
+        if self._is_closed and not self._wake_callbacks:
+            self.stream.close()
             if self._stop_sending:
                 self._stop_sending()
-        elif self.is_shared():
-            self._pending.append(_Poll(self._sidecar, {"lock": lock, "worker": worker, "ended": True}))
+        elif self.is_batching():
+            self._pending.append(_BatchedPoll(self._sidecar, {"lock": lock, "worker": worker, "ended": True}))
         self._has_polls.set()
 
-    def is_shared(self) -> bool:
-        return self._stop_sending is not None and not self._is_refused and self.stream.is_running()
+    def is_batching(self) -> bool:
+        return self._stop_sending is not None and not self._is_unsupported and self.stream.is_running()
 
     def _on_event(self, data: bytes) -> None:
         """Wakes all workers if the data names no lock."""
         names_any = b'"locks":["' in data
-        for lock, wake in self._wakers.copy().items():
+        for lock, wake in self._wake_callbacks.copy().items():
             if not names_any or f'"{lock}"'.encode() in data:
                 wake()
 
     async def poll(self, body: Json, check: Callable[[], object]) -> Response | None:
         """Returns None if the worker must poll alone. Calls ``check`` now and then, which may raise."""
-        own = _Poll(self._sidecar, body)
+        entry = _BatchedPoll(self._sidecar, body)
         try:
-            self._pending.append(own)
+            self._pending.append(entry)
             self._has_polls.set()
-            while not own.is_over and self.stream.is_running():
+            while not entry.is_finished and self.stream.is_running():
                 check()
-                await pause(POLL, own.done)
-            return own.response if own.is_over else Response(0, {}, now())
+                await pause(STOP_CHECK_INTERVAL, entry.done)
+            return entry.response if entry.is_finished else Response(0, {}, now())
         finally:
-            own.is_over = True
+            entry.is_finished = True
 
-    async def _send_all(self) -> None:
+    async def _send_loop(self) -> None:
         """Has one request under way at a time, so a slow sidecar gets fewer and larger requests."""
         while self.stream.is_running():
             if not self._pending:
-                await pause(TIMEOUT, self._has_polls)
+                await pause(REQUEST_TIMEOUT, self._has_polls)
                 continue
             await self._sidecar.sleep(_BATCH_DELAY)
             taken = [self._pending.popleft() for _ in range(len(self._pending))]
-            if self.stream.is_running() and (polls := [each for each in taken if not each.is_over]):
-                await self._send(polls)
+            if self.stream.is_running() and (polls := [each for each in taken if not each.is_finished]):
+                await self._send_batch(polls)
 
-    async def _send(self, polls: list[_Poll]) -> None:
+    async def _send_batch(self, polls: list[_BatchedPoll]) -> None:
         batch = Response(0, {}, now())
         try:
             request = Request("POST", f"{self._path}/polls", {"polls": [each.body for each in polls]})
             batch = await self._sidecar.send(request)
         finally:
             bodies = batch.body.get("polls", ())
-            is_served = len(bodies) == len(polls)
-            self._is_refused |= not is_served and not batch.may_retry()
+            is_complete = len(bodies) == len(polls)
+            self._is_unsupported |= not is_complete and not batch.is_retryable()
             for i, poll in enumerate(polls):
-                if is_served and bodies[i]:
+                if is_complete and bodies[i]:
                     poll.response = batch._replace(body=bodies[i])
-                elif batch.may_retry():
+                elif batch.is_retryable():
                     poll.response = batch
-                poll.is_over = True
+                poll.is_finished = True
                 poll.done.set()

@@ -18,8 +18,8 @@ from weakref import WeakKeyDictionary, WeakValueDictionary
 from ._clock import now
 from ._errors import UnavailableError
 from ._fork import after_fork
-from ._runtime import Tasks, pause
-from ._sidecar import RETRY_DELAY, TIMEOUT, Response, Sidecar
+from ._runtime import AsyncioRuntime, pause
+from ._sidecar import REQUEST_TIMEOUT, RETRY_DELAY, Response, Sidecar
 
 _MAX_POD_KEYS = 1000  # The sidecar holds or awaits no more.
 _RESERVED_POD_KEYS = 100  # For tries, and for the further keys of holders.
@@ -43,7 +43,7 @@ class Waiter:
     def __init__(self, sidecar: Sidecar, key_count: int) -> None:
         self.key_count = key_count
         self._sidecar = sidecar
-        self._event = sidecar.runtime.event()
+        self._event = sidecar.runtime.new_event()
         self._is_waiting = False
 
     def wake(self) -> None:
@@ -55,17 +55,17 @@ class Waiter:
             return True
         try:
             self._is_waiting = True
-            self._sidecar.on_close.add(self.wake)
+            self._sidecar.close_callbacks.add(self.wake)
             while not is_ready():
                 self._sidecar.require_open()
                 if now() >= deadline:
                     return False
                 # It checks again, because a signal handler may raise in the call that would wake it.
-                await pause(min(deadline - now(), TIMEOUT), self._event)
+                await pause(min(deadline - now(), REQUEST_TIMEOUT), self._event)
             return True
         finally:
             self._is_waiting = False
-            self._sidecar.on_close.discard(self.wake)
+            self._sidecar.close_callbacks.discard(self.wake)
 
 
 OrderedWaiters = OrderedDict[Waiter, None]
@@ -196,7 +196,7 @@ after_fork(_thread_limiters.clear)
 def limiter_for(sidecar: Sidecar) -> CallLimiter:
     limiters = (
         _event_loop_limiters.setdefault(asyncio.get_running_loop(), {})
-        if isinstance(sidecar.runtime, Tasks)
+        if isinstance(sidecar.runtime, AsyncioRuntime)
         else _thread_limiters
     )
     return limiters.get(sidecar.url) or limiters.setdefault(sidecar.url, CallLimiter())

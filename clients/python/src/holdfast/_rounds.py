@@ -4,7 +4,7 @@ DEFAULT_HAND_OVER_TIMEOUT = 30  # What a sidecar uses if it does not report the 
 _MAX_WARNING_INTERVAL = 600
 
 
-class LongRounds:
+class LongRoundMonitor:
     """Decides when to warn of rounds that outlast the lock's hand-over timeout. All times are in seconds.
 
     A round is one call of the work for one shard. One warning covers all shards, and the interval between warnings
@@ -13,18 +13,18 @@ class LongRounds:
 
     def __init__(self, lock: str) -> None:
         self._lock = lock
-        self._interval = 0.0
-        self._due_at = 0.0
+        self._warning_interval = 0.0
+        self._next_warning_at = 0.0
 
-    def warning(self, starts: Mapping[int, float], timeout: float, now: float) -> str | None:
+    def next_warning(self, starts: Mapping[int, float], timeout: float, now: float) -> str | None:
         """Returns the text to log now, if any. ``starts`` has the start of each shard's round."""
         ages = {shard: now - start for shard, start in sorted(starts.items()) if now - start > timeout}
-        if not ages or now < self._due_at:
+        if not ages or now < self._next_warning_at:
             return None
-        if now - self._due_at > _MAX_WARNING_INTERVAL:
-            self._interval = 0  # No round was long for a while, so this is a new problem.
-        self._interval = min(max(2 * self._interval, timeout), _MAX_WARNING_INTERVAL)
-        self._due_at = now + self._interval
+        if now - self._next_warning_at > _MAX_WARNING_INTERVAL:
+            self._warning_interval = 0  # No round was long for a while, so this is a new problem.
+        self._warning_interval = min(max(2 * self._warning_interval, timeout), _MAX_WARNING_INTERVAL)
+        self._next_warning_at = now + self._warning_interval
 
         oldest = max(ages, key=lambda shard: ages[shard])
         others = ", ".join(f"{shard} ({int(age)} s)" for shard, age in ages.items() if shard != oldest)

@@ -25,19 +25,19 @@ class ConnectionFailure(Exception):
         self.reason = reason
 
 
-def on_socket(call: Callable[..., T], *args: object) -> T:
+def call_socket(call: Callable[..., T], *args: object) -> T:
     """Raises ``ConnectionFailure`` for an error of the call, and passes on that of a signal handler."""
     try:
         return call(*args)
     except (OSError, UnicodeError) as error:  # The latter is for the name of a host.
         # A handler adds its frame to the traceback. So does a method in Python, such as those of gevent.
         has_frames = getattr(error.__traceback__, "tb_next", None)
-        if has_frames and isinstance(error, OSError) and (inspect.isbuiltin(call) or not _is_usual(error)):
+        if has_frames and isinstance(error, OSError) and (inspect.isbuiltin(call) or not _is_socket_error(error)):
             raise
         raise ConnectionFailure(error) from error
 
 
-def _is_usual(error: OSError) -> bool:
+def _is_socket_error(error: OSError) -> bool:
     return error.errno is not None or error.args == ("timed out",)
 
 
@@ -67,7 +67,7 @@ def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
     raise AssertionError("a coroutine has suspended without an event loop")
 
 
-def run_to_end(job: Job) -> None:
+def run_despite_signals(job: Job) -> None:
     """Runs a job that waits for work. Passes a signal handler's error on only afterwards, or at the third one."""
     errors: list[BaseException] = []
     while len(errors) < 3:
@@ -80,31 +80,31 @@ def run_to_end(job: Job) -> None:
         raise errors[0]
 
 
-async def pause(seconds: float, early: Event) -> None:
+async def pause(seconds: float, wake: Event) -> None:
     """Sleeps until the event is set, and clears it."""
-    if isinstance(early, Wakeup):
-        early.wait(seconds)
+    if isinstance(wake, Wakeup):
+        wake.wait(seconds)
     else:
-        timer = asyncio.get_running_loop().call_later(seconds, early.set)
+        timer = asyncio.get_running_loop().call_later(seconds, wake.set)
         try:
-            await early.wait()
+            await wake.wait()
         finally:
             timer.cancel()
-        early.clear()
+        wake.clear()
 
 
-class Threads:
+class ThreadRuntime:
     """Never waits for a mutex. Under gevent or in a signal handler, its holder may be the same thread."""
 
-    event = Wakeup
+    new_event = Wakeup
 
     def __init__(self) -> None:
         self._reset()
         after_fork(self._reset)
 
     def _reset(self) -> None:
-        self._due: dict[Job, float] = {}
-        self._has_timer = threading.Lock()
+        self._scheduled_jobs: dict[Job, float] = {}
+        self._timer_lock = threading.Lock()
 
     def start(self, job: Job) -> Callable[[], bool]:
         """Returns a function that says whether the job still runs."""
@@ -112,38 +112,38 @@ class Threads:
         thread.start()
         return thread.is_alive
 
-    def keep(self, job: Job) -> Callable[[], object]:
+    def start_persistent(self, job: Job) -> Callable[[], object]:
         """Nothing cancels a thread, so the job must end by itself."""
         self.start(job)
         return lambda: None
 
     def start_after(self, seconds: float, job: Job) -> Callable[[], object]:
         """Returns a function that cancels the start. One timer polls for all, because most jobs never start."""
-        self._due[job] = now() + seconds
+        self._scheduled_jobs[job] = now() + seconds
         try:
-            if not self._has_timer.locked():
+            if not self._timer_lock.locked():
                 self.start(self._run_timer)
         except BaseException:
-            self._due.pop(job, None)  # Otherwise the next timer would renew a key without work.
+            self._scheduled_jobs.pop(job, None)  # Otherwise the next timer would renew a key without work.
             raise
-        return lambda: self._due.pop(job, None)
+        return lambda: self._scheduled_jobs.pop(job, None)
 
     async def _run_timer(self) -> None:
         # The check of the jobs follows the release, because their callers may have seen this timer.
-        while self._due and (has_timer := self._has_timer).acquire(blocking=False):
+        while self._scheduled_jobs and (timer_lock := self._timer_lock).acquire(blocking=False):
             try:
                 Wakeup().wait(0.02)  # Tests often replace time.sleep.
-                for job, due in self._due.copy().items():
-                    if due <= now() and self._due.pop(job, 0) > 0:
+                for job, due in self._scheduled_jobs.copy().items():
+                    if due <= now() and self._scheduled_jobs.pop(job, 0) > 0:
                         self.start(job)
             finally:
-                has_timer.release()  # Under gevent, this may have been forked meanwhile.
+                timer_lock.release()  # Under gevent, this may have been forked meanwhile.
 
     async def send(self, sock: socket.socket, data: bytes, connect_to: tuple[str, int] | None, timeout: float) -> None:
         sock.settimeout(timeout)
         if connect_to:
-            on_socket(sock.connect, connect_to)
-        on_socket(sock.sendall, data)
+            call_socket(sock.connect, connect_to)
+        call_socket(sock.sendall, data)
 
     async def receive(self, sock: socket.socket, timeout: float) -> bytes | None:
         """Returns None after the timeout."""
@@ -151,7 +151,7 @@ class Threads:
         return _receive(sock)
 
 
-class LastingTask:
+class RestartingTask:
     """Starts its job again when others cancel it.
 
     At its end ``asyncio.run`` cancels all tasks, and then waits for them. Work may go on for long in that time.
@@ -179,33 +179,35 @@ class LastingTask:
         self._task.cancel()
 
 
-class Tasks:
-    event = asyncio.Event
+class AsyncioRuntime:
+    new_event = asyncio.Event
 
     def __init__(self) -> None:
-        self._running: set[asyncio.Task[object]] = set()  # An event loop keeps only weak references.
+        self._tasks: set[asyncio.Task[object]] = set()  # An event loop keeps only weak references.
 
     def _create(self, job: Job) -> asyncio.Task[object]:
         task = asyncio.create_task(job(), name="holdfast")
-        self._running.add(task)
-        task.add_done_callback(self._running.discard)
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
         return task
 
     def start(self, job: Job) -> Callable[[], bool]:
         task = self._create(job)
         return lambda: not task.done()
 
-    def lasting(self, job: Job) -> LastingTask:
-        return LastingTask(lambda: self._create(job))
+    def start_restarting(self, job: Job) -> RestartingTask:
+        return RestartingTask(lambda: self._create(job))
 
-    def keep(self, job: Job) -> Callable[[], object]:
+    def start_persistent(self, job: Job) -> Callable[[], object]:
         """Starts a job that only the returned function cancels."""
-        return self.lasting(job).cancel
+        return self.start_restarting(job).cancel
 
     def start_after(self, seconds: float, job: Job) -> Callable[[], object]:
         """Like ``keep``, but later."""
         cancels: list[Callable[[], object]] = []
-        cancels.append(asyncio.get_running_loop().call_later(seconds, lambda: cancels.append(self.keep(job))).cancel)
+        cancels.append(
+            asyncio.get_running_loop().call_later(seconds, lambda: cancels.append(self.start_persistent(job))).cancel
+        )
         return lambda: cancels[-1]()
 
     async def send(self, sock: socket.socket, data: bytes, connect_to: tuple[str, int] | None, timeout: float) -> None:
@@ -218,7 +220,7 @@ class Tasks:
                     await loop.sock_connect(sock, connect_to)
             await loop.sock_sendall(sock, data)
         except (OSError, UnicodeError) as error:
-            if isinstance(error, OSError) and not _is_usual(error) and not limit.expired():
+            if isinstance(error, OSError) and not _is_socket_error(error) and not limit.expired():
                 raise  # From a signal handler.
             raise ConnectionFailure(error) from error
 
@@ -235,12 +237,12 @@ class Tasks:
 
 def _receive(sock: socket.socket) -> bytes | None:
     try:
-        return on_socket(sock.recv, 65536)
+        return call_socket(sock.recv, 65536)
     except ConnectionFailure as failure:
         if isinstance(failure.reason, TimeoutError | BlockingIOError):
             return None
         raise
 
 
-THREADS = Threads()
-TASKS = Tasks()
+THREAD_RUNTIME = ThreadRuntime()
+ASYNCIO_RUNTIME = AsyncioRuntime()

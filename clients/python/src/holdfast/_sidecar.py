@@ -14,14 +14,14 @@ from urllib.parse import quote
 
 from ._clock import now
 from ._errors import ClosedError, HoldfastError, UnavailableError
-from ._runtime import ConnectionFailure, Tasks, Threads, on_socket, pause
+from ._runtime import AsyncioRuntime, ConnectionFailure, ThreadRuntime, call_socket, pause
 
-TIMEOUT = 10.0
+REQUEST_TIMEOUT = 10.0
 RETRY_DELAY = 0.1
 PING_TIMEOUT = 5.0
-POLL = 0.25  # How soon a blocked thread notices that it should stop.
-_HEAD = re.compile(rb"HTTP/1\.[01] (\d{3})(?:.*\r\n)+?\r\n")
-_LENGTH = re.compile(rb"(?i)\ncontent-length: *(\d+)")
+STOP_CHECK_INTERVAL = 0.25  # How soon a blocked thread notices that it should stop.
+_RESPONSE_HEAD_PATTERN = re.compile(rb"HTTP/1\.[01] (\d{3})(?:.*\r\n)+?\r\n")
+_CONTENT_LENGTH_PATTERN = re.compile(rb"(?i)\ncontent-length: *(\d+)")
 
 log = logging.getLogger("holdfast")
 Json = dict[str, Any]
@@ -39,7 +39,7 @@ class Response(NamedTuple):
     body: Json
     sent_at: float
 
-    def may_retry(self) -> bool:
+    def is_retryable(self) -> bool:
         return self.status in (0, 408, 429) or self.status >= 500
 
     def error(self) -> HoldfastError:
@@ -47,7 +47,7 @@ class Response(NamedTuple):
         # Sidecars up to 0.0.4 send no code.
         if self.body.get("code") == "NoSuchPath" or detail.startswith("no such path"):
             detail = "the sidecar is too old for this call; upgrade Holdfast, and restart the pod"
-        return UnavailableError(detail) if self.may_retry() else HoldfastError(detail)
+        return UnavailableError(detail) if self.is_retryable() else HoldfastError(detail)
 
 
 def lock_path(lock: str) -> str:
@@ -56,12 +56,12 @@ def lock_path(lock: str) -> str:
     return "/v1/locks/" + quote(lock, safe="")
 
 
-def parse(data: bytes) -> tuple[int, Json] | None:
+def parse_response(data: bytes) -> tuple[int, Json] | None:
     """Returns None if the response is incomplete. The sidecar sends each body but a stream with its length."""
-    head = _HEAD.match(data)
+    head = _RESPONSE_HEAD_PATTERN.match(data)
     if not head:
         return None
-    length, body = _LENGTH.search(head[0]), data[head.end() :]
+    length, body = _CONTENT_LENGTH_PATTERN.search(head[0]), data[head.end() :]
     if not length and head[1] != b"204":
         raise ConnectionFailure(ValueError("the response has no Content-Length"))
     if length and len(body) < int(length[1]):
@@ -79,46 +79,46 @@ def _close_all(idle: list[socket.socket]) -> None:
 
 
 class Sidecar:
-    def __init__(self, url: str | None, runtime: Threads | Tasks) -> None:
+    def __init__(self, url: str | None, runtime: ThreadRuntime | AsyncioRuntime) -> None:
         self.url = (url or os.environ.get("HOLDFAST_URL", "").strip() or "http://127.0.0.1:4040").rstrip("/")
         address = re.fullmatch(r"http://([\w.-]+)(?::(\d{1,5}))?", self.url)
         if not address:
             raise HoldfastError(f"the sidecar's URL is {self.url!r}; write it as http://127.0.0.1:4040")
         self.runtime = runtime
         self.is_closed = False
-        self.on_close: set[Callable[[], object]] = set()
+        self.close_callbacks: set[Callable[[], object]] = set()
         self._address = (address[1], int(address[2] or 80))
-        self._idle: list[socket.socket] = []
-        self._origin = (os.getpid(), socket.socket)
-        weakref.finalize(self, _close_all, self._idle)
+        self._idle_sockets: list[socket.socket] = []
+        self._pool_identity = (os.getpid(), socket.socket)
+        weakref.finalize(self, _close_all, self._idle_sockets)
 
     def require_open(self) -> None:
         if self.is_closed:
             raise ClosedError("the client was closed")
 
     async def sleep(self, seconds: float) -> None:
-        await pause(seconds, self.runtime.event())
+        await pause(seconds, self.runtime.new_event())
 
-    async def wait_while(self, work_goes_on: Callable[[], bool]) -> None:
+    async def wait_while(self, is_busy: Callable[[], bool]) -> None:
         """Like a TaskGroup, this passes a cancellation on only after the work has ended."""
-        cancellation, begun = None, now()
-        while work_goes_on():
+        cancellation, started_at = None, now()
+        while is_busy():
             try:
-                await self.sleep(min(0.01 + (now() - begun) / 50, RETRY_DELAY))
+                await self.sleep(min(0.01 + (now() - started_at) / 50, RETRY_DELAY))
             except asyncio.CancelledError as error:
                 cancellation = error
         if cancellation:
             raise cancellation
 
-    async def open(self, request: Request, timeout: float) -> socket.socket:
+    async def start_request(self, request: Request, timeout: float) -> socket.socket:
         # A forked process must not read its parent's responses, and a socket from before gevent would block it.
-        if self._origin != (origin := (os.getpid(), socket.socket)):
-            _close_all(self._idle)
-            self._origin = origin
+        if self._pool_identity != (identity := (os.getpid(), socket.socket)):
+            _close_all(self._idle_sockets)
+            self._pool_identity = identity
         try:
-            sock, address = self._idle.pop(), None
+            sock, address = self._idle_sockets.pop(), None
         except IndexError:
-            sock, address = on_socket(socket.socket), self._address
+            sock, address = call_socket(socket.socket), self._address
         body = json.dumps(request.body) if request.body else ""
         head = f"{request.method} {request.path} HTTP/1.1\r\nHost: {self._address[0]}\r\nContent-Length: {len(body)}"
         try:
@@ -128,13 +128,13 @@ class Sidecar:
             raise
         return sock
 
-    async def send(self, request: Request, timeout: float = TIMEOUT, *, waits: bool = False) -> Response:
+    async def send(self, request: Request, timeout: float = REQUEST_TIMEOUT, *, waits: bool = False) -> Response:
         """A request that waits ends with the client. It outlasts its timeout while the sidecar responds to others."""
         sent_at, data, sock = now(), b"", None
         try:
-            sock = await self.open(request, min(timeout, TIMEOUT))
-            while not (parsed := parse(data)):
-                if part := await self.runtime.receive(sock, POLL):
+            sock = await self.start_request(request, min(timeout, REQUEST_TIMEOUT))
+            while not (parsed := parse_response(data)):
+                if part := await self.runtime.receive(sock, STOP_CHECK_INTERVAL):
                     data += part
                     continue
                 if part is not None:
@@ -145,11 +145,11 @@ class Sidecar:
                     if not waits or not await self._is_alive():
                         raise ConnectionFailure(TimeoutError("timed out"))
                     timeout += PING_TIMEOUT
-            self._idle.append(sock)
+            self._idle_sockets.append(sock)
             sock = None
             return Response(*parsed, sent_at)
         except ConnectionFailure as failure:
-            _close_all(self._idle)
+            _close_all(self._idle_sockets)
             error, advice = failure.reason, "does this pod have the label holdfast.dev/inject?"
             if isinstance(error, TimeoutError):
                 advice = "it may lack CPU, see kubectl holdfast why"
@@ -161,7 +161,9 @@ class Sidecar:
     async def _is_alive(self) -> bool:
         return (await self.send(Request("GET", "/v1.0/healthz/outbound"), PING_TIMEOUT)).status > 0
 
-    async def state(self, lock: str, mode: str, poll: Callable[[], Awaitable[Response]] | None = None) -> Response:
+    async def read_lock_state(
+        self, lock: str, mode: str, poll: Callable[[], Awaitable[Response]] | None = None
+    ) -> Response:
         """Reads a lock of this mode, and retries until the sidecar responds."""
         logged_at = now()
         while True:
@@ -171,9 +173,9 @@ class Sidecar:
                 return response
             if response.status in (200, 400):
                 raise HoldfastError(f"{lock} must be a DistributedLock with mode: {mode}")
-            if not response.may_retry():
+            if not response.is_retryable():
                 raise response.error()
-            if now() - logged_at > TIMEOUT:
+            if now() - logged_at > REQUEST_TIMEOUT:
                 logged_at = now()
                 log.warning("%s: %s", lock, response.error())
             await self.sleep(RETRY_DELAY)

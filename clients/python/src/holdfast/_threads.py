@@ -10,95 +10,101 @@ from contextvars import Context, ContextVar
 
 from . import _heap, _stacks
 from ._clock import now
-from ._stacks import Call, CollectionDue, Future, is_abandoned, origins
+from ._stacks import Future, GcImminentError, ThreadCall, callback_contexts, is_abandoned
 
 # The blocks from which a call comes. Tasks inherit this, and most ways to a thread copy it.
-_inside: ContextVar[tuple["WorkThreads", ...]] = ContextVar("holdfast_threads", default=())
+_enclosing_trackers: ContextVar[tuple["WorkThreadTracker", ...]] = ContextVar("holdfast_threads", default=())
 
 # When a cancelled call of run_in_executor was first seen. It cannot belong to a later block.
-_first_seen: weakref.WeakKeyDictionary[Future, float] = weakref.WeakKeyDictionary()
+_cancellation_seen_at: weakref.WeakKeyDictionary[Future, float] = weakref.WeakKeyDictionary()
 
 
-class Leftover(enum.IntEnum):
+class LeftoverWork(enum.IntEnum):
     NONE = 0
     UNKNOWN = 1  # A thread that may belong to the work.
     STEP = 2
 
 
-class WorkThreads:
+class WorkThreadTracker:
     def __init__(self) -> None:
-        self.steps: set[int] = set()  # The threads that run a step of Lease.to_thread.
-        self._readers: set[int] = set()
+        self.step_threads: set[int] = set()  # The threads that run a step of Lease.to_thread.
+        self._validity_readers: set[int] = set()
         self._entered_at: float | None = None
-        self._first_calls: set[Future] | None = None
-        self._found = Leftover.UNKNOWN
-        self._next_search = 0.0
-        self._is_over = False
+        self._initial_futures: set[Future] | None = None
+        self._last_result = LeftoverWork.UNKNOWN
+        self._next_search_at = 0.0
+        self._is_closed = False
 
     def enter(self) -> None:
         """Must come before asynchronous work, in its task."""
-        _inside.set((*(outer for outer in _inside.get() if not outer._is_over), self))
+        _enclosing_trackers.set((*(outer for outer in _enclosing_trackers.get() if not outer._is_closed), self))
         self._entered_at = now()
 
     @contextlib.contextmanager
-    def step(self) -> Iterator[None]:
-        self.steps.add(ident := threading.get_ident())
+    def track_step(self) -> Iterator[None]:
+        self.step_threads.add(ident := threading.get_ident())
         try:
             yield
         finally:
-            self._readers.discard(ident)
-            self.steps.discard(ident)
+            self._validity_readers.discard(ident)
+            self.step_threads.discard(ident)
 
-    def add_reader(self) -> None:
+    def add_validity_reader(self) -> None:
         """The calling thread has read the validity, and may rely on it."""
-        self._readers.add(threading.get_ident())
+        self._validity_readers.add(threading.get_ident())
 
-    def search(self) -> Leftover:
+    def find_leftover_work(self) -> LeftoverWork:
         """Looks at the calls of other threads, for work that was cut short."""
-        if self._entered_at is None and self._readers <= {threading.get_ident()}:
-            return Leftover.NONE
-        if now() < self._next_search:
-            return self._found
+        if self._entered_at is None and self._validity_readers <= {threading.get_ident()}:
+            return LeftoverWork.NONE
+        if now() < self._next_search_at:
+            return self._last_result
         try:
             calls = self.busy_threads()
-        except CollectionDue:
-            return self._found
-        self._readers.intersection_update(calls)
-        if self._first_calls is None:  # A later call comes from a task that outlives the work.
-            self._first_calls = {future for call in calls.values() for future in call.futures}
-        found = [self._judge(call, self._first_calls) for call in calls.values()]
-        self._found = max([*found, Leftover.UNKNOWN if self._readers else Leftover.NONE])
-        return self._found
+        except GcImminentError:
+            return self._last_result
+        self._validity_readers.intersection_update(calls)
+        if self._initial_futures is None:  # A later call comes from a task that outlives the work.
+            self._initial_futures = {future for call in calls.values() for future in call.futures}
+        found = [self._classify_call(call, self._initial_futures) for call in calls.values()]
+        self._last_result = max([*found, LeftoverWork.UNKNOWN if self._validity_readers else LeftoverWork.NONE])
+        return self._last_result
 
-    def busy_threads(self) -> dict[int, Call]:
+    def busy_threads(self) -> dict[int, ThreadCall]:
         if getattr(sys, "_is_gil_enabled", lambda: True)():
             return _stacks.busy_threads()
-        began = now()
-        calls = _heap.busy_threads(lambda future: future.cancelled() or self._is_in(origins(future)))
-        self._next_search = now() + 3 * (now() - began)  # The search stops all threads, for longer in a large heap.
+        started_at = now()
+        calls = _heap.busy_threads(
+            lambda future: future.cancelled() or self._owns_any_context(callback_contexts(future))
+        )
+        self._next_search_at = now() + 3 * (
+            now() - started_at
+        )  # The search stops all threads, for longer in a large heap.
         return calls
 
-    def _judge(self, call: Call, first_calls: set[Future]) -> Leftover:
+    def _classify_call(self, call: ThreadCall, initial_futures: set[Future]) -> LeftoverWork:
         if self._entered_at is None:
-            return Leftover.NONE
-        if self._is_in(call.contexts):
+            return LeftoverWork.NONE
+        if self._owns_any_context(call.contexts):
             # A task that still waits for the call may be one for the whole process, which the work happened to start.
-            is_step = any(future in first_calls and is_abandoned(future) for future in call.futures)
-            return Leftover.STEP if is_step else Leftover.UNKNOWN
+            is_step = any(future in initial_futures and is_abandoned(future) for future in call.futures)
+            return LeftoverWork.STEP if is_step else LeftoverWork.UNKNOWN
         if call.contexts:
-            return Leftover.NONE
+            return LeftoverWork.NONE
         may_be_step = any(
-            _first_seen.setdefault(future, now()) >= self._entered_at if future.cancelled() else self._may_await(future)
+            _cancellation_seen_at.setdefault(future, now()) >= self._entered_at
+            if future.cancelled()
+            else self._may_be_awaited_by_work(future)
             for future in call.futures
         )
-        return Leftover.UNKNOWN if may_be_step or call.is_unreadable else Leftover.NONE
+        return LeftoverWork.UNKNOWN if may_be_step or call.is_unreadable else LeftoverWork.NONE
 
-    def _may_await(self, future: Future) -> bool:
-        contexts = origins(future)
-        return not future.done() and (not contexts or self._is_in(contexts))
+    def _may_be_awaited_by_work(self, future: Future) -> bool:
+        contexts = callback_contexts(future)
+        return not future.done() and (not contexts or self._owns_any_context(contexts))
 
-    def _is_in(self, contexts: list[Context]) -> bool:
-        return any(self in context.get(_inside, ()) for context in contexts)
+    def _owns_any_context(self, contexts: list[Context]) -> bool:
+        return any(self in context.get(_enclosing_trackers, ()) for context in contexts)
 
-    def end(self) -> None:
-        self._is_over, self._first_calls = True, None
+    def close(self) -> None:
+        self._is_closed, self._initial_futures = True, None

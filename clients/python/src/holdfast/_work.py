@@ -13,22 +13,22 @@ P = ParamSpec("P")
 T = TypeVar("T")
 R = TypeVar("R")
 
-_COROUTINE = "the work is a coroutine function, which Client would never run; use AsyncClient"
-_GENERATOR = "the work is a generator, whose body would run after the release; use a with block inside it"
+_COROUTINE_ERROR_MESSAGE = "the work is a coroutine function, which Client would never run; use AsyncClient"
+_GENERATOR_ERROR_MESSAGE = "the work is a generator, whose body would run after the release; use a with block inside it"
 
 
 def require_blocking(work: Callable[P, R]) -> Callable[P, R]:
     """Returns a function that also checks the result, because a lambda or a decorator hides the kind of the work."""
     if inspect.iscoroutinefunction(work):
-        raise HoldfastError(_COROUTINE)
+        raise HoldfastError(_COROUTINE_ERROR_MESSAGE)
     if inspect.isgeneratorfunction(work) or inspect.isasyncgenfunction(work):
-        raise HoldfastError(_GENERATOR)
+        raise HoldfastError(_GENERATOR_ERROR_MESSAGE)
 
     def run(*args: P.args, **kwargs: P.kwargs) -> R:
         result = work(*args, **kwargs)
         if inspect.iscoroutine(result):
             result.close()
-            raise HoldfastError(_COROUTINE)
+            raise HoldfastError(_COROUTINE_ERROR_MESSAGE)
         is_lazy = inspect.isgenerator(result) or inspect.isasyncgen(result)
         if is_lazy or isinstance(result, contextlib.ContextDecorator | contextlib.AsyncContextDecorator):
             require_blocking(inspect.unwrap(work))
@@ -37,11 +37,11 @@ def require_blocking(work: Callable[P, R]) -> Callable[P, R]:
     return run
 
 
-class Block(Generic[T]):
+class LockContextManager(Generic[T]):
     """Holds a lock for a ``with`` block, or as a decorator for each call of a plain function."""
 
     def __init__(self, create: Callable[[], contextlib.AbstractContextManager[T]]) -> None:
-        self._create = create
+        self._create_manager = create
         self._manager = create()
 
     def __enter__(self) -> T:
@@ -57,18 +57,18 @@ class Block(Generic[T]):
 
         @functools.wraps(work)
         def guarded(*args: P.args, **kwargs: P.kwargs) -> R:
-            with self._create():
+            with self._create_manager():
                 return run(*args, **kwargs)
 
         return guarded
 
 
-def block(method: Callable[P, Iterator[T]]) -> Callable[P, Block[T]]:
+def lock_context_manager(method: Callable[P, Iterator[T]]) -> Callable[P, LockContextManager[T]]:
     """Like ``contextlib.contextmanager``."""
     manager = contextlib.contextmanager(method)
 
     @functools.wraps(method)
-    def create(*args: P.args, **kwargs: P.kwargs) -> Block[T]:
-        return Block(functools.partial(manager, *args, **kwargs))
+    def create(*args: P.args, **kwargs: P.kwargs) -> LockContextManager[T]:
+        return LockContextManager(functools.partial(manager, *args, **kwargs))
 
     return create

@@ -11,31 +11,31 @@ from collections.abc import Collection, Iterable, Iterator
 from ._clock import now
 from ._errors import HoldfastError, NestedError
 from ._fork import after_fork
-from ._process import Process
-from ._sidecar import TIMEOUT, Json, Request, Response, Sidecar, lock_path, log
-from ._stream import Stream
+from ._process import PollBatcher
+from ._sidecar import REQUEST_TIMEOUT, Json, Request, Response, Sidecar, lock_path, log
+from ._stream import EventStream
 from ._term import Term
 
 
-class _Candidate:
+class _LocalLockState:
     """This process's part in a lock of mode Leader or Shards."""
 
     def __init__(self) -> None:
-        self.running = threading.Lock()
-        self.tokens: dict[int, int] = {}  # The last one of each shard.
-        self.warnings: set[str] = set()
+        self.worker_mutex = threading.Lock()
+        self.last_tokens: dict[int, int] = {}  # The last one of each shard.
+        self.logged_warnings: set[str] = set()
         self.runs_in_parent = False
         self.worker: Worker | None = None
 
 
 # An older sidecar cannot tell two workers of a pod apart, so all clients share their candidates.
-_candidates: dict[str, _Candidate] = {}
+_local_lock_states: dict[str, _LocalLockState] = {}
 
 
 def _on_fork() -> None:
-    for candidate in _candidates.values():
-        candidate.runs_in_parent |= candidate.running.locked()
-        candidate.running = threading.Lock()
+    for lock_state in _local_lock_states.values():
+        lock_state.runs_in_parent |= lock_state.worker_mutex.locked()
+        lock_state.worker_mutex = threading.Lock()
 
 
 after_fork(_on_fork)
@@ -45,72 +45,76 @@ after_fork(_on_fork)
 def _announce_exit() -> None:
     """Otherwise the sidecar takes the end of a process that is recycled for a crash, if a daemon thread still leads."""
     if not hasattr(sys, "last_value"):  # An exception has not ended the program.
-        for candidate in _candidates.copy().values():
-            if worker := candidate.worker:
+        for lock_state in _local_lock_states.copy().values():
+            if worker := lock_state.worker:
                 worker.announce_exit()
 
 
 class Worker:
-    def __init__(self, sidecar: Sidecar, lock: str, candidate: _Candidate) -> None:
+    def __init__(self, sidecar: Sidecar, lock: str, lock_state: _LocalLockState) -> None:
         self.sidecar = sidecar
         self.lock = lock
-        self.changed = sidecar.runtime.event()
+        self.state_changed = sidecar.runtime.new_event()
         self.poll_after = 0.0  # In seconds, from the last response. It is 0 if the sidecar ignores ids.
-        self._candidate = candidate
+        self._lock_state = lock_state
         self._id = os.urandom(16).hex()
-        self._process: Process | None = None  # Only a worker of a Leader lock has one.
+        self._batcher: PollBatcher | None = None  # Only a worker of a Leader lock has one.
         # If the connection of the process replaces this dedicated one, the sidecar ends it.
-        self._stream = Stream(sidecar, self.get("/events"), lambda: not self._is_shared(), lambda _: self.wake())
-        self.origin = self._stream.origin
+        self._stream = EventStream(
+            sidecar, self.new_request("/events"), lambda: not self._is_batching(), lambda _: self.wake()
+        )
+        self.fork_detector = self._stream.fork_detector
 
-    def may_start(self, shard: int, term: Term) -> bool:
+    def admit_term(self, shard: int, term: Term) -> bool:
         """Allows each token once. Its resignation may be on its way, and would release the lock under new work."""
-        is_new = self._candidate.tokens.get(shard) != term.token
-        self._candidate.tokens[shard] = term.token
-        return is_new and not term.error()
+        is_new = self._lock_state.last_tokens.get(shard) != term.token
+        self._lock_state.last_tokens[shard] = term.token
+        return is_new and not term.stop_error()
 
-    def get(self, suffix: str = "", running: Iterable[Term] = ()) -> Request:
+    def new_request(self, suffix: str = "", running: Iterable[Term] = ()) -> Request:
         """Names the terms under which work still runs, so that a hand-over waits for that work."""
         tokens = ",".join(str(term.token) for term in running)
         headers = f"Holdfast-Worker: {self._id}\r\n" + (f"Holdfast-Tokens: {tokens}\r\n" if tokens else "")
         return Request("GET", lock_path(self.lock) + suffix, headers=headers)
 
-    def resignation(self, body: Json | None = None) -> Request:
-        return self.get("/resign")._replace(method="POST", body=body)
+    def resign_request(self, body: Json | None = None) -> Request:
+        return self.new_request("/resign")._replace(method="POST", body=body)
 
-    async def send(
+    async def poll_once(
         self, running: Collection[Term], query: str = "", wait: float = 0, *, waits: bool = False
     ) -> Response:
         """Polls once, together with the other workers of the process if it can. One that waits ends with the client."""
-        if self.origin.is_inherited():  # Under the same id, both processes would get the term.
+        if self.fork_detector.is_forked():  # Under the same id, both processes would get the term.
             raise HoldfastError(f"a fork has copied the call for {self.lock}; call it after the fork, or use os._exit")
-        if self._process and self._process.is_shared():
+        if self._batcher and self._batcher.is_batching():
             body: Json = {"lock": self.lock, "worker": self._id}
             for term in running:  # A leader has one term at most.
                 body["fencingToken"] = term.token
-            if response := await self._process.poll(body, self.sidecar.require_open if waits else lambda: None):
+            if response := await self._batcher.poll(body, self.sidecar.require_open if waits else lambda: None):
                 return response
         self._stream.start()
-        return await self.sidecar.send(self.get(query, running), wait + TIMEOUT, waits=waits)
+        return await self.sidecar.send(self.new_request(query, running), wait + REQUEST_TIMEOUT, waits=waits)
 
-    async def poll(self, mode: str, suffix: str = "", running: Collection[Term] = (), wait: float = 0) -> Response:
+    async def poll_with_retry(
+        self, mode: str, suffix: str = "", running: Collection[Term] = (), wait: float = 0
+    ) -> Response:
         """Retries until the sidecar responds.
 
         A term that arrives after the next poll is due has used up much of its validity, so new work would lose it at
         once. Unless work runs, one more poll replaces that response.
         """
-        send = functools.partial(self.send, running, suffix, wait, waits=True)
-        response = await self.sidecar.state(self.lock, mode, send)
-        if self._candidate.runs_in_parent and not response.body.get("pollAfterMs"):
+        send = functools.partial(self.poll_once, running, suffix, wait, waits=True)
+        response = await self.sidecar.read_lock_state(self.lock, mode, send)
+        if self._lock_state.runs_in_parent and not response.body.get("pollAfterMs"):
             raise NestedError(f"the parent of this process runs work for {self.lock}; upgrade the sidecar")
-        self.on_poll(response)
+        self.record_poll_interval(response)
         has_term = response.body.get("fencingToken") or response.body.get("shards")
         if has_term and not running and 0 < self.poll_after < now() - response.sent_at:
-            response = await self.sidecar.state(self.lock, mode, send)
-            self.on_poll(response)
+            response = await self.sidecar.read_lock_state(self.lock, mode, send)
+            self.record_poll_interval(response)
         return response
 
-    def on_poll(self, response: Response) -> None:
+    def record_poll_interval(self, response: Response) -> None:
         self.poll_after = response.body.get("pollAfterMs", 0) / 1000
         if not self.poll_after:
             self.warn_once(
@@ -120,50 +124,50 @@ class Worker:
 
     def warn_once(self, message: str) -> None:
         """Takes a format for the name of the lock."""
-        if message not in self._candidate.warnings:
-            self._candidate.warnings.add(message)
+        if message not in self._lock_state.logged_warnings:
+            self._lock_state.logged_warnings.add(message)
             log.warning(message, self.lock)
 
     def wake(self) -> None:
-        self.changed.set()
+        self.state_changed.set()
 
-    def join_process(self) -> None:
+    def join_batcher(self) -> None:
         while True:
-            self._process = Process.of(self.sidecar)
-            if self._process.join(self.lock, self.wake):
+            self._batcher = PollBatcher.get_or_create(self.sidecar)
+            if self._batcher.join(self.lock, self.wake):
                 return
-            self._process.leave(self.lock, self._id)
+            self._batcher.leave(self.lock, self._id)
 
-    def _is_shared(self) -> bool:
-        return bool(self._process and self._process.is_shared())
+    def _is_batching(self) -> bool:
+        return bool(self._batcher and self._batcher.is_batching())
 
     def is_running(self) -> bool:
         return self._stream.is_running()
 
     def announce_exit(self) -> None:
         self._stream.announce_exit()
-        if self._process and self.is_running():
-            self._process.stream.announce_exit()
+        if self._batcher and self.is_running():
+            self._batcher.stream.announce_exit()
 
-    def end(self) -> None:
+    def close(self) -> None:
         """Must come after all work."""
-        self._stream.end()
-        if self._process:
-            self._process.leave(self.lock, self._id)
+        self._stream.close()
+        if self._batcher:
+            self._batcher.leave(self.lock, self._id)
 
 
 @contextlib.contextmanager
 def new_worker(sidecar: Sidecar, lock: str) -> Iterator[Worker]:
-    candidate = _candidates.setdefault(sidecar.url + lock_path(lock), _Candidate())
-    running = candidate.running  # A forked process gets another one.
-    if not running.acquire(blocking=False):
+    lock_state = _local_lock_states.setdefault(sidecar.url + lock_path(lock), _LocalLockState())
+    mutex = lock_state.worker_mutex  # A forked process gets another one.
+    if not mutex.acquire(blocking=False):
         raise NestedError(f"this process already runs work for {lock}; do both in the same call")
-    worker = candidate.worker = Worker(sidecar, lock, candidate)
-    sidecar.on_close.add(worker.wake)
+    worker = lock_state.worker = Worker(sidecar, lock, lock_state)
+    sidecar.close_callbacks.add(worker.wake)
     try:
         yield worker
     finally:
-        sidecar.on_close.discard(worker.wake)
-        worker.end()
-        candidate.worker = None
-        running.release()
+        sidecar.close_callbacks.discard(worker.wake)
+        worker.close()
+        lock_state.worker = None
+        mutex.release()

@@ -9,7 +9,7 @@ from typing import Self
 from ._clients import AsyncClient, Client
 from ._errors import HoldfastError
 from ._formats import Key, key_name
-from ._memory import Locks
+from ._memory import LockStore
 
 __all__ = ["InMemoryLocks"]
 
@@ -22,12 +22,12 @@ class InMemoryLocks:
     """
 
     def __init__(self) -> None:
-        self._locks = Locks()
-        self._pods: list[_Pod] = []
+        self._locks = LockStore()
+        self._pods: list[_FakeSidecar] = []
 
     def url(self) -> str:
         """Starts a pod, and returns its ``HOLDFAST_URL``."""
-        pod = _Pod(self._locks)
+        pod = _FakeSidecar(self._locks)
         self._pods.append(pod)
         threading.Thread(target=pod.serve_forever, args=[0.02], name="holdfast-testing", daemon=True).start()
         return f"http://127.0.0.1:{pod.server_address[1]}"
@@ -48,11 +48,11 @@ class InMemoryLocks:
 
     def hold(self, lock: str, key: Key | None = None) -> None:
         """A rival holds the key, or else the leadership or all shards, until ``revoke``. A holder loses its lease."""
-        self._locks.hold(lock, _name(key))
+        self._locks.hold(lock, _key_name_or_empty(key))
 
     def revoke(self, lock: str, key: Key | None = None) -> None:
         """Takes the key or the whole lock from its holder, as a failure would. It is free at once, also if kept."""
-        self._locks.revoke(lock, _name(key))
+        self._locks.revoke(lock, _key_name_or_empty(key))
 
     def hand_over(self, lock: str) -> None:
         """Tells all holders of the lock to stop, as in a rollout. Others can hold it when that work has ended."""
@@ -72,22 +72,22 @@ class InMemoryLocks:
         self.close()
 
 
-def _name(key: Key | None) -> str:
+def _key_name_or_empty(key: Key | None) -> str:
     return "" if key is None else key_name(key)
 
 
-class _Pod(socketserver.ThreadingTCPServer):
+class _FakeSidecar(socketserver.ThreadingTCPServer):
     daemon_threads = True
     request_queue_size = 128
 
-    def __init__(self, locks: Locks) -> None:
-        super().__init__(("127.0.0.1", 0), _Connection)
+    def __init__(self, locks: LockStore) -> None:
+        super().__init__(("127.0.0.1", 0), _RequestHandler)
         self.locks = locks
 
 
-class _Connection(http.server.BaseHTTPRequestHandler):
+class _RequestHandler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
-    server: _Pod
+    server: _FakeSidecar
 
     def handle(self) -> None:
         try:
