@@ -1,37 +1,37 @@
 // Checks what TypeScript would check, because many callers have no types.
 import { HoldfastError } from "./errors.js";
-import { follow } from "./signals.js";
+import { sharedDerivedSignal } from "./signals.js";
 import type { KeyOptions } from "./types.js";
 
-const LONGEST_KEPT_MS = 24 * 3_600_000;
+const MAX_KEEP_FOR_MS = 24 * 3_600_000;
 
 /** As in `navigator.locks`, the options may be left out. */
 export type Arguments<O, W> = [work: W] | [options: O, work: W];
 
-type Name = keyof KeyOptions;
+type OptionName = keyof KeyOptions;
 
-const warned = new Set<string>();
+const loggedWarnings = new Set<string>();
 
 /** Returns the options and the work of a call. */
-export function split<W>(call: string, known: Name[], rest: Arguments<KeyOptions, W>): [KeyOptions, W] {
+export function parseArguments<W>(call: string, known: OptionName[], rest: Arguments<KeyOptions, W>): [KeyOptions, W] {
   const [options, work] = rest.length === 1 ? [{}, rest[0]] : rest;
   if (typeof work !== "function") throw new HoldfastError(`the last argument of ${call} is no function; pass the work there`);
   if (Object.prototype.toString.call(work).endsWith("GeneratorFunction]")) {
     throw new HoldfastError("the work is a generator, whose body would run after the release; pass an async function");
   }
-  return [checked(call, known, options), work];
+  return [validateOptions(call, known, options), work];
 }
 
 /** An unknown option is no error, because released versions have ignored it. */
-export function checked(call: string, known: Name[], options: KeyOptions | undefined): KeyOptions {
+export function validateOptions(call: string, known: OptionName[], options: KeyOptions | undefined): KeyOptions {
   const isObject = typeof options === "object" && options !== null && !("aborted" in options);
-  const ignored = isObject ? Object.keys(options).filter((name) => !known.includes(name as Name)) : [];
+  const ignored = isObject ? Object.keys(options).filter((name) => !known.includes(name as OptionName)) : [];
   for (const what of isObject || options == null ? ignored.map((name) => `the option ${name}`) : ["its options"]) {
     const warning = `holdfast: ${call} ignores ${what}; write { ${known.join(", ")} }`;
-    if (!warned.has(warning)) console.warn(warning);
-    warned.add(warning);
+    if (!loggedWarnings.has(warning)) console.warn(warning);
+    loggedWarnings.add(warning);
   }
-  const get = <N extends Name>(name: N): KeyOptions[N] | undefined => (known.includes(name) ? options?.[name] : undefined);
+  const get = <N extends OptionName>(name: N): KeyOptions[N] | undefined => (known.includes(name) ? options?.[name] : undefined);
   const [signal, wait, keepFor] = [get("signal"), get("waitMs") ?? 0, get("keepForMs")];
   if (signal && typeof signal.addEventListener !== "function") {
     throw new HoldfastError("signal is no AbortSignal; pass the signal of an AbortController");
@@ -42,8 +42,8 @@ export function checked(call: string, known: Name[], options: KeyOptions | undef
   const ifAvailable = get("ifAvailable") ?? false;
   if (typeof ifAvailable !== "boolean") throw new HoldfastError("ifAvailable is no boolean; use true or false");
   if (ifAvailable && waitMs > 0) throw new HoldfastError(`waitMs is ${wait}, but ifAvailable does not wait; pass only one of them`);
-  if (keepForMs === undefined ? call === "once" : !(keepForMs >= 1000 && keepForMs <= LONGEST_KEPT_MS)) {
+  if (keepForMs === undefined ? call === "once" : !(keepForMs >= 1000 && keepForMs <= MAX_KEEP_FOR_MS)) {
     throw new HoldfastError(`keepForMs is ${keepFor}; use one second to 24 hours, in milliseconds`);
   }
-  return { signal: signal ? follow(signal) : undefined, waitMs, ifAvailable, keepForMs };
+  return { signal: signal ? sharedDerivedSignal(signal) : undefined, waitMs, ifAvailable, keepForMs };
 }

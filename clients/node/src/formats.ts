@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { HoldfastError } from "./errors.js";
 import type { Key } from "./types.js";
 
-const LONGEST_KEY = 256;
+const MAX_ESCAPED_KEY_BYTES = 256;
 
 /** Returns the shard of a key or an integer, from 0 to `of` - 1. A key goes by Java's `String.hashCode`, as in all clients. */
 export function shardOf(key: Key, of: number): number {
@@ -20,7 +20,7 @@ export function keyName(key: Key): string {
     throw new HoldfastError("a key must be an integer, or a string of whole Unicode characters that is not empty");
   }
   const escaped = Buffer.byteLength(key.replace(/[!"$&-~]+/g, ""));
-  if (Buffer.byteLength(key) + 2 * escaped <= LONGEST_KEY) return key;
+  if (Buffer.byteLength(key) + 2 * escaped <= MAX_ESCAPED_KEY_BYTES) return key;
   return `sha256:${createHash("sha256").update(key).digest("hex")}`;
 }
 

@@ -1,9 +1,9 @@
-import { type Arguments, checked, split } from "./arguments.js";
+import { type Arguments, validateOptions, parseArguments } from "./arguments.js";
 import { HoldfastError } from "./errors.js";
 import { keyName } from "./formats.js";
 import { KeyCall } from "./keys.js";
 import { lead } from "./leader.js";
-import { ShardRun } from "./shards.js";
+import { ShardRunner } from "./shards.js";
 import { Sidecar } from "./sidecar.js";
 import type { Key, KeyOptions, Lease, OnceOptions, Options, Shard, Work } from "./types.js";
 import { Worker } from "./worker.js";
@@ -34,9 +34,9 @@ export class Holdfast {
    * Begin and commit transactions inside the work, because one that began earlier commits after the release.
    */
   async withKey<T>(lock: string, key: Key, ...rest: Arguments<KeyOptions, Work<Lease, T>>): Promise<T> {
-    const [options, work] = split("withKey", ["waitMs", "ifAvailable", "keepForMs", "signal"], rest);
+    const [options, work] = parseArguments("withKey", ["waitMs", "ifAvailable", "keepForMs", "signal"], rest);
     const name = keyName(key);
-    return await new KeyCall(this.#sidecar, lock, name).run(options, (term, { slot }) => work(term.lease(lock, name, slot)));
+    return await new KeyCall(this.#sidecar, lock, name).run(options, (term, { slot }) => work(term.newLease(lock, name, slot)));
   }
 
   /**
@@ -48,11 +48,11 @@ export class Holdfast {
     keys: K,
     ...rest: Arguments<Omit<KeyOptions, "ifAvailable" | "keepForMs">, Work<{ [I in keyof K]: Lease }, T>>
   ): Promise<T> {
-    const [options, work] = split("withKeys", ["waitMs", "signal"], rest);
+    const [options, work] = parseArguments("withKeys", ["waitMs", "signal"], rest);
     if (typeof keys !== "object" || !keys?.[Symbol.iterator]) throw new HoldfastError("keys is no list; pass an array of keys");
     const names = Array.from(keys, keyName);
     return await new KeyCall(this.#sidecar, lock, [...new Set(names)]).run(options, (term, { fencingTokens }) =>
-      work(names.map((name) => term.lease(lock, name, 0, fencingTokens?.[name])) as { [I in keyof K]: Lease }),
+      work(names.map((name) => term.newLease(lock, name, 0, fencingTokens?.[name])) as { [I in keyof K]: Lease }),
     );
   }
 
@@ -71,9 +71,9 @@ export class Holdfast {
    * never run twice, record that it is done in the same transaction as its results.
    */
   async once(lock: string, key: Key, ...rest: [options: OnceOptions, work: Work<Lease, unknown>]): Promise<boolean> {
-    const [options, work] = split("once", ["keepForMs", "signal"], rest);
+    const [options, work] = parseArguments("once", ["keepForMs", "signal"], rest);
     const name = keyName(key);
-    return await new KeyCall(this.#sidecar, lock, name).runOnce(options, (term, { slot }) => work(term.lease(lock, name, slot)));
+    return await new KeyCall(this.#sidecar, lock, name).runOnce(options, (term, { slot }) => work(term.newLease(lock, name, slot)));
   }
 
   /**
@@ -83,7 +83,7 @@ export class Holdfast {
    * If the work settles while it leads, this resigns and settles likewise.
    */
   async lead<T>(lock: string, ...rest: Arguments<Options, Work<Lease, T>>): Promise<T> {
-    const [{ signal }, work] = split("lead", ["signal"], rest);
+    const [{ signal }, work] = parseArguments("lead", ["signal"], rest);
     return await Worker.run(this.#sidecar, lock, (worker) => lead(worker, work, signal));
   }
 
@@ -92,7 +92,7 @@ export class Holdfast {
    * move the shards of an old pod straight to this one. Then call `runShards` at once.
    */
   async joinShards(lock: string, options?: Options): Promise<void> {
-    await this.#sidecar.state(lock, "Shards", checked("joinShards", ["signal"], options).signal);
+    await this.#sidecar.readLockState(lock, "Shards", validateOptions("joinShards", ["signal"], options).signal);
   }
 
   /**
@@ -106,7 +106,7 @@ export class Holdfast {
    * processes of a pod call it, each shard has one of them.
    */
   async runShards(lock: string, ...rest: Arguments<Options, Work<Shard, unknown>>): Promise<never> {
-    const [{ signal }, work] = split("runShards", ["signal"], rest);
-    return await Worker.run(this.#sidecar, lock, (worker) => new ShardRun(worker, work).run(signal));
+    const [{ signal }, work] = parseArguments("runShards", ["signal"], rest);
+    return await Worker.run(this.#sidecar, lock, (worker) => new ShardRunner(worker, work).run(signal));
   }
 }

@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import { clearTimeout, now, setTimeout } from "./clock.js";
 import { HeldError, HoldfastError, NestedError, UnavailableError } from "./errors.js";
 import { CallLimiter, type FailedOutcome, type KeyQueue, overloadError } from "./queue.js";
-import { errorOf, lockPath, mayRetry, PING_MS, type Response, RETRY_MS, type Sidecar, TIMEOUT_MS } from "./sidecar.js";
+import { errorOf, lockPath, isRetryable, PING_TIMEOUT_MS, type Response, RETRY_DELAY_MS, type Sidecar, REQUEST_TIMEOUT_MS } from "./sidecar.js";
 import { Sleeper } from "./sleeper.js";
 import { RENEWALS_PER_LEASE, Term } from "./term.js";
 import type { KeyOptions } from "./types.js";
@@ -77,7 +77,7 @@ export class KeyCall {
 
   /** Waits while another caller holds the key. Returns false if that caller has done the work. */
   async runOnce(options: KeyOptions, work: KeyWork<unknown>): Promise<boolean> {
-    for (; ; await new Sleeper().sleep(2 * RETRY_MS, options.signal)) {
+    for (; ; await new Sleeper().sleep(2 * RETRY_DELAY_MS, options.signal)) {
       const acquired = await this.#acquireThroughQueues(options).catch((error: unknown) => {
         if (!isRefusal(error, options)) throw error;
       });
@@ -99,12 +99,12 @@ export class KeyCall {
 
   async #runAndRelease<T>([term, response]: Acquisition, { keepForMs }: KeyOptions, work: KeyWork<T>): Promise<T> {
     const path = `/v1/leases/${response.leaseId}`;
-    const renew = (): void => void term.renew(["POST", `${path}/renew`]);
-    const timer = setTimeout(renew, term.intervalMs(RENEWALS_PER_LEASE, response.pollAfterMs));
+    const renew = (): void => void term.renewUntilLost(["POST", `${path}/renew`]);
+    const timer = setTimeout(renew, term.refreshIntervalMs(RENEWALS_PER_LEASE, response.pollAfterMs));
     const outer = [...keysHeldByCaller(), { ids: response.slot === undefined ? this.#keyIds : [], term }];
     let query = "";
     try {
-      const result = await term.guard(() => heldKeysStorage.run(outer, work, term, response));
+      const result = await term.runAndRejectIfLost(() => heldKeysStorage.run(outer, work, term, response));
       if (keepForMs) query = `?keepFor=${Math.round(keepForMs)}ms`;
       return result;
     } finally {
@@ -175,7 +175,7 @@ export class KeyCall {
     if (!(await finalQueue.acquirePermit(Math.max(this.#retryDeadline(options), endedAt + 1000), options.signal))) throw overloadError(options.signal);
     try {
       const refusal = finalQueue.lastRefusal;
-      if (refusal && refusal.response.sentAt >= Math.max(this.#startedAt, endedAt - RETRY_MS)) this.#throwSharedError(refusal);
+      if (refusal && refusal.response.sentAt >= Math.max(this.#startedAt, endedAt - RETRY_DELAY_MS)) this.#throwSharedError(refusal);
       this.#isNonWaiting = true;
       return await this.#reserveAndSend(options, finalQueue);
     } finally {
@@ -189,7 +189,7 @@ export class KeyCall {
   }
 
   #retryDeadline({ waitMs = 0 }: KeyOptions): number {
-    return this.#startedAt + Math.max(waitMs, TIMEOUT_MS);
+    return this.#startedAt + Math.max(waitMs, REQUEST_TIMEOUT_MS);
   }
 
   /** @param line learns why the call has not got its keys */
@@ -250,14 +250,14 @@ export class KeyCall {
       if (this.#lastResponse.status !== 400) throw error;
     }
     // The sidecar is too old for "overdue". It may be upgraded at any time, so the next call asks again.
-    for (const begun = now(); ; await new Sleeper().sleep(Math.random() * RETRY_MS, options.signal)) {
+    for (const begun = now(); ; await new Sleeper().sleep(Math.random() * RETRY_DELAY_MS, options.signal)) {
       try {
         return await this.#acquireWithRetries(options, { wait: "0ms" });
       } catch (error) {
         if (!isRefusal(error, options) || this.#lastResponse.keptForMs) throw error;
         if (this.#lastResponse.holder) break;
         // After split votes nobody may hold the key, and simultaneous callers must not all give up.
-        if (now() - begun >= TIMEOUT_MS) throw error;
+        if (now() - begun >= REQUEST_TIMEOUT_MS) throw error;
       }
     }
     const { sentAt, retryAfterMs = 0, detail } = this.#lastResponse;
@@ -289,7 +289,7 @@ export class KeyCall {
         }
       } else if (response.status === 409) {
         if (isRefusalFinal) throw new HeldError(response.detail);
-      } else if (mayRetry(response) && (signal?.aborted || elapsed < Math.max(waitMs, TIMEOUT_MS))) {
+      } else if (isRetryable(response) && (signal?.aborted || elapsed < Math.max(waitMs, REQUEST_TIMEOUT_MS))) {
         await new Sleeper().sleep(this.#limiter.retryDelayMs(), signal);
       } else {
         throw errorOf(response);
@@ -310,7 +310,7 @@ export class KeyCall {
 
   /** Waits as long as the sidecar lives, because lockDelay may add minutes to the wait. */
   #sendWithLivenessChecks(body: object, waitMs: number, signal?: AbortSignal): Promise<Response> {
-    return this.#sidecar.send(["POST", this.#path, body, PID_HEADER], waitMs + PING_MS, signal, true);
+    return this.#sidecar.send(["POST", this.#path, body, PID_HEADER], waitMs + PING_TIMEOUT_MS, signal, true);
   }
 
   /**

@@ -7,19 +7,19 @@ import { Sleeper } from "./sleeper.js";
 /** A sidecar's default, so that a slow test does not lose its lock. */
 const LEASE_MS = 10_000;
 /** For that long, a sidecar watches the holder of a key for "vanished". */
-const WATCH_MS = 3000;
+const MAX_ACQUIRE_WAIT_MS = 3000;
 /** For a worker that no longer polls. */
-const PATIENCE_MS = { Leader: 1000, Shards: LEASE_MS };
-const MOST_KEYS = 16;
+const WORKER_TIMEOUT_MS = { Leader: 1000, Shards: LEASE_MS };
+const MAX_KEYS_PER_REQUEST = 16;
 const pollAfterMs = 20;
-const GONE: Response = [410, { detail: "the test has taken the lease away, or it has ended" }];
+const GONE_RESPONSE: Response = [410, { detail: "the test has taken the lease away, or it has ended" }];
 
 /** Starts above the tokens of earlier tests, which a database may have stored. */
 let lastToken = Date.now() * 1000;
 
 type Response = [status: number, body: object];
 
-export interface Body {
+export interface RequestBody {
   keys?: string[];
   requestId?: string;
   wait?: string;
@@ -29,7 +29,7 @@ export interface Body {
 
 class Holder {
   readonly token = ++lastToken;
-  until = Infinity;
+  expiresAt = Infinity;
   isHandingOver = false;
 
   /** @param id of a request or a worker. The rival has none. */
@@ -39,56 +39,56 @@ class Holder {
   ) {}
 
   renew(): { fencingToken: number; validForMs: number; handingOver: boolean } {
-    this.until = now() + LEASE_MS;
+    this.expiresAt = now() + LEASE_MS;
     return { fencingToken: this.token, validForMs: LEASE_MS, handingOver: this.isHandingOver };
   }
 }
 
-class Lock {
+class LockState {
   /** By key or shard. A leader has neither. */
   readonly holders = new Map<string, Holder>();
   readonly keptUntil = new Map<string, number>();
   /** The time of each one's last poll, in the order of arrival. */
-  readonly workers = new Map<string, number>();
+  readonly lastPolls = new Map<string, number>();
 
-  /** @param parts the leadership or the shards */
+  /** @param slotKeys the leadership or the shards */
   constructor(
     readonly mode: "Mutex" | "Leader" | "Shards",
-    readonly parts = [""],
+    readonly slotKeys = [""],
   ) {}
 
-  remove(test: (holder: Holder, name: string) => boolean): void {
+  removeHoldersIf(test: (holder: Holder, name: string) => boolean): void {
     for (const [name, holder] of this.holders) if (test(holder, name)) this.holders.delete(name);
   }
 }
 
-export class Locks {
-  readonly #locks = new Map<string, Lock>();
+export class LockStore {
+  readonly #locks = new Map<string, LockState>();
   /** Requests that must neither get nor renew a key. */
-  readonly #ended = new Set<string>();
+  readonly #endedRequests = new Set<string>();
 
-  #lock(name: string, mode: "Mutex" | "Leader"): Lock {
-    const lock = this.#locks.get(name) ?? new Lock(mode);
+  #getOrCreateLock(name: string, mode: "Mutex" | "Leader"): LockState {
+    const lock = this.#locks.get(name) ?? new LockState(mode);
     this.#locks.set(name, lock);
     return lock;
   }
 
   declareShards(name: string, shards: number): void {
     if (this.#locks.has(name)) throw new HoldfastError(`${name} is in use; declare each lock once, before its first call`);
-    this.#locks.set(name, new Lock("Shards", [...Array(shards).keys()].map(String)));
+    this.#locks.set(name, new LockState("Shards", [...Array(shards).keys()].map(String)));
   }
 
   hold(name: string, key: string): void {
-    const lock = this.#lock(name, key ? "Mutex" : "Leader");
+    const lock = this.#getOrCreateLock(name, key ? "Mutex" : "Leader");
     if ((lock.mode === "Mutex") !== Boolean(key)) throw new HoldfastError(`${name} has mode ${lock.mode}; name a key only for mode Mutex`);
     this.revoke(name, key);
-    for (const part of key ? [key] : lock.parts) lock.holders.set(part, new Holder());
+    for (const part of key ? [key] : lock.slotKeys) lock.holders.set(part, new Holder());
   }
 
   revoke(name: string, key: string): void {
     const lock = this.#locks.get(name);
     for (const part of key ? [key] : [...(lock?.holders.keys() ?? []), ...(lock?.keptUntil.keys() ?? [])]) {
-      this.#ended.add(lock?.holders.get(part)?.id ?? ""); // With one of several keys, the whole lease is lost.
+      this.#endedRequests.add(lock?.holders.get(part)?.id ?? ""); // With one of several keys, the whole lease is lost.
       lock?.holders.delete(part);
       lock?.keptUntil.delete(part);
     }
@@ -98,13 +98,13 @@ export class Locks {
     for (const holder of this.#locks.get(name)?.holders.values() ?? []) holder.isHandingOver ||= test(holder);
   }
 
-  async serve(pod: object, method: string, target: string, headers: IncomingHttpHeaders, body: Body): Promise<Response> {
+  async serve(pod: object, method: string, target: string, headers: IncomingHttpHeaders, body: RequestBody): Promise<Response> {
     // A URL would drop the key "..".
     const [path = "", search] = target.split("?");
     const [kind, name, ...rest] = path.split("/").slice(2).map(decodeURIComponent);
     const query = new URLSearchParams(search);
     const worker = String(headers["holdfast-worker"] ?? "");
-    this.#expire();
+    this.#removeExpiredHolders();
     switch ([method, kind, rest.at(-1)].join(" ").trim()) {
       case "POST locks acquire":
         return await this.#acquire(pod, name!, body.keys ?? [rest[1]!], body);
@@ -128,91 +128,91 @@ export class Locks {
     }
   }
 
-  #expire(): void {
-    for (const lock of this.#locks.values()) lock.remove(({ until }) => until <= now());
+  #removeExpiredHolders(): void {
+    for (const lock of this.#locks.values()) lock.removeHoldersIf(({ expiresAt }) => expiresAt <= now());
   }
 
-  async #acquire(pod: object, name: string, keys: string[], { requestId: id = "", wait = "0", waitFor }: Body): Promise<Response> {
-    const { mode, holders, keptUntil } = this.#lock(name, "Mutex");
+  async #acquire(pod: object, name: string, keys: string[], { requestId: id = "", wait = "0", waitFor }: RequestBody): Promise<Response> {
+    const { mode, holders, keptUntil } = this.#getOrCreateLock(name, "Mutex");
     if (mode !== "Mutex") return [404, { detail: `${name} has mode ${mode}, and no keys` }];
-    if (keys.length < 1 || keys.length > MOST_KEYS) return [400, { detail: `the request names ${keys.length} keys; allowed: 1 to ${MOST_KEYS}` }];
-    const begun = now();
-    while (!this.#ended.has(id) && this.#keysOf(id).length === 0) {
+    if (keys.length < 1 || keys.length > MAX_KEYS_PER_REQUEST) return [400, { detail: `the request names ${keys.length} keys; allowed: 1 to ${MAX_KEYS_PER_REQUEST}` }];
+    const startedAt = now();
+    while (!this.#endedRequests.has(id) && this.#keysHeldBy(id).length === 0) {
       const holder = keys.map((key) => holders.get(key)).find(Boolean);
       const keptForMs = Math.ceil(Math.max(0, ...keys.map((key) => (keptUntil.get(key) ?? 0) - now())));
       if (!holder && keptForMs === 0) {
         for (const key of keys) holders.set(key, new Holder(id, pod));
-      } else if (now() - begun >= (waitFor === "vanished" && holder?.id ? WATCH_MS : Math.min(parseInt(wait), WATCH_MS))) {
-        this.#ended.add(id);
+      } else if (now() - startedAt >= (waitFor === "vanished" && holder?.id ? MAX_ACQUIRE_WAIT_MS : Math.min(parseInt(wait), MAX_ACQUIRE_WAIT_MS))) {
+        this.#endedRequests.add(id);
         return [409, { detail: "another caller holds the key", holder: null, keptForMs }];
       } else {
         await new Sleeper().sleep(5);
-        this.#expire();
+        this.#removeExpiredHolders();
       }
     }
-    if (this.#ended.has(id)) return [409, { detail: "this request has ended" }];
-    return [200, { ...this.#renew(id)[1], waitedMs: Math.floor(now() - begun) }];
+    if (this.#endedRequests.has(id)) return [409, { detail: "this request has ended" }];
+    return [200, { ...this.#renew(id)[1], waitedMs: Math.floor(now() - startedAt) }];
   }
 
-  #keysOf(id: string): [key: string, holder: Holder, lock: Lock][] {
+  #keysHeldBy(id: string): [key: string, holder: Holder, lock: LockState][] {
     return [...this.#locks.values()].flatMap((lock) =>
-      [...lock.holders].filter(([, holder]) => holder.id === id).map(([key, holder]): [string, Holder, Lock] => [key, holder, lock]),
+      [...lock.holders].filter(([, holder]) => holder.id === id).map(([key, holder]): [string, Holder, LockState] => [key, holder, lock]),
     );
   }
 
   #renew(leaseId: string): Response {
-    const keys = this.#keysOf(leaseId);
-    if (keys.length === 0 || this.#ended.has(leaseId)) return GONE;
+    const keys = this.#keysHeldBy(leaseId);
+    if (keys.length === 0 || this.#endedRequests.has(leaseId)) return GONE_RESPONSE;
     const [grant] = keys.map(([, holder]) => holder.renew());
     const fencingTokens = Object.fromEntries(keys.map(([key, { token }]) => [key, token]));
     return [200, { ...grant, ...(keys.length > 1 && { fencingToken: 0 }), leaseId, fencingTokens, pollAfterMs }];
   }
 
   #release(leaseId: string, keepForMs: number): Response {
-    const keys = this.#keysOf(leaseId);
-    this.#ended.add(leaseId);
+    const keys = this.#keysHeldBy(leaseId);
+    this.#endedRequests.add(leaseId);
     for (const [key, , lock] of keys) {
       lock.holders.delete(key);
       lock.keptUntil.set(key, now() + keepForMs);
     }
-    return keys.length > 0 ? [200, {}] : GONE;
+    return keys.length > 0 ? [200, {}] : GONE_RESPONSE;
   }
 
   #poll(pod: object, name: string, worker: string, wantsMore: boolean): Response {
     if (!worker && !this.#locks.has(name)) return [404, { detail: `${name} has no shards; call declareShards("${name}", 16) first` }];
-    const { mode, parts, holders, workers } = this.#lock(name, "Leader");
+    const { mode, slotKeys, holders, lastPolls } = this.#getOrCreateLock(name, "Leader");
     if (mode === "Mutex" || !worker) return [200, { mode }];
-    for (const [id, at] of workers) if (now() - at > PATIENCE_MS[mode]) workers.delete(id);
-    if (wantsMore) workers.set(worker, now());
-    const order = [...workers.keys()];
-    const grants = parts.flatMap((part, shard) => {
-      const isDue = order[shard % order.length] === worker;
-      if (isDue && wantsMore && !holders.has(part)) holders.set(part, new Holder(worker, pod));
+    for (const [id, at] of lastPolls) if (now() - at > WORKER_TIMEOUT_MS[mode]) lastPolls.delete(id);
+    if (wantsMore) lastPolls.set(worker, now());
+    const order = [...lastPolls.keys()];
+    const grants = slotKeys.flatMap((part, shard) => {
+      const isAssigned = order[shard % order.length] === worker;
+      if (isAssigned && wantsMore && !holders.has(part)) holders.set(part, new Holder(worker, pod));
       const holder = holders.get(part);
       if (holder?.id !== worker) return [];
-      holder.isHandingOver ||= mode === "Shards" && !isDue;
-      return [{ ...holder.renew(), shard, shardSelector: selector(shard, parts.length) }];
+      holder.isHandingOver ||= mode === "Shards" && !isAssigned;
+      return [{ ...holder.renew(), shard, shardSelector: shardSelector(shard, slotKeys.length) }];
     });
     if (mode === "Leader") {
-      if (grants.length > 0) workers.delete(worker); // After its term, it waits behind the others.
+      if (grants.length > 0) lastPolls.delete(worker); // After its term, it waits behind the others.
       return [200, { mode, pollAfterMs, ...grants[0] }];
     }
     const [shards, leaving] = [false, true].map((leaves) => grants.filter(({ handingOver }) => handingOver === leaves));
-    return [200, { mode, pollAfterMs, of: parts.length, shards, leaving }];
+    return [200, { mode, pollAfterMs, of: slotKeys.length, shards, leaving }];
   }
 
   #resign(pod: object, name: string, worker: string, token?: number): Response {
     if (token) {
-      this.#locks.get(name)?.remove((holder) => holder.token === token);
+      this.#locks.get(name)?.removeHoldersIf((holder) => holder.token === token);
     } else {
-      this.#locks.get(name)?.workers.delete(worker);
+      this.#locks.get(name)?.lastPolls.delete(worker);
       this.handOver(name, (holder) => holder.pod === pod && [holder.id, ""].includes(worker));
     }
     return this.#poll(pod, name, worker, false);
   }
 }
 
-function selector(shard: number, of: number): string {
+function shardSelector(shard: number, of: number): string {
   const [start, end] = [shard, shard + 1].map((number) => ((BigInt(number) << 64n) / BigInt(of)).toString(16).padStart(16, "0"));
   return `shardRange(object.metadata.uid, '0x${start}', '0x${end}')`;
 }

@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { mayRetry, type Response, type Sidecar } from "./sidecar.js";
+import { isRetryable, type Response, type Sidecar } from "./sidecar.js";
 import { Sleeper } from "./sleeper.js";
 
 /** Workers that are due together wake up within this time. */
@@ -17,27 +17,27 @@ interface BatchedPoll {
  * The calls of `lead` on one sidecar. From the second call on, they share one connection, and their polls share
  * requests, because a request costs the sidecar many times as much as a poll in it.
  */
-export class Process {
-  static readonly #byUrl = new Map<string, Process>();
+export class PollBatcher {
+  static readonly #byUrl = new Map<string, PollBatcher>();
 
   readonly #path = `/v1/processes/${randomUUID()}`;
   /** What wakes the worker of each lock. */
   readonly #sleepers = new Map<string, Sleeper>();
   readonly #pending = new Map<BatchedPoll, (response?: Response) => void>();
-  readonly #end = new AbortController();
+  readonly #closeController = new AbortController();
   #state: "alone" | "shared" | "refused" = "alone";
   #isSending = false;
 
   private constructor(private readonly sidecar: Sidecar) {}
 
-  static join(sidecar: Sidecar, lock: string, sleeper: Sleeper): Process {
-    const own = Process.#byUrl.get(sidecar.url) ?? new Process(sidecar);
-    Process.#byUrl.set(sidecar.url, own);
-    if (own.#sleepers.set(lock, sleeper).size > 1 && own.#state === "alone") {
-      own.#state = "shared";
-      void sidecar.watch(["GET", `${own.#path}/events`], () => own.isShared, (data) => own.#onEvent(data), own.#end.signal);
+  static join(sidecar: Sidecar, lock: string, sleeper: Sleeper): PollBatcher {
+    const batcher = PollBatcher.#byUrl.get(sidecar.url) ?? new PollBatcher(sidecar);
+    PollBatcher.#byUrl.set(sidecar.url, batcher);
+    if (batcher.#sleepers.set(lock, sleeper).size > 1 && batcher.#state === "alone") {
+      batcher.#state = "shared";
+      void sidecar.streamEvents(["GET", `${batcher.#path}/events`], () => batcher.isBatching, (data) => batcher.#onEvent(data), batcher.#closeController.signal);
     }
-    return own;
+    return batcher;
   }
 
   /**
@@ -47,15 +47,15 @@ export class Process {
   leave(lock: string, worker: string): void {
     this.#sleepers.delete(lock);
     if (this.#sleepers.size === 0) {
-      Process.#byUrl.delete(this.sidecar.url);
+      PollBatcher.#byUrl.delete(this.sidecar.url);
       this.#pending.clear();
-      this.#end.abort();
-    } else if (this.isShared) {
+      this.#closeController.abort();
+    } else if (this.isBatching) {
       void this.poll({ lock, worker, ended: true });
     }
   }
 
-  get isShared(): boolean {
+  get isBatching(): boolean {
     return this.#state === "shared";
   }
 
@@ -74,24 +74,24 @@ export class Process {
     let finish: (response?: Response) => void;
     const response = new Promise<Response | undefined>((resolve) => this.#pending.set(poll, (finish = resolve)));
     signal?.addEventListener("abort", onAbort);
-    if (!this.#isSending) void this.#sendAll();
+    if (!this.#isSending) void this.#sendLoop();
     return await response.finally(() => signal?.removeEventListener("abort", onAbort));
   }
 
   /** Has one request under way at a time, so a slow sidecar gets fewer and larger requests. */
-  async #sendAll(): Promise<void> {
+  async #sendLoop(): Promise<void> {
     this.#isSending = true;
     while (this.#pending.size > 0) {
       await new Sleeper().sleep(BATCH_DELAY_MS);
       const batch = [...this.#pending];
       this.#pending.clear();
       if (batch.length === 0) break;
-      const all = await this.sidecar.send(["POST", `${this.#path}/polls`, { polls: batch.map(([poll]) => poll) }], undefined, this.#end.signal);
-      const isServed = all.polls?.length === batch.length;
-      if (!isServed && !mayRetry(all)) this.#state = "refused";
+      const batchResponse = await this.sidecar.send(["POST", `${this.#path}/polls`, { polls: batch.map(([poll]) => poll) }], undefined, this.#closeController.signal);
+      const isComplete = batchResponse.polls?.length === batch.length;
+      if (!isComplete && !isRetryable(batchResponse)) this.#state = "refused";
       batch.forEach(([, finish], i) => {
-        const own = isServed ? all.polls?.[i] : undefined;
-        finish(own ? { ...own, status: all.status, sentAt: all.sentAt } : mayRetry(all) ? all : undefined);
+        const entry = isComplete ? batchResponse.polls?.[i] : undefined;
+        finish(entry ? { ...entry, status: batchResponse.status, sentAt: batchResponse.sentAt } : isRetryable(batchResponse) ? batchResponse : undefined);
       });
     }
     this.#isSending = false;

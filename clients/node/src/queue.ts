@@ -1,7 +1,7 @@
 // clients/conformance/README.md explains these queues and limits, which all clients share.
 import { now } from "./clock.js";
 import { UnavailableError } from "./errors.js";
-import { type Response, RETRY_MS } from "./sidecar.js";
+import { type Response, RETRY_DELAY_MS } from "./sidecar.js";
 import { Sleeper } from "./sleeper.js";
 
 /** The sidecar holds or awaits no more. */
@@ -105,7 +105,7 @@ export class CallLimiter {
     this.#admittedOrWaitingKeys += keys;
     if (!hasPriority && this.#admittedKeys + keys > MAX_POD_KEYS - RESERVED_POD_KEYS && this.#admittedOrWaitingKeys <= MAX_POD_KEYS) {
       // Any call may use the reserve, unless more calls follow than the pod has room for.
-      await new Sleeper().sleep(RETRY_MS, signal);
+      await new Sleeper().sleep(RETRY_DELAY_MS, signal);
       hasPriority = this.#admittedOrWaitingKeys <= MAX_POD_KEYS;
     }
     const sleeper = new Sleeper();
@@ -135,7 +135,7 @@ export class CallLimiter {
 
   /** Grows with the number of calls, so that together they retry about a thousand times a second at most. */
   retryDelayMs(): number {
-    return Math.max(RETRY_MS, this.#admittedKeys) * (0.5 + Math.random());
+    return Math.max(RETRY_DELAY_MS, this.#admittedKeys) * (0.5 + Math.random());
   }
 
   #admitWaiters(): void {

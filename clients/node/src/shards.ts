@@ -1,74 +1,74 @@
 import { now } from "./clock.js";
 import { shardOf } from "./formats.js";
-import { DEFAULT_HAND_OVER_TIMEOUT_MS, LongRounds } from "./rounds.js";
-import { type Response, RETRY_MS, type ShardGrant } from "./sidecar.js";
-import { newController } from "./signals.js";
+import { DEFAULT_HAND_OVER_TIMEOUT_MS, LongRoundMonitor } from "./rounds.js";
+import { type Response, RETRY_DELAY_MS, type ShardGrant } from "./sidecar.js";
+import { newAbortController } from "./signals.js";
 import { POLLS_PER_LEASE, Term } from "./term.js";
 import type { Shard, Work } from "./types.js";
 import type { Worker } from "./worker.js";
 
-const LONGEST_BACKOFF_MS = 30_000;
+const MAX_SHARD_BACKOFF_MS = 30_000;
 
 /** Starts and stops the work of each shard, as the sidecar's responses say. */
-export class ShardRun {
-  readonly #stop = newController();
-  readonly #running = new Map<number, Term>();
+export class ShardRunner {
+  readonly #stopController = newAbortController();
+  readonly #runningTerms = new Map<number, Term>();
   readonly #failures = new Map<number, { backoffMs: number; at: number }>();
   readonly #roundStarts = new Map<number, number>();
-  readonly #longRounds: LongRounds;
-  #of = 0;
+  readonly #roundMonitor: LongRoundMonitor;
+  #shardCount = 0;
 
   constructor(
     private readonly worker: Worker,
     private readonly work: Work<Shard, unknown>,
   ) {
-    this.#longRounds = new LongRounds(worker.lock);
+    this.#roundMonitor = new LongRoundMonitor(worker.lock);
   }
 
   async run(signal?: AbortSignal): Promise<never> {
     const { worker } = this;
     // This checks the mode first, because a poll with an id would take the term of a Leader lock.
-    await worker.sidecar.state(worker.lock, "Shards", signal);
+    await worker.sidecar.readLockState(worker.lock, "Shards", signal);
     try {
       for (;;) {
-        this.#update(await worker.poll("Shards", signal, [...this.#running.values()]));
-        const intervals = [...this.#running.values()].map((term) => term.intervalMs(POLLS_PER_LEASE, worker.pollAfterMs));
+        this.#applyResponse(await worker.pollWithRetry("Shards", signal, [...this.#runningTerms.values()]));
+        const intervals = [...this.#runningTerms.values()].map((term) => term.refreshIntervalMs(POLLS_PER_LEASE, worker.pollAfterMs));
         await worker.sleeper.sleep(Math.min(worker.pollAfterMs || 1000, ...intervals), signal);
       }
     } catch (reason) {
-      this.#stop.abort(reason);
+      this.#stopController.abort(reason);
       await this.#drain();
       throw reason;
     }
   }
 
-  #update({ of, shards = [], leaving = [], sentAt, handOverTimeoutMs = DEFAULT_HAND_OVER_TIMEOUT_MS }: Response): void {
+  #applyResponse({ of, shards = [], leaving = [], sentAt, handOverTimeoutMs = DEFAULT_HAND_OVER_TIMEOUT_MS }: Response): void {
     if (of === undefined) return;
-    const warning = this.#longRounds.warning(this.#roundStarts, handOverTimeoutMs, now());
+    const warning = this.#roundMonitor.nextWarning(this.#roundStarts, handOverTimeoutMs, now());
     if (warning) console.warn(`holdfast: ${warning}`);
-    if (this.#running.size === 0) this.#of = of;
+    if (this.#runningTerms.size === 0) this.#shardCount = of;
     // With another number of shards, any old shard may have rows of a new one, so all old work ends first.
-    const grants = of === this.#of ? [...shards, ...leaving.map((grant) => ({ ...grant, handingOver: true }))] : [];
-    for (const [number, term] of this.#running) term.update(grants.find(({ shard }) => shard === number) ?? {}, sentAt);
+    const grants = of === this.#shardCount ? [...shards, ...leaving.map((grant) => ({ ...grant, handingOver: true }))] : [];
+    for (const [number, term] of this.#runningTerms) term.update(grants.find(({ shard }) => shard === number) ?? {}, sentAt);
     for (const grant of grants) {
-      if (!this.#running.has(grant.shard)) void this.#own(grant, of, sentAt);
+      if (!this.#runningTerms.has(grant.shard)) void this.#runTerm(grant, of, sentAt);
     }
   }
 
-  async #own(grant: ShardGrant, of: number, sentAt: number): Promise<void> {
+  async #runTerm(grant: ShardGrant, of: number, sentAt: number): Promise<void> {
     const { shard: number, shardSelector: selector } = grant;
-    const term = new Term(this.worker.sidecar, `shard ${number} of ${this.worker.lock}`, grant, sentAt, this.#stop.signal);
-    this.#running.set(number, term);
-    if (this.worker.mayStart(number, term)) {
-      const lease = term.lease(this.worker.lock, "", number);
-      await this.#repeat(term, { ...lease, number, of, selector, owns: (key) => shardOf(key, of) === number });
+    const term = new Term(this.worker.sidecar, `shard ${number} of ${this.worker.lock}`, grant, sentAt, this.#stopController.signal);
+    this.#runningTerms.set(number, term);
+    if (this.worker.admitTerm(number, term)) {
+      const lease = term.newLease(this.worker.lock, "", number);
+      await this.#runRounds(term, { ...lease, number, of, selector, owns: (key) => shardOf(key, of) === number });
     }
-    await term.release(this.worker.resignation({ shard: number, fencingToken: term.token }));
-    this.#running.delete(number);
+    await term.release(this.worker.resignRequest({ shard: number, fencingToken: term.token }));
+    this.#runningTerms.delete(number);
     this.worker.sleeper.wake();
   }
 
-  async #repeat(term: Term, shard: Shard): Promise<void> {
+  async #runRounds(term: Term, shard: Shard): Promise<void> {
     const failure = this.#failures.get(shard.number);
     await term.sleeper.sleep(failure ? failure.at + failure.backoffMs - now() : 0, term.signal);
     try {
@@ -76,10 +76,10 @@ export class ShardRun {
         await this.#runRound(shard);
         this.#failures.delete(shard.number);
       }
-      term.logEnd();
+      term.logStopReason();
     } catch (error) {
-      if (!term.mayWork()) return term.logEnd(error);
-      const backoffMs = Math.min(2 * (this.#failures.get(shard.number)?.backoffMs ?? 500), LONGEST_BACKOFF_MS);
+      if (!term.mayWork()) return term.logStopReason(error);
+      const backoffMs = Math.min(2 * (this.#failures.get(shard.number)?.backoffMs ?? 500), MAX_SHARD_BACKOFF_MS);
       this.#failures.set(shard.number, { backoffMs, at: now() });
       console.error(`holdfast: the work has failed, so this pod gives up ${term.name}:`, error);
     }
@@ -96,10 +96,10 @@ export class ShardRun {
 
   /** Renews the shards until their work has ended. Only then does the pod leave, because that ends all renewals. */
   async #drain(): Promise<void> {
-    for (; this.#running.size > 0; await this.worker.sleeper.sleep(RETRY_MS)) {
-      this.#update(await this.worker.sidecar.send(this.worker.get("?more=false", this.#running.values()), 1000));
+    for (; this.#runningTerms.size > 0; await this.worker.sleeper.sleep(RETRY_DELAY_MS)) {
+      this.#applyResponse(await this.worker.sidecar.send(this.worker.newRequest("?more=false", this.#runningTerms.values()), 1000));
     }
-    this.#update(await this.worker.sidecar.send(this.worker.resignation(), 1000));
-    while (this.#running.size > 0) await this.worker.sleeper.sleep(RETRY_MS);
+    this.#applyResponse(await this.worker.sidecar.send(this.worker.resignRequest(), 1000));
+    while (this.#runningTerms.size > 0) await this.worker.sleeper.sleep(RETRY_DELAY_MS);
   }
 }

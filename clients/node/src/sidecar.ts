@@ -3,19 +3,19 @@ import { clearTimeout, now, setTimeout } from "./clock.js";
 import { HoldfastError, UnavailableError } from "./errors.js";
 import { Sleeper } from "./sleeper.js";
 
-export const TIMEOUT_MS = 10_000;
-export const RETRY_MS = 100;
-export const PING_MS = 5000;
+export const REQUEST_TIMEOUT_MS = 10_000;
+export const RETRY_DELAY_MS = 100;
+export const PING_TIMEOUT_MS = 5000;
 
 // All clients share their connections, so that a client for each call leaks none. Unlike fetch, this uses no proxy.
 const agent = new Agent({ keepAlive: true });
 
 /** The connections of all workers. One listener serves them, because Node warns of more than ten. */
-const streams = new Set<ClientRequest>();
+const openEventStreams = new Set<ClientRequest>();
 
 /** Otherwise the sidecar takes the end of a process that is recycled for a crash. Only this write is still possible now. */
 function announceExit(code: number): void {
-  if (code === 0) for (const stream of streams) stream.socket?.write("\r\n");
+  if (code === 0) for (const stream of openEventStreams) stream.socket?.write("\r\n");
 }
 
 export type Request = readonly [method: string, path: string, body?: object, headers?: Record<string, string>];
@@ -74,7 +74,7 @@ export class Sidecar {
     this.#port = port;
   }
 
-  #open([method, path, body, headers]: Request, signal?: AbortSignal): ClientRequest {
+  #startRequest([method, path, body, headers]: Request, signal?: AbortSignal): ClientRequest {
     const options = { host: this.#host, port: this.#port, agent, method, path, headers, signal };
     return request(options).end(body && JSON.stringify(body));
   }
@@ -84,7 +84,7 @@ export class Sidecar {
    *
    * @param whileAlive whether to wait beyond the timeout, as long as the sidecar responds to other requests
    */
-  send(what: Request, timeoutMs = TIMEOUT_MS, signal?: AbortSignal, whileAlive = false): Promise<Response> {
+  send(what: Request, timeoutMs = REQUEST_TIMEOUT_MS, signal?: AbortSignal, whileAlive = false): Promise<Response> {
     return new Promise((resolve) => {
       const sentAt = now();
       let isDone = false;
@@ -94,18 +94,18 @@ export class Sidecar {
         resolve(Object.assign(body, { status, sentAt }));
       };
       const fail = (error: Error): void => {
-        const isLate = error.message === "timeout";
-        const advice = isLate ? "it may lack CPU, see kubectl holdfast why" : "does this pod have the label holdfast.dev/inject?";
+        const isTimeout = error.message === "timeout";
+        const advice = isTimeout ? "it may lack CPU, see kubectl holdfast why" : "does this pod have the label holdfast.dev/inject?";
         finish(0, { detail: `no sidecar responds at ${this.url} (${error.message}); ${advice}` });
       };
       const onTimeout = async (): Promise<void> => {
-        const isAlive = whileAlive && (await this.send(["GET", "/v1.0/healthz/outbound"], PING_MS)).status > 0;
+        const isAlive = whileAlive && (await this.send(["GET", "/v1.0/healthz/outbound"], PING_TIMEOUT_MS)).status > 0;
         if (isDone) return;
-        if (isAlive) timer = setTimeout(() => void onTimeout(), PING_MS);
+        if (isAlive) timer = setTimeout(() => void onTimeout(), PING_TIMEOUT_MS);
         else sent.destroy(new Error("timeout"));
       };
       let timer = setTimeout(() => void onTimeout(), timeoutMs);
-      const sent = this.#open(what, signal).on("error", fail);
+      const sent = this.#startRequest(what, signal).on("error", fail);
       sent.on("response", (received) => {
         let text = "";
         received.setEncoding("utf8").on("error", fail);
@@ -122,14 +122,14 @@ export class Sidecar {
   }
 
   /** Reads a lock of this mode, and retries until the sidecar responds or the signal aborts. */
-  async state(lock: string, mode: "Leader" | "Shards", signal?: AbortSignal, poll?: () => Promise<Response>): Promise<Response> {
-    for (let loggedAt = now(); ; await new Sleeper().sleep(RETRY_MS, signal)) {
+  async readLockState(lock: string, mode: "Leader" | "Shards", signal?: AbortSignal, poll?: () => Promise<Response>): Promise<Response> {
+    for (let loggedAt = now(); ; await new Sleeper().sleep(RETRY_DELAY_MS, signal)) {
       signal?.throwIfAborted();
-      const response = await (poll?.() ?? this.send(["GET", lockPath(lock)], TIMEOUT_MS, signal));
+      const response = await (poll?.() ?? this.send(["GET", lockPath(lock)], REQUEST_TIMEOUT_MS, signal));
       if (response.mode === mode) return response;
       if ([200, 400].includes(response.status)) throw new HoldfastError(`${lock} must be a DistributedLock with mode: ${mode}`);
-      if (!mayRetry(response)) throw errorOf(response);
-      if (!signal?.aborted && now() - loggedAt > TIMEOUT_MS) {
+      if (!isRetryable(response)) throw errorOf(response);
+      if (!signal?.aborted && now() - loggedAt > REQUEST_TIMEOUT_MS) {
         loggedAt = now();
         console.warn(`holdfast: ${lock}: ${response.detail}`);
       }
@@ -137,7 +137,7 @@ export class Sidecar {
   }
 
   /** Opens a stream whenever it is wanted, until the signal aborts. Passes on the data of each event, and none at the end of a stream. */
-  async watch(events: Request, isWanted: () => boolean, onEvent: (data: string) => void, signal: AbortSignal): Promise<void> {
+  async streamEvents(events: Request, isWanted: () => boolean, onEvent: (data: string) => void, signal: AbortSignal): Promise<void> {
     for (; !signal.aborted; await new Sleeper().sleep(1000, signal)) {
       if (!isWanted()) continue;
       let rest = "";
@@ -146,27 +146,27 @@ export class Sidecar {
         rest = lines.pop() ?? "";
         for (const line of lines) if (line.startsWith("data:")) onEvent(line);
       };
-      const connection = this.#open(events, signal);
-      if (streams.add(connection).size === 1) process.on("exit", announceExit);
+      const connection = this.#startRequest(events, signal);
+      if (openEventStreams.add(connection).size === 1) process.on("exit", announceExit);
       await new Promise((resolve) => {
         connection
           .on("response", (stream) => stream.setEncoding("utf8").on("data", onData).on("close", () => onEvent("")))
           .on("error", resolve)
           .on("close", resolve);
       });
-      streams.delete(connection);
-      if (streams.size === 0) process.off("exit", announceExit);
+      openEventStreams.delete(connection);
+      if (openEventStreams.size === 0) process.off("exit", announceExit);
     }
   }
 }
 
-export function mayRetry({ status }: Response): boolean {
+export function isRetryable({ status }: Response): boolean {
   return status === 0 || status === 408 || status === 429 || status >= 500;
 }
 
 export function errorOf(response: Response): HoldfastError {
   const detail = response.detail ?? `the status ${response.status} is not that of a sidecar; check HOLDFAST_URL`;
-  if (mayRetry(response)) return new UnavailableError(detail);
+  if (isRetryable(response)) return new UnavailableError(detail);
   // Sidecars up to 0.0.4 send no code.
   const isOld = response.code === "NoSuchPath" || detail.startsWith("no such path");
   return new HoldfastError(isOld ? "the sidecar is too old for this call; upgrade Holdfast, and restart the pod" : detail);

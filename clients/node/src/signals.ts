@@ -1,7 +1,7 @@
 import { setMaxListeners } from "node:events";
 
 /** Returns a controller whose signal takes many listeners without a warning of a leak. */
-export function newController(): AbortController {
+export function newAbortController(): AbortController {
   const controller = new AbortController();
   try {
     setMaxListeners(Infinity, controller.signal);
@@ -11,16 +11,16 @@ export function newController(): AbortController {
   return controller;
 }
 
-const followers = new WeakMap<AbortSignal, AbortSignal>();
+const derivedSignals = new WeakMap<AbortSignal, AbortSignal>();
 
 /** Returns a signal that aborts with the caller's. All calls share it, so the caller's gets only one listener. */
-export function follow(signal: AbortSignal): AbortSignal {
-  let follower = followers.get(signal);
+export function sharedDerivedSignal(signal: AbortSignal): AbortSignal {
+  let derived = derivedSignals.get(signal);
   if (signal.aborted) return signal;
-  if (!follower) {
-    const controller = newController();
+  if (!derived) {
+    const controller = newAbortController();
     signal.addEventListener("abort", () => controller.abort(signal.reason), { once: true });
-    followers.set(signal, (follower = controller.signal));
+    derivedSignals.set(signal, (derived = controller.signal));
   }
-  return follower;
+  return derived;
 }

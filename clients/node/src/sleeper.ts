@@ -3,11 +3,11 @@ import { clearTimeout, setTimeout } from "./clock.js";
 /** The pauses of one loop. If it is woken between two pauses, it skips the next one. */
 export class Sleeper {
   #isWoken = false;
-  #end: (() => void) | undefined;
+  #resolveSleep: (() => void) | undefined;
 
   wake(): void {
     this.#isWoken = true;
-    this.#end?.();
+    this.#resolveSleep?.();
   }
 
   /** Also ends when the signal aborts, and never rejects. */
@@ -16,7 +16,7 @@ export class Sleeper {
       const wake = (): void => this.wake();
       const timer = setTimeout(wake, ms);
       signal?.addEventListener("abort", wake);
-      await new Promise<void>((resolve) => (this.#end = resolve));
+      await new Promise<void>((resolve) => (this.#resolveSleep = resolve));
       signal?.removeEventListener("abort", wake);
       clearTimeout(timer);
     }

@@ -2,8 +2,8 @@ import { clearTimeout, now, setTimeout } from "./clock.js";
 import { Deadline } from "./deadline.js";
 import { LeaseLostError } from "./errors.js";
 import { fenceName } from "./formats.js";
-import { type Grant, mayRetry, type Request, RETRY_MS, type Sidecar, TIMEOUT_MS } from "./sidecar.js";
-import { newController } from "./signals.js";
+import { type Grant, isRetryable, type Request, RETRY_DELAY_MS, type Sidecar, REQUEST_TIMEOUT_MS } from "./sidecar.js";
+import { newAbortController } from "./signals.js";
 import { Sleeper } from "./sleeper.js";
 import type { Lease } from "./types.js";
 
@@ -11,21 +11,21 @@ export const RENEWALS_PER_LEASE = 3;
 /** For an older sidecar, which does not say when to poll. */
 export const POLLS_PER_LEASE = 10;
 /** After a pause of the process, the lease is over before the work can notice that. */
-const TIME_TO_NOTICE_MS = 1000;
-const HANDING_OVER = "this pod is handing over";
+const OVERRUN_GRACE_PERIOD_MS = 1000;
+const HANDING_OVER_REASON = "this pod is handing over";
 
-const RELEASED = new LeaseLostError("the lease was released, because its work has ended");
+const RELEASED_ERROR = new LeaseLostError("the lease was released, because its work has ended");
 
 /** Lasts from an acquisition to its release. Only a response of the sidecar extends its deadline. */
 export class Term {
   readonly token: number;
   readonly sleeper = new Sleeper();
   readonly #sidecar: Sidecar;
-  readonly #caller: AbortSignal | undefined;
-  readonly #controller = newController();
-  readonly #deadline = new Deadline(() => this.lost());
-  #warning: NodeJS.Timeout | undefined;
-  #lost: LeaseLostError | undefined;
+  readonly #callerSignal: AbortSignal | undefined;
+  readonly #controller = newAbortController();
+  readonly #deadline = new Deadline(() => this.checkLoss());
+  #overrunTimer: NodeJS.Timeout | undefined;
+  #lossError: LeaseLostError | undefined;
   #isReleased = false;
 
   /** @param name for the log */
@@ -34,59 +34,59 @@ export class Term {
     readonly name: string,
     grant: Grant,
     sentAt: number,
-    caller?: AbortSignal,
+    callerSignal?: AbortSignal,
   ) {
     this.token = grant.fencingToken ?? 0;
     this.#sidecar = sidecar;
-    this.#caller = caller;
+    this.#callerSignal = callerSignal;
     this.#extend(grant, sentAt);
-    if (caller?.aborted) this.#onAbort();
-    caller?.addEventListener("abort", this.#onAbort);
+    if (callerSignal?.aborted) this.#onCallerAbort();
+    callerSignal?.addEventListener("abort", this.#onCallerAbort);
   }
 
-  readonly #onAbort = (): void => this.#controller.abort(this.#caller?.reason);
+  readonly #onCallerAbort = (): void => this.#controller.abort(this.#callerSignal?.reason);
 
   get signal(): AbortSignal {
     return this.#controller.signal;
   }
 
-  readonly validForMs = (): number => this.#deadline.leftMs();
+  readonly validForMs = (): number => this.#deadline.remainingMs();
 
   readonly check = (): void => {
     if (!this.mayWork()) this.signal.throwIfAborted();
   };
 
-  #lose(reason: string): void {
-    if (this.#lost) return;
-    this.#lost = new LeaseLostError(`the lease was lost: ${reason}`);
-    this.#warnUnlessReleased(this.#lost);
-    this.#controller.abort(this.#lost);
+  #markLost(reason: string): void {
+    if (this.#lossError) return;
+    this.#lossError = new LeaseLostError(`the lease was lost: ${reason}`);
+    this.#scheduleOverrunWarning(this.#lossError);
+    this.#controller.abort(this.#lossError);
   }
 
   /** A hand-over extends the validity while the work stops. */
-  #warnUnlessReleased(lost: LeaseLostError): void {
+  #scheduleOverrunWarning(lost: LeaseLostError): void {
     const advice = "pass the lease's signal to each step, or stop the work when it aborts";
     const warn = (): void =>
       console.warn(`holdfast: ${this.name}: the work still runs, and another pod may do the same now (${lost.message}); ${advice}`);
     const leftMs = this.validForMs();
-    this.#warning = leftMs > 0 ? setTimeout(() => this.#warnUnlessReleased(lost), leftMs) : setTimeout(warn, TIME_TO_NOTICE_MS);
+    this.#overrunTimer = leftMs > 0 ? setTimeout(() => this.#scheduleOverrunWarning(lost), leftMs) : setTimeout(warn, OVERRUN_GRACE_PERIOD_MS);
   }
 
-  lost(): LeaseLostError | undefined {
-    if (!this.#lost && this.#deadline.timeToWorkMs() <= 0) this.#lose(this.#deadline.whyExpired());
-    return this.#lost;
+  checkLoss(): LeaseLostError | undefined {
+    if (!this.#lossError && this.#deadline.workTimeLeftMs() <= 0) this.#markLost(this.#deadline.expiryReason());
+    return this.#lossError;
   }
 
   mayWork(): boolean {
-    return !this.lost() && !this.#caller?.aborted;
+    return !this.checkLoss() && !this.#callerSignal?.aborted;
   }
 
   /** Applies a response. A grant without time or with another token ends the term. */
   update(grant: Grant, sentAt: number): void {
-    this.lost(); // After a stall, that is the reason, whatever the sidecar says.
+    this.checkLoss(); // After a stall, that is the reason, whatever the sidecar says.
     if ((grant.fencingToken ?? 0) !== this.token || !grant.validForMs) {
       this.#deadline.end();
-      this.#lose(grant.detail ?? "this pod no longer holds the lock");
+      this.#markLost(grant.detail ?? "this pod no longer holds the lock");
     } else if (!this.#isReleased) {
       this.#extend(grant, sentAt);
     }
@@ -94,44 +94,44 @@ export class Term {
 
   #extend({ validForMs = 0, waitedMs = 0, handingOver }: Grant, sentAt: number): void {
     this.#deadline.extend(sentAt + waitedMs, validForMs);
-    if (handingOver) this.#lose(HANDING_OVER);
+    if (handingOver) this.#markLost(HANDING_OVER_REASON);
   }
 
   /** Is shorter after a slow response, which has used up a part of its validity. */
-  intervalMs(perLease: number, pollAfterMs = 0): number {
-    const left = this.#deadline.timeToWorkMs();
-    return Math.max(Math.min(pollAfterMs || this.#deadline.longestMs / perLease, left > 0 ? left / 2 : Infinity), 10);
+  refreshIntervalMs(requestsPerLease: number, pollAfterMs = 0): number {
+    const left = this.#deadline.workTimeLeftMs();
+    return Math.max(Math.min(pollAfterMs || this.#deadline.maxValidityMs / requestsPerLease, left > 0 ? left / 2 : Infinity), 10);
   }
 
   /** Goes on after the caller's signal has aborted, because the work may need time to stop. */
-  async renew(renewal: Request): Promise<void> {
-    while (!this.lost()) {
+  async renewUntilLost(renewal: Request): Promise<void> {
+    while (!this.checkLoss()) {
       const response = await this.#sidecar.send(renewal);
-      if (!mayRetry(response)) this.update(response, response.sentAt);
-      const delayMs = this.intervalMs(RENEWALS_PER_LEASE, response.pollAfterMs);
-      await this.sleeper.sleep(Math.min(delayMs, mayRetry(response) ? RETRY_MS : Infinity));
+      if (!isRetryable(response)) this.update(response, response.sentAt);
+      const delayMs = this.refreshIntervalMs(RENEWALS_PER_LEASE, response.pollAfterMs);
+      await this.sleeper.sleep(Math.min(delayMs, isRetryable(response) ? RETRY_DELAY_MS : Infinity));
     }
   }
 
   /** The result of the work counts only if the lease has lasted. */
-  async guard<T>(work: () => T | PromiseLike<T>): Promise<T> {
+  async runAndRejectIfLost<T>(work: () => T | PromiseLike<T>): Promise<T> {
     let result: T;
     try {
       result = await work();
     } catch (error) {
-      const lost = this.lost();
+      const lost = this.checkLoss();
       if (lost && lost !== error) throw new LeaseLostError(lost.message, { cause: error });
       throw error;
     }
-    const lost = this.lost();
+    const lost = this.checkLoss();
     if (lost) throw lost;
     return result;
   }
 
   /** Reports why the work of a leader or a shard had to stop, and its error if that says more. */
-  logEnd(error?: unknown): void {
-    const lost = this.lost();
-    if (lost && !lost.message.endsWith(HANDING_OVER)) console.warn(`holdfast: this pod has stopped leading ${this.name}: ${lost.message}`);
+  logStopReason(error?: unknown): void {
+    const lost = this.checkLoss();
+    if (lost && !lost.message.endsWith(HANDING_OVER_REASON)) console.warn(`holdfast: this pod has stopped leading ${this.name}: ${lost.message}`);
     const { name, cause } = (error ?? {}) as Partial<Error>;
     // Node also reports the work's own AbortSignal.timeout as an AbortError.
     const isAbort = name === "AbortError" && (cause as Partial<Error> | undefined)?.name !== "TimeoutError";
@@ -145,24 +145,24 @@ export class Term {
    * @returns whether the sidecar has confirmed the release
    */
   async release(request: Request): Promise<boolean> {
-    let left = Math.min(Math.max(this.validForMs(), 1000), TIMEOUT_MS);
+    let left = Math.min(Math.max(this.validForMs(), 1000), REQUEST_TIMEOUT_MS);
     const until = now() + left;
     this.#isReleased = true;
     this.#deadline.end();
-    this.#lost ??= RELEASED;
-    this.#controller.abort(this.#lost);
-    clearTimeout(this.#warning);
-    this.#caller?.removeEventListener("abort", this.#onAbort);
+    this.#lossError ??= RELEASED_ERROR;
+    this.#controller.abort(this.#lossError);
+    clearTimeout(this.#overrunTimer);
+    this.#callerSignal?.removeEventListener("abort", this.#onCallerAbort);
     this.sleeper.wake();
     for (; left > 0; left = until - now()) {
       const response = await this.#sidecar.send(request, left);
-      if (!mayRetry(response)) return response.status < 300;
-      await new Sleeper().sleep(RETRY_MS);
+      if (!isRetryable(response)) return response.status < 300;
+      await new Sleeper().sleep(RETRY_DELAY_MS);
     }
     return false;
   }
 
-  lease(lock: string, name: string, slot = 0, fencingToken = this.token): Lease {
+  newLease(lock: string, name: string, slot = 0, fencingToken = this.token): Lease {
     const { signal, check, validForMs } = this;
     return { fencingToken, fence: fenceName(lock, name, slot), slot, signal, check, validForMs };
   }

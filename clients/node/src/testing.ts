@@ -5,7 +5,7 @@ import { text } from "node:stream/consumers";
 import { HoldfastError } from "./errors.js";
 import { keyName } from "./formats.js";
 import { Holdfast } from "./index.js";
-import { type Body, Locks } from "./memory.js";
+import { type RequestBody, LockStore } from "./memory.js";
 import type { Key } from "./types.js";
 
 /**
@@ -15,7 +15,7 @@ import type { Key } from "./types.js";
  * declare shards. The work learns of `hold`, `revoke` and `handOver` some milliseconds after the call.
  */
 export class InMemoryLocks {
-  readonly #locks = new Locks();
+  readonly #locks = new LockStore();
   readonly #pods: Server[] = [];
 
   /** Starts a pod, and returns its `HOLDFAST_URL`. */
@@ -60,7 +60,7 @@ export class InMemoryLocks {
   }
 
   async #serve(pod: Server, request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const body = JSON.parse((await text(request)) || "{}") as Body;
+    const body = JSON.parse((await text(request)) || "{}") as RequestBody;
     const [status, result] = await this.#locks.serve(pod, request.method ?? "", request.url ?? "", request.headers, body);
     response.statusCode = status;
     response.end(JSON.stringify(result));

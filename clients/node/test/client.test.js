@@ -25,7 +25,7 @@ test("wrong keys and URLs are refused", () => {
 });
 
 test("check reads the clock while the event loop is blocked", () => {
-  const { check, signal } = new Term(null, "orders", { fencingToken: 1, validForMs: 20 }, performance.now()).lease("orders", "a");
+  const { check, signal } = new Term(null, "orders", { fencingToken: 1, validForMs: 20 }, performance.now()).newLease("orders", "a");
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 30);
 
   assert.equal(signal.aborted, false);
