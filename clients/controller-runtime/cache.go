@@ -14,7 +14,7 @@ import (
 // A termCache is the manager's cache as one term sees it. The informers and their indexes outlast the term.
 type termCache struct {
 	cache.Cache
-	ended context.Context
+	termCtx context.Context
 }
 
 // IndexField accepts an index that an earlier setup has added.
@@ -28,41 +28,41 @@ func (c termCache) IndexField(ctx context.Context, kind client.Object, field str
 }
 
 func (c termCache) GetInformer(ctx context.Context, kind client.Object, options ...cache.InformerGetOption) (cache.Informer, error) {
-	return c.forTerm(c.Cache.GetInformer(ctx, kind, options...))
+	return c.scopeHandlersToTerm(c.Cache.GetInformer(ctx, kind, options...))
 }
 
 func (c termCache) GetInformerForKind(ctx context.Context, kind schema.GroupVersionKind, options ...cache.InformerGetOption) (cache.Informer, error) {
-	return c.forTerm(c.Cache.GetInformerForKind(ctx, kind, options...))
+	return c.scopeHandlersToTerm(c.Cache.GetInformerForKind(ctx, kind, options...))
 }
 
-// forTerm removes the handlers of a term at its end, which a controller never does.
-func (c termCache) forTerm(informer cache.Informer, err error) (cache.Informer, error) {
+// scopeHandlersToTerm removes the handlers of a term at its end, which a controller never does.
+func (c termCache) scopeHandlersToTerm(informer cache.Informer, err error) (cache.Informer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return informerWith{informer, func(handler toolscache.ResourceEventHandler, options toolscache.HandlerOptions) (toolscache.ResourceEventHandlerRegistration, error) {
+	return interceptingInformer{informer, func(handler toolscache.ResourceEventHandler, options toolscache.HandlerOptions) (toolscache.ResourceEventHandlerRegistration, error) {
 		registration, err := informer.AddEventHandlerWithOptions(handler, options)
 		if err == nil {
-			context.AfterFunc(c.ended, func() { _ = informer.RemoveEventHandler(registration) })
+			context.AfterFunc(c.termCtx, func() { _ = informer.RemoveEventHandler(registration) })
 		}
 		return registration, err
 	}}, nil
 }
 
-// An informerWith passes all handlers to its own function.
-type informerWith struct {
+// An interceptingInformer passes all handlers to its own function.
+type interceptingInformer struct {
 	cache.Informer
-	add func(toolscache.ResourceEventHandler, toolscache.HandlerOptions) (toolscache.ResourceEventHandlerRegistration, error)
+	addHandler func(toolscache.ResourceEventHandler, toolscache.HandlerOptions) (toolscache.ResourceEventHandlerRegistration, error)
 }
 
-func (i informerWith) AddEventHandler(handler toolscache.ResourceEventHandler) (toolscache.ResourceEventHandlerRegistration, error) {
-	return i.add(handler, toolscache.HandlerOptions{})
+func (i interceptingInformer) AddEventHandler(handler toolscache.ResourceEventHandler) (toolscache.ResourceEventHandlerRegistration, error) {
+	return i.addHandler(handler, toolscache.HandlerOptions{})
 }
 
-func (i informerWith) AddEventHandlerWithResyncPeriod(handler toolscache.ResourceEventHandler, period time.Duration) (toolscache.ResourceEventHandlerRegistration, error) {
-	return i.add(handler, toolscache.HandlerOptions{ResyncPeriod: &period})
+func (i interceptingInformer) AddEventHandlerWithResyncPeriod(handler toolscache.ResourceEventHandler, period time.Duration) (toolscache.ResourceEventHandlerRegistration, error) {
+	return i.addHandler(handler, toolscache.HandlerOptions{ResyncPeriod: &period})
 }
 
-func (i informerWith) AddEventHandlerWithOptions(handler toolscache.ResourceEventHandler, options toolscache.HandlerOptions) (toolscache.ResourceEventHandlerRegistration, error) {
-	return i.add(handler, options)
+func (i interceptingInformer) AddEventHandlerWithOptions(handler toolscache.ResourceEventHandler, options toolscache.HandlerOptions) (toolscache.ResourceEventHandlerRegistration, error) {
+	return i.addHandler(handler, options)
 }

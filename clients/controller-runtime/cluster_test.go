@@ -137,7 +137,7 @@ type controllerPod struct {
 	log []string
 }
 
-func (c *cluster) pod() *controllerPod {
+func (c *cluster) newPod() *controllerPod {
 	p := &controllerPod{cluster: c, exits: make(chan int, 1)}
 	proxy := httputil.NewSingleHostReverseProxy(must(url.Parse(controlPlane.Host)))
 	proxy.Transport = must(rest.TransportFor(controlPlane))
@@ -176,7 +176,7 @@ func (c *cluster) pod() *controllerPod {
 	}
 	c.Cleanup(func() {
 		if c.Failed() {
-			c.Log(strings.Join(p.lines(""), "\n"))
+			c.Log(strings.Join(p.logLines(""), "\n"))
 		}
 	})
 	return p
@@ -208,8 +208,8 @@ func (p *controllerPod) awaitPolls(count int32) {
 	}
 }
 
-// lines returns the pod's log lines that contain the text.
-func (p *controllerPod) lines(text string) (found []string) {
+// logLines returns the pod's log lines that contain the text.
+func (p *controllerPod) logLines(text string) (found []string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, line := range p.log {

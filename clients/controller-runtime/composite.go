@@ -17,14 +17,14 @@ import (
 
 const (
 	// defaultLeaseDuration is controller-runtime's default, in seconds.
-	defaultLeaseDuration = 15
+	defaultLeaseDurationSeconds = 15
 
 	// migrationWindow is how long pods of the old version are assumed to exist after one of them was last seen.
 	migrationWindow = time.Hour
 
 	// foreignHolderSeenAt is the annotation of the Lease that starts the migration window. It has a time of the API
 	// server's clock, in RFC 3339.
-	foreignHolderSeenAt = "holdfast.dev/foreign-holder-seen-at"
+	foreignHolderSeenAtAnnotation = "holdfast.dev/foreign-holder-seen-at"
 )
 
 var errForeignHolder = errors.New("another elector holds the Lease")
@@ -32,19 +32,19 @@ var errForeignHolder = errors.New("another elector holds the Lease")
 // leaseTimings are the timings with which the controller has used its Lease. They have the meanings of client-go's.
 type leaseTimings struct{ duration, renewDeadline, retryPeriod time.Duration }
 
-// timingsOf returns the timings of the options, or the defaults if no elector could have run with them.
-func timingsOf(options manager.Options, second time.Duration) leaseTimings {
-	defaults := leaseTimings{defaultLeaseDuration * second, renewDeadline * second, pollPeriod * second}
-	own := leaseTimings{
+// leaseTimingsFromOptions returns the timings of the options, or the defaults if no elector could have run with them.
+func leaseTimingsFromOptions(options manager.Options, timeUnit time.Duration) leaseTimings {
+	defaults := leaseTimings{defaultLeaseDurationSeconds * timeUnit, renewDeadlineSeconds * timeUnit, pollPeriodSeconds * timeUnit}
+	configured := leaseTimings{
 		ptr.Deref(options.LeaseDuration, defaults.duration),
 		ptr.Deref(options.RenewDeadline, defaults.renewDeadline),
 		ptr.Deref(options.RetryPeriod, defaults.retryPeriod),
 	}
-	if own.duration <= own.renewDeadline || own.renewDeadline <= own.retryPeriod || own.retryPeriod <= 0 {
+	if configured.duration <= configured.renewDeadline || configured.renewDeadline <= configured.retryPeriod || configured.retryPeriod <= 0 {
 		return defaults
 	}
-	own.retryPeriod = min(own.retryPeriod, defaults.retryPeriod) // A foreign holder must be noticed soon.
-	return own
+	configured.retryPeriod = min(configured.retryPeriod, defaults.retryPeriod) // A foreign holder must be noticed soon.
+	return configured
 }
 
 // A compositeLock makes the holder of the Holdfast lock also hold the controller's old Kubernetes Lease, if that exists.
@@ -67,24 +67,24 @@ type compositeLock struct {
 	timings  leaseTimings
 	log      logr.Logger
 
-	hasRead    bool
-	record     *coordination.LeaseSpec // of the last read; nil if the Lease does not exist
-	expiresAt  time.Time               // when the record's holder is no longer live
-	isLeftover bool                    // whether the record is too old to show that old pods exist
+	hasRead         bool
+	observedSpec    *coordination.LeaseSpec // of the last read; nil if the Lease does not exist
+	holderExpiresAt time.Time               // when the record's holder is no longer live
+	isAbandoned     bool                    // whether the record is too old to show that old pods exist
 
-	written  *leaseSnapshot // the result of the last request, if that was a successful update
-	syncedAt time.Time      // when the last call of sync began
-	deadline time.Time      // when the term ends without a renewal; zero outside the migration window
+	lastWritten   *leaseSnapshot // the result of the last request, if that was a successful update
+	syncStartedAt time.Time      // when the last call of sync began
+	deadline      time.Time      // when the term ends without a renewal; zero outside the migration window
 
-	lastStatus string
-	hasWarned  bool
+	lastStatus         string
+	hasLoggedForbidden bool
 }
 
 // acquire returns when a term may begin, or ctx has ended. The caller must hold the Holdfast lock.
 func (c *compositeLock) acquire(ctx context.Context) {
-	c.written, c.deadline = nil, time.Time{}
+	c.lastWritten, c.deadline = nil, time.Time{}
 	for {
-		err := c.sync(ctx)
+		err := c.tryAcquireOrRenew(ctx)
 		if errors.Is(err, errForeignHolder) {
 			c.logStatus("Waiting for the Lease", "reason", err.Error())
 		}
@@ -110,7 +110,7 @@ func (c *compositeLock) keepRenewing(ctx context.Context, onLoss func(error)) {
 		if !c.awaitRetry(ctx) {
 			return
 		}
-		if err := c.sync(ctx); errors.Is(err, errForeignHolder) {
+		if err := c.tryAcquireOrRenew(ctx); errors.Is(err, errForeignHolder) {
 			onLoss(err)
 			return
 		}
@@ -122,16 +122,16 @@ func (c *compositeLock) keepRenewing(ctx context.Context, onLoss func(error)) {
 func (c *compositeLock) awaitRetry(ctx context.Context) bool {
 	select {
 	case <-ctx.Done():
-	case <-time.After(c.timings.retryPeriod - time.Since(c.syncedAt)):
+	case <-time.After(c.timings.retryPeriod - time.Since(c.syncStartedAt)):
 	}
 	return ctx.Err() == nil
 }
 
-// sync takes or renews the Lease if it can, and returns nil if a term may begin.
-func (c *compositeLock) sync(ctx context.Context) error {
-	c.syncedAt = time.Now()
-	if c.written != nil {
-		if err := c.renew(ctx, c.written); !errors.Is(err, errConflict) {
+// tryAcquireOrRenew takes or renews the Lease if it can, and returns nil if a term may begin.
+func (c *compositeLock) tryAcquireOrRenew(ctx context.Context) error {
+	c.syncStartedAt = time.Now()
+	if c.lastWritten != nil {
+		if err := c.renew(ctx, c.lastWritten); !errors.Is(err, errConflict) {
 			return err
 		}
 	}
@@ -142,7 +142,7 @@ func (c *compositeLock) sync(ctx context.Context) error {
 	case current == nil:
 		c.deadline = time.Time{}
 		return nil
-	case current.holder() != c.identity && current.requestedAt.Before(c.expiresAt):
+	case current.holder() != c.identity && current.requestedAt.Before(c.holderExpiresAt):
 		return fmt.Errorf("%w: %s", errForeignHolder, current.holder())
 	default:
 		return c.renew(ctx, current)
@@ -156,13 +156,13 @@ func (c *compositeLock) read(ctx context.Context) (*leaseSnapshot, error) {
 		return nil, err
 	}
 	if current == nil {
-		c.record = nil
-	} else if !equality.Semantic.DeepEqual(c.record, &current.Spec) {
-		c.record, c.expiresAt = current.Spec.DeepCopy(), time.Time{}
+		c.observedSpec = nil
+	} else if !equality.Semantic.DeepEqual(c.observedSpec, &current.Spec) {
+		c.observedSpec, c.holderExpiresAt = current.Spec.DeepCopy(), time.Time{}
 		wasNeverHeld := current.holder() == "" && current.Spec.RenewTime == nil
-		c.isLeftover = wasNeverHeld || !c.hasRead && current.age() > migrationWindow
-		if current.holder() != "" && !c.isLeftover {
-			c.expiresAt = time.Now().Add(time.Duration(ptr.Deref(current.Spec.LeaseDurationSeconds, defaultLeaseDuration)) * time.Second)
+		c.isAbandoned = wasNeverHeld || !c.hasRead && current.age() > migrationWindow
+		if current.holder() != "" && !c.isAbandoned {
+			c.holderExpiresAt = time.Now().Add(time.Duration(ptr.Deref(current.Spec.LeaseDurationSeconds, defaultLeaseDurationSeconds)) * time.Second)
 		}
 	}
 	c.hasRead = true
@@ -172,22 +172,22 @@ func (c *compositeLock) read(ctx context.Context) (*leaseSnapshot, error) {
 // renew writes the shared identity into a Lease that has no live foreign holder, and moves the deadline. It returns nil
 // if a term may begin, which a pod without the right to write may always do.
 func (c *compositeLock) renew(ctx context.Context, current *leaseSnapshot) (err error) {
-	lease := c.renewed(current)
-	seenAt, _ := time.Parse(time.RFC3339, lease.Annotations[foreignHolderSeenAt])
+	lease := c.buildRenewedLease(current)
+	seenAt, _ := time.Parse(time.RFC3339, lease.Annotations[foreignHolderSeenAtAnnotation])
 	isMigrating := current.serverTime.Sub(seenAt) < migrationWindow
 	if !isMigrating {
 		c.deadline = time.Time{}
 	}
-	c.written, err = c.leases.update(ctx, lease)
+	c.lastWritten, err = c.leases.update(ctx, lease)
 	switch {
 	case err == nil && isMigrating:
-		c.deadline = c.written.requestedAt.Add(c.timings.renewDeadline)
+		c.deadline = c.lastWritten.requestedAt.Add(c.timings.renewDeadline)
 		c.logStatus("Holding the Lease too; during the migration window, an outage of the API server ends the term", "windowEnds", seenAt.Add(migrationWindow))
 	case err == nil:
 		c.logStatus("Holding the Lease too; delete it when no rollback to a version without Holdfast is needed any more")
 	case errors.Is(err, errForbidden):
-		if !c.hasWarned {
-			c.hasWarned = true
+		if !c.hasLoggedForbidden {
+			c.hasLoggedForbidden = true
 			c.log.Error(err, "This pod cannot hold the Lease, so a pod of a version without Holdfast could lead beside it; if no such pod will run again, delete the Lease")
 		}
 	case errors.Is(err, errConflict) || ctx.Err() != nil:
@@ -201,8 +201,8 @@ func (c *compositeLock) renew(ctx context.Context, current *leaseSnapshot) (err 
 	return nil
 }
 
-// renewed returns the Lease as this pod writes it.
-func (c *compositeLock) renewed(current *leaseSnapshot) *coordination.Lease {
+// buildRenewedLease returns the Lease as this pod writes it.
+func (c *compositeLock) buildRenewedLease(current *leaseSnapshot) *coordination.Lease {
 	lease, now := current.DeepCopy(), metav1.NowMicro()
 	isForeign := current.holder() != c.identity
 	if isForeign {
@@ -212,10 +212,10 @@ func (c *compositeLock) renewed(current *leaseSnapshot) *coordination.Lease {
 	lease.Spec.RenewTime, lease.Spec.LeaseDurationSeconds = &now, ptr.To(int32(math.Ceil(c.timings.duration.Seconds())))
 
 	// An annotation that is invalid or in the future starts the window again, which is the safe choice.
-	text, isAnnotated := lease.Annotations[foreignHolderSeenAt]
+	text, isAnnotated := lease.Annotations[foreignHolderSeenAtAnnotation]
 	seenAt, err := time.Parse(time.RFC3339, text)
-	if isForeign && !c.isLeftover || isAnnotated && (err != nil || seenAt.After(current.serverTime)) {
-		metav1.SetMetaDataAnnotation(&lease.ObjectMeta, foreignHolderSeenAt, current.serverTime.UTC().Format(time.RFC3339))
+	if isForeign && !c.isAbandoned || isAnnotated && (err != nil || seenAt.After(current.serverTime)) {
+		metav1.SetMetaDataAnnotation(&lease.ObjectMeta, foreignHolderSeenAtAnnotation, current.serverTime.UTC().Format(time.RFC3339))
 	}
 	return lease
 }

@@ -30,28 +30,28 @@ func TestRollingUpdateFromALeaseAndBackHasOneLeader(t *testing.T) {
 	for _, releases := range []bool{false, true} {
 		t.Run(fmt.Sprint("ReleaseOnCancel=", releases), func(t *testing.T) {
 			c := newCluster(t)
-			old := c.pod()
+			old := c.newPod()
 			old.options.LeaderElectionReleaseOnCancel = releases
-			next(c.replica, old.startWithLease().elected)
+			receive(c.replica, old.startWithLease().elected)
 
-			updated := c.pod()
+			updated := c.newPod()
 			updated.options.LeaderElectionReleaseOnCancel = releases
 			updated.startWithHoldfast().awaitPolls(pollsPerLease)
-			none(c.replica, updated.elected, "the new version leads beside the old one")
+			expectNone(c.replica, updated.elected, "the new version leads beside the old one")
 			old.stop()
-			next(c.replica, updated.elected)
+			receive(c.replica, updated.elected)
 
-			rolledBack := c.pod().startWithLease()
+			rolledBack := c.newPod().startWithLease()
 			rolledBack.awaitPolls(1)
 			updated.stop() // Its process lingers.
 			rolledBack.awaitPolls(pollsPerLease)
-			none(c.replica, rolledBack.elected, "the old version leads before the new one has exited")
+			expectNone(c.replica, rolledBack.elected, "the old version leads before the new one has exited")
 			c.locks.Revoke(lock)
-			next(c.replica, updated.exits)
+			receive(c.replica, updated.exits)
 			if holder := *c.lease().Spec.HolderIdentity; holder != sharedIdentity {
 				t.Errorf("the holder after the exit is %q", holder)
 			}
-			next(c.replica, rolledBack.elected)
+			receive(c.replica, rolledBack.elected)
 		})
 	}
 }
@@ -59,9 +59,9 @@ func TestRollingUpdateFromALeaseAndBackHasOneLeader(t *testing.T) {
 func TestCutOffLeaderExitsBeforeAnOldStandbyLeads(t *testing.T) {
 	c := newCluster(t)
 	c.createLease("old leader", 1, time.Now(), nil)
-	leader := c.pod().startWithHoldfast()
-	next(c.replica, leader.elected)
-	standby := c.pod().startWithLease()
+	leader := c.newPod().startWithHoldfast()
+	receive(c.replica, leader.elected)
+	standby := c.newPod().startWithLease()
 	standby.awaitPolls(2)
 
 	leader.isCutOff.Store(true)
@@ -71,19 +71,19 @@ func TestCutOffLeaderExitsBeforeAnOldStandbyLeads(t *testing.T) {
 		t.Fatal("the old standby leads beside the leader")
 	case <-leader.exits:
 	}
-	next(c.replica, standby.elected)
+	receive(c.replica, standby.elected)
 }
 
 func TestSlowAPIServerEndsNoTermThatALeaseWouldKeep(t *testing.T) {
 	c := newCluster(t)
 	c.createLease("old", 1, time.Now(), nil)
-	leader := c.pod()
+	leader := c.newPod()
 	leader.latency = 3 * clusterSecond // A read and an update together exceed the timeout of one request.
 
-	next(c.replica, leader.startWithHoldfast().elected)
+	receive(c.replica, leader.startWithHoldfast().elected)
 
 	leader.awaitPolls(5)
-	none(c.replica, leader.exits, "the leader has exited")
+	expectNone(c.replica, leader.exits, "the leader has exited")
 }
 
 func TestLeaseKeepsTheTimingsOfTheOptionsIfTheyAreValid(t *testing.T) {
@@ -99,9 +99,9 @@ func TestLeaseKeepsTheTimingsOfTheOptionsIfTheyAreValid(t *testing.T) {
 		t.Run(each.duration.String(), func(t *testing.T) {
 			c := newCluster(t)
 			c.createLease("old", 1, time.Now(), nil)
-			leader := c.pod()
+			leader := c.newPod()
 			leader.options.LeaseDuration, leader.options.RenewDeadline = &each.duration, &each.deadline
-			next(c.replica, leader.startWithHoldfast().elected)
+			receive(c.replica, leader.startWithHoldfast().elected)
 			if written := *c.lease().Spec.LeaseDurationSeconds; written != each.written {
 				t.Errorf("the Lease lasts %d s", written)
 			}
@@ -117,7 +117,7 @@ func TestFailoverBetweenPodsOfOneLockDoesNotWaitForTheLease(t *testing.T) {
 	c := newCluster(t)
 	c.createLease(sharedIdentity, oneDay, time.Now(), nil)
 
-	next(c.replica, c.pod().startWithHoldfast().elected)
+	receive(c.replica, c.newPod().startWithHoldfast().elected)
 }
 
 func TestOutageEndsTheTermOnlyWithinAnHourOfAForeignHolder(t *testing.T) {
@@ -147,11 +147,11 @@ func TestOutageEndsTheTermOnlyWithinAnHourOfAForeignHolder(t *testing.T) {
 			c := newCluster(t)
 			c.createLease(each.holder, 1, time.Now(), each.annotations)
 			c.clockOffset.Add(int64(each.ageOfLease))
-			leader := c.pod().startWithHoldfast()
-			next(c.replica, leader.elected)
+			leader := c.newPod().startWithHoldfast()
+			receive(c.replica, leader.elected)
 			c.clockOffset.Add(int64(each.timeAsLeader))
 			leader.awaitPolls(4)
-			none(c.replica, leader.exits, "the leader has exited before the outage")
+			expectNone(c.replica, leader.exits, "the leader has exited before the outage")
 
 			leader.isCutOff.Store(true)
 
@@ -168,16 +168,16 @@ func TestLiveForeignHolderEndsTheTermOutsideTheHour(t *testing.T) {
 			if exists {
 				c.createLease(sharedIdentity, 1, time.Now(), nil)
 			}
-			leader := c.pod().startWithHoldfast()
-			next(c.replica, leader.elected)
+			leader := c.newPod().startWithHoldfast()
+			receive(c.replica, leader.elected)
 
 			if exists {
 				must(c.leases.Patch(t.Context(), c.leaseName, types.MergePatchType, []byte(`{"spec":{"holderIdentity":"old"}}`), metav1.PatchOptions{}))
 			} else {
-				c.pod().startWithLease()
+				c.newPod().startWithLease()
 			}
 
-			next(c.replica, leader.exits)
+			receive(c.replica, leader.exits)
 		})
 	}
 }
@@ -186,10 +186,10 @@ func TestHolderWithASlowClockIsStillLive(t *testing.T) {
 	c := newCluster(t)
 	c.createLease("old", oneDay, time.Now().Add(-48*time.Hour), nil)
 
-	standby := c.pod().startWithHoldfast()
+	standby := c.newPod().startWithHoldfast()
 
 	standby.awaitPolls(pollsPerLease)
-	none(c.replica, standby.elected, "the pod leads beside the holder")
+	expectNone(c.replica, standby.elected, "the pod leads beside the holder")
 }
 
 func TestLeftoverLeaseDoesNotDelayTheTerm(t *testing.T) {
@@ -197,26 +197,26 @@ func TestLeftoverLeaseDoesNotDelayTheTerm(t *testing.T) {
 	c.createLease("old", oneDay, time.Now(), nil)
 	c.clockOffset.Store(int64(48 * time.Hour))
 
-	next(c.replica, c.pod().startWithHoldfast().elected)
+	receive(c.replica, c.newPod().startWithHoldfast().elected)
 }
 
 func TestPodThatMayOnlyReadWaitsForALiveHolderAndWarnsOnce(t *testing.T) {
 	c := newCluster(t)
-	old := c.pod().startWithLease()
-	next(c.replica, old.elected)
-	reader := c.pod()
+	old := c.newPod().startWithLease()
+	receive(c.replica, old.elected)
+	reader := c.newPod()
 	reader.config.Impersonate.UserName = leaseReader
 	reader.startWithHoldfast().awaitPolls(pollsPerLease)
-	none(c.replica, reader.elected, "the pod leads beside the holder")
+	expectNone(c.replica, reader.elected, "the pod leads beside the holder")
 
 	old.stop()
 
-	next(c.replica, reader.elected)
+	receive(c.replica, reader.elected)
 	reader.awaitPolls(3)
 	reader.isCutOff.Store(true)
 	reader.awaitPolls(pollsPerLease)
-	none(c.replica, reader.exits, "the leader has not survived the outage")
-	if warnings := reader.lines("give the pod's ServiceAccount that right"); len(warnings) != 1 {
+	expectNone(c.replica, reader.exits, "the leader has not survived the outage")
+	if warnings := reader.logLines("give the pod's ServiceAccount that right"); len(warnings) != 1 {
 		t.Errorf("the warnings are %q", warnings)
 	}
 }
@@ -224,14 +224,14 @@ func TestPodThatMayOnlyReadWaitsForALiveHolderAndWarnsOnce(t *testing.T) {
 func TestDeletedLeaseStaysDeletedAndEndsTheHour(t *testing.T) {
 	c := newCluster(t)
 	c.createLease("old", 1, time.Now(), nil)
-	leader := c.pod().startWithHoldfast()
-	next(c.replica, leader.elected)
+	leader := c.newPod().startWithHoldfast()
+	receive(c.replica, leader.elected)
 
 	// The API server creates a Lease on an update, so the deletion comes between a read and its renewal.
 	leader.beforeWrite.Store(ptr.To(func() { _ = c.leases.Delete(t.Context(), c.leaseName, metav1.DeleteOptions{}) }))
 
 	leader.awaitPolls(pollsPerLease)
-	none(c.replica, leader.exits, "the leader has exited")
+	expectNone(c.replica, leader.exits, "the leader has exited")
 	if _, err := c.leases.Get(t.Context(), c.leaseName, metav1.GetOptions{}); !apierrors.IsNotFound(err) {
 		t.Errorf("the Lease exists: %v", err)
 	}
@@ -240,34 +240,34 @@ func TestDeletedLeaseStaysDeletedAndEndsTheHour(t *testing.T) {
 func TestFailedWritesPreventATermOnlyDuringTheHour(t *testing.T) {
 	c := newCluster(t)
 	c.createLease(sharedIdentity, 1, time.Now(), map[string]string{seenAt: time.Now().Format(time.RFC3339)})
-	pod := c.pod()
+	pod := c.newPod()
 	pod.failsWrites.Store(true)
 	pod.startWithHoldfast().awaitPolls(6)
-	none(c.replica, pod.elected, "the pod leads without a renewal")
+	expectNone(c.replica, pod.elected, "the pod leads without a renewal")
 
 	c.clockOffset.Store(int64(61 * time.Minute))
 
-	next(c.replica, pod.elected)
-	c.standBy()
+	receive(c.replica, pod.elected)
+	c.startStandby()
 	pod.awaitPolls(pollsPerLease)
-	none(c.replica, pod.exits, "the leader has yielded, although it can read")
+	expectNone(c.replica, pod.exits, "the leader has yielded, although it can read")
 }
 
 func TestPodThatWaitsForTheLeaseCampaignsAgainAfterAnOutageOrALoss(t *testing.T) {
 	c := newCluster(t)
 	c.createLease("old", oneDay, time.Now(), nil)
-	pod := c.pod().startWithHoldfast()
-	c.await("the wait for the Lease", func() bool { return pod.lines("Waiting for the Lease") != nil })
+	pod := c.newPod().startWithHoldfast()
+	c.await("the wait for the Lease", func() bool { return pod.logLines("Waiting for the Lease") != nil })
 
 	c.locks.Revoke(lock)
 	pod.awaitPolls(3)
 	pod.isCutOff.Store(true)
 	pod.awaitPolls(4)
 	pod.isCutOff.Store(false)
-	c.check(c.leases.Delete(t.Context(), c.leaseName, metav1.DeleteOptions{}))
+	c.requireNoError(c.leases.Delete(t.Context(), c.leaseName, metav1.DeleteOptions{}))
 
-	next(c.replica, pod.elected)
-	none(c.replica, pod.exits, "the pod has exited")
+	receive(c.replica, pod.elected)
+	expectNone(c.replica, pod.exits, "the pod has exited")
 }
 
 func TestLeaseThatTheOptionsDoNotNameIsIgnored(t *testing.T) {
@@ -275,13 +275,13 @@ func TestLeaseThatTheOptionsDoNotNameIsIgnored(t *testing.T) {
 	c.leaseName = lock
 	c.createLease("another program", oneDay, time.Now(), nil)
 	t.Cleanup(func() { _ = c.leases.Delete(context.Background(), lock, metav1.DeleteOptions{}) })
-	pod := c.pod()
+	pod := c.newPod()
 	pod.options.LeaderElectionID = ""
 	pod.options.LeaderElectionResourceLockInterface = &resourcelock.LeaseLock{}
 
-	next(c.replica, pod.startWithHoldfast().elected)
+	receive(c.replica, pod.startWithHoldfast().elected)
 
-	if pod.lines("name its Lease in LeaderElectionID") == nil {
+	if pod.logLines("name its Lease in LeaderElectionID") == nil {
 		t.Error("there is no warning about the ignored resource lock")
 	}
 }
@@ -290,9 +290,9 @@ func TestLeaseThatTheOptionsDoNotNameIsIgnored(t *testing.T) {
 func (p *controllerPod) expectExit(exits bool) {
 	p.Helper()
 	if exits {
-		next(p.replica, p.exits)
+		receive(p.replica, p.exits)
 	} else {
 		p.awaitPolls(pollsPerLease)
-		none(p.replica, p.exits, "the leader has exited")
+		expectNone(p.replica, p.exits, "the leader has exited")
 	}
 }

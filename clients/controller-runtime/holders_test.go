@@ -58,14 +58,14 @@ func TestEachFurtherLeaderReportsALockWithSeveralHolders(t *testing.T) {
 				var mgr ctrl.Manager
 				if entry == "Lead" {
 					mgr = must(ctrl.NewManager(config, options))
-					r.check(holdfastctrl.LeadInTest(mgr, r.podInSlot(slot), lock, setup, second, func(int) {}))
+					r.requireNoError(holdfastctrl.LeadInTest(mgr, r.podInSlot(slot), lock, setup, scaledSecond, func(int) {}))
 				} else {
-					mgr = must(holdfastctrl.NewManagerInTest(config, r.podInSlot(slot), lock, options, second, func(int) {}))
-					r.check(setup(mgr))
+					mgr = must(holdfastctrl.NewManagerInTest(config, r.podInSlot(slot), lock, options, scaledSecond, func(int) {}))
+					r.requireNoError(setup(mgr))
 				}
 				r.run(mgr)
 
-				next(r, works)
+				receive(r, works)
 				if hasReported.Load() != (slot > 0) {
 					t.Errorf("the leader has logged the error: %t", hasReported.Load())
 				}

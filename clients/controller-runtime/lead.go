@@ -35,42 +35,42 @@ func Lead(mgr manager.Manager, client *holdfast.Client, lock string, setup func(
 }
 
 // lead lets tests shorten a second, and survive an exit.
-func lead(mgr manager.Manager, client *holdfast.Client, lock string, setup func(manager.Manager) error, second time.Duration, exit func(int)) error {
+func lead(mgr manager.Manager, client *holdfast.Client, lock string, setup func(manager.Manager) error, timeUnit time.Duration, exit func(int)) error {
 	log := mgr.GetLogger().WithValues("lock", lock)
 	server, _, err := rest.DefaultServerUrlFor(mgr.GetConfig())
 	if err != nil {
 		return err
 	}
-	api := &apiServer{
-		http: mgr.GetHTTPClient(), server: server, client: client, lock: lock, log: log, second: second,
-		firstTimeout: firstTimeout * second, timeout: firstTimeout * second, longestBackOff: longestBackOff * second,
+	api := &apiServerMonitor{
+		httpClient: mgr.GetHTTPClient(), serverURL: server, client: client, lock: lock, log: log, timeUnit: timeUnit,
+		initialOutageTimeout: initialOutageTimeoutSeconds * timeUnit, outageTimeout: initialOutageTimeoutSeconds * timeUnit, maxInformerBackoff: maxInformerBackoffSeconds * timeUnit,
 	}
 	// Each watch shows a kind that the controller may read.
-	wrapWatches(api.http, api, func(watch url.URL) { api.addProbe(firstObject(watch)) })
-	first := &warmUp{Manager: mgr}
-	if err := setup(first); err != nil {
+	installWatchRetryTransport(api.httpClient, api, func(watch url.URL) { api.addProbeURL(probeURLForWatch(watch)) })
+	warmUp := &warmUpManager{Manager: mgr}
+	if err := setup(warmUp); err != nil {
 		return err
 	}
-	next := newTerm(mgr)
-	if err := setup(next); err != nil {
-		next.stop()
+	nextTerm := newTermManager(mgr)
+	if err := setup(nextTerm); err != nil {
+		nextTerm.stop()
 		return fmt.Errorf("the setup has failed at its second call; move what can happen only once out of the setup: %w", err)
 	}
 	e := elector{client: client, lock: lock, api: api, log: log, exit: exit}
-	return errors.Join(mgr.Add(onEachReplica(first.run)), mgr.Add(onEachReplica(func(ctx context.Context) error {
+	return errors.Join(mgr.Add(nonLeaderRunnable(warmUp.run)), mgr.Add(nonLeaderRunnable(func(ctx context.Context) error {
 		for {
-			if err := e.run(ctx, next); err != nil || ctx.Err() != nil {
+			if err := e.runTerm(ctx, nextTerm); err != nil || ctx.Err() != nil {
 				return err
 			}
 			// The setup may ask the API server. Only a pod that may have to lead again without it cannot wait.
-			if !api.hasResigned {
+			if !api.resignedWithoutStandby {
 				if api.awaitUsable(ctx); ctx.Err() != nil {
 					return nil
 				}
 			}
-			next = newTerm(mgr)
-			if err := setup(next); err != nil {
-				next.stop()
+			nextTerm = newTermManager(mgr)
+			if err := setup(nextTerm); err != nil {
+				nextTerm.stop()
 				return err
 			}
 		}
@@ -80,15 +80,15 @@ func lead(mgr manager.Manager, client *holdfast.Client, lock string, setup func(
 // Lease returns the lease under which a reconciler or a runnable works, which has the fencing token. It reports false
 // for a context that does not come from a term.
 func Lease(ctx context.Context) (holdfast.Lease, bool) {
-	lease, ok := ctx.Value(leaseKey{}).(holdfast.Lease)
+	lease, ok := ctx.Value(leaseContextKey{}).(holdfast.Lease)
 	return lease, ok
 }
 
-type leaseKey struct{}
+type leaseContextKey struct{}
 
-// onEachReplica does not wait for a Lease. If the manager still has one, another pod might hold it for ever.
-type onEachReplica func(context.Context) error
+// nonLeaderRunnable does not wait for a Lease. If the manager still has one, another pod might hold it for ever.
+type nonLeaderRunnable func(context.Context) error
 
-func (f onEachReplica) Start(ctx context.Context) error { return f(ctx) }
+func (f nonLeaderRunnable) Start(ctx context.Context) error { return f(ctx) }
 
-func (onEachReplica) NeedLeaderElection() bool { return false }
+func (nonLeaderRunnable) NeedLeaderElection() bool { return false }

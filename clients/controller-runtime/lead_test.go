@@ -42,57 +42,57 @@ const (
 	timeout = 30 * time.Second
 
 	// What must not happen gets this long to happen.
-	calm = 300 * time.Millisecond
+	quietPeriod = 300 * time.Millisecond
 
 	// It stands for a second in the timings of the API server.
-	second = 200 * time.Millisecond
+	scaledSecond = 200 * time.Millisecond
 )
 
 // A replica is a real manager with real informers. ConfigMaps and locks are in memory.
 type replica struct {
 	*testing.T
-	locks       *holdfasttest.Locks
-	maps        *fakesource.FakeControllerSource
-	webhookPort int
-	isCutOff    atomic.Bool
-	failure     int // the status while the pod is cut off
-	isOld       bool
-	api         *httptest.Server
-	listed      chan bool
-	exits       chan int
-	ended       chan error
-	stop        context.CancelFunc
+	locks         *holdfasttest.Locks
+	configMaps    *fakesource.FakeControllerSource
+	webhookPort   int
+	isCutOff      atomic.Bool
+	failureStatus int // the status while the pod is cut off
+	hasOldSidecar bool
+	api           *httptest.Server
+	listed        chan bool
+	exits         chan int
+	startResult   chan error
+	stop          context.CancelFunc
 }
 
 func newReplica(t *testing.T) *replica {
 	t.Parallel()
 	locks := holdfasttest.New()
 	t.Cleanup(locks.Close)
-	return replicaOf(t, locks)
+	return newReplicaWithLocks(t, locks)
 }
 
-func replicaOf(t *testing.T, locks *holdfasttest.Locks) *replica {
-	r := &replica{T: t, locks: locks, maps: fakesource.NewFakeControllerSource(), ended: make(chan error, 1), failure: http.StatusBadGateway}
+func newReplicaWithLocks(t *testing.T, locks *holdfasttest.Locks) *replica {
+	r := &replica{T: t, locks: locks, configMaps: fakesource.NewFakeControllerSource(), startResult: make(chan error, 1), failureStatus: http.StatusBadGateway}
 	r.listed, r.exits = make(chan bool, 10), make(chan int, 10)
 	r.api = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		if r.isCutOff.Load() && request.URL.Path != "/version" {
-			w.WriteHeader(r.failure)
+			w.WriteHeader(r.failureStatus)
 		} else if strings.Contains(request.URL.Path, "/leases/") {
 			w.WriteHeader(http.StatusNotFound)
 		}
 	}))
 	t.Cleanup(r.api.Close)
-	r.create("first")
+	r.createConfigMap("first")
 	return r
 }
 
-// pod starts a sidecar. An old one cannot tell whether a standby waits.
-func (r *replica) pod() *holdfast.Client {
-	if !r.isOld {
+// startSidecar starts a sidecar. An old one cannot tell whether a standby waits.
+func (r *replica) startSidecar() *holdfast.Client {
+	if !r.hasOldSidecar {
 		return r.locks.Pod()
 	}
 	sidecar, err := url.Parse(r.locks.URL())
-	r.check(err)
+	r.requireNoError(err)
 	paths := http.NewServeMux()
 	paths.Handle("/", httputil.NewSingleHostReverseProxy(sidecar))
 	paths.Handle("/v1/locks/{lock}/standby", http.NotFoundHandler())
@@ -101,8 +101,8 @@ func (r *replica) pod() *holdfast.Client {
 	return holdfast.NewAt(old.URL)
 }
 
-// standBy lets another pod wait for the lock, and reports when it leads.
-func (r *replica) standBy() chan bool {
+// startStandby lets another pod wait for the lock, and reports when it leads.
+func (r *replica) startStandby() chan bool {
 	leads, pod := make(chan bool, 10), r.locks.Pod()
 	go func() {
 		_ = pod.Lead(r.Context(), lock, func(ctx context.Context, _ holdfast.Lease) error {
@@ -114,15 +114,15 @@ func (r *replica) standBy() chan bool {
 	return leads
 }
 
-func (r *replica) check(err error) {
+func (r *replica) requireNoError(err error) {
 	r.Helper()
 	if err != nil {
 		r.Fatal(err)
 	}
 }
 
-func (r *replica) create(name string) {
-	r.maps.Add(&core.ConfigMap{ObjectMeta: ctrl.ObjectMeta{Namespace: "shop", Name: name}})
+func (r *replica) createConfigMap(name string) {
+	r.configMaps.Add(&core.ConfigMap{ObjectMeta: ctrl.ObjectMeta{Namespace: "shop", Name: name}})
 }
 
 func (r *replica) options() ctrl.Options {
@@ -134,15 +134,15 @@ func (r *replica) options() ctrl.Options {
 		MapperProvider: func(*rest.Config, *http.Client) (meta.RESTMapper, error) { return mapper, nil },
 		Cache: cache.Options{NewInformer: func(_ toolscache.ListerWatcher, kind runtime.Object, resync time.Duration, indexers toolscache.Indexers) toolscache.SharedIndexInformer {
 			r.listed <- true
-			return toolscache.NewSharedIndexInformer(r.maps, kind, resync, indexers)
+			return toolscache.NewSharedIndexInformer(r.configMaps, kind, resync, indexers)
 		}},
 	}
 }
 
 func (r *replica) start(setup func(ctrl.Manager) error) ctrl.Manager {
 	mgr, err := ctrl.NewManager(&rest.Config{Host: r.api.URL}, r.options())
-	r.check(err)
-	r.check(holdfastctrl.LeadInTest(mgr, r.pod(), lock, setup, second, func(code int) { r.exits <- code }))
+	r.requireNoError(err)
+	r.requireNoError(holdfastctrl.LeadInTest(mgr, r.startSidecar(), lock, setup, scaledSecond, func(code int) { r.exits <- code }))
 	r.run(mgr)
 	return mgr
 }
@@ -150,24 +150,24 @@ func (r *replica) start(setup func(ctrl.Manager) error) ctrl.Manager {
 func (r *replica) run(mgr ctrl.Manager) {
 	var ctx context.Context
 	ctx, r.stop = context.WithCancel(r.Context())
-	go func() { r.ended <- mgr.Start(ctx) }()
+	go func() { r.startResult <- mgr.Start(ctx) }()
 }
 
 func (r *replica) webhookServer() webhook.Server {
 	folder := r.TempDir()
 	certificate, key, err := cert.GenerateSelfSignedCertKey("localhost", nil, nil)
-	r.check(err)
-	r.check(os.WriteFile(filepath.Join(folder, "tls.crt"), certificate, 0o600))
-	r.check(os.WriteFile(filepath.Join(folder, "tls.key"), key, 0o600))
+	r.requireNoError(err)
+	r.requireNoError(os.WriteFile(filepath.Join(folder, "tls.crt"), certificate, 0o600))
+	r.requireNoError(os.WriteFile(filepath.Join(folder, "tls.key"), key, 0o600))
 	free, err := net.Listen("tcp", "127.0.0.1:0")
-	r.check(err)
+	r.requireNoError(err)
 	r.webhookPort = free.Addr().(*net.TCPAddr).Port
-	r.check(free.Close())
+	r.requireNoError(free.Close())
 	return webhook.NewServer(webhook.Options{Host: "127.0.0.1", Port: r.webhookPort, CertDir: folder})
 }
 
-// controller has a name of its own, because names are unique in a process.
-func (r *replica) controller(mgr ctrl.Manager, onEvent func(name string), work func(context.Context)) error {
+// addController has a name of its own, because names are unique in a process.
+func (r *replica) addController(mgr ctrl.Manager, onEvent func(name string), work func(context.Context)) error {
 	filter := predicate.NewPredicateFuncs(func(it client.Object) bool {
 		onEvent(it.GetName())
 		return true
@@ -179,7 +179,7 @@ func (r *replica) controller(mgr ctrl.Manager, onEvent func(name string), work f
 		}))
 }
 
-func next[T any](r *replica, values <-chan T) (value T) {
+func receive[T any](r *replica, values <-chan T) (value T) {
 	r.Helper()
 	select {
 	case value = <-values:
@@ -189,23 +189,23 @@ func next[T any](r *replica, values <-chan T) (value T) {
 	return value
 }
 
-func none[T any](r *replica, values <-chan T, what string) {
+func expectNone[T any](r *replica, values <-chan T, what string) {
 	r.Helper()
 	select {
 	case value := <-values:
 		r.Fatalf("%s: %v", what, value)
-	case <-time.After(calm):
+	case <-time.After(quietPeriod):
 	}
 }
 
-func token(ctx context.Context) int64 {
+func fencingToken(ctx context.Context) int64 {
 	lease, _ := holdfastctrl.Lease(ctx)
 	return lease.FencingToken()
 }
 
-type everywhere struct{ manager.RunnableFunc }
+type nonLeaderRunnable struct{ manager.RunnableFunc }
 
-func (everywhere) NeedLeaderElection() bool { return false }
+func (nonLeaderRunnable) NeedLeaderElection() bool { return false }
 
 func TestEachTermRepeatsASetupWithAnIndexAndAWebhook(t *testing.T) {
 	r := newReplica(t)
@@ -215,23 +215,23 @@ func TestEachTermRepeatsASetupWithAnIndexAndAWebhook(t *testing.T) {
 		return errors.Join(
 			mgr.GetFieldIndexer().IndexField(context.Background(), &core.ConfigMap{}, "name", byName),
 			addWebhook(mgr),
-			r.controller(mgr, func(string) {}, func(ctx context.Context) {
+			r.addController(mgr, func(string) {}, func(ctx context.Context) {
 				var found core.ConfigMapList
 				if err := mgr.GetClient().List(ctx, &found, client.MatchingFields{"name": "first"}); err != nil || len(found.Items) != 1 {
 					t.Errorf("the index has %d objects: %v", len(found.Items), err)
 				}
-				tokens <- token(ctx)
+				tokens <- fencingToken(ctx)
 			}))
 	})
 
-	first := next(r, tokens)
+	first := receive(r, tokens)
 	r.locks.HandOver(lock)
-	later := next(r, tokens)
+	later := receive(r, tokens)
 	r.locks.Revoke(lock)
-	third := next(r, tokens)
+	third := receive(r, tokens)
 	r.stop()
 
-	r.check(next(r, r.ended))
+	r.requireNoError(receive(r, r.startResult))
 	if first >= later || later >= third {
 		t.Errorf("the tokens are %d, %d and %d", first, later, third)
 	}
@@ -248,25 +248,25 @@ func TestStandbyFillsItsCacheAndServesButQueuesNothing(t *testing.T) {
 		}()
 		return errors.Join(
 			addWebhook(mgr),
-			mgr.Add(everywhere{func(context.Context) error { standby <- "runnable"; return nil }}),
+			mgr.Add(nonLeaderRunnable{func(context.Context) error { standby <- "runnable"; return nil }}),
 			mgr.Add(manager.RunnableFunc(func(context.Context) error { leader <- "runnable"; return nil })),
-			r.controller(mgr, func(string) { leader <- "event" }, func(context.Context) { leader <- "reconciled" }))
+			r.addController(mgr, func(string) { leader <- "event" }, func(context.Context) { leader <- "reconciled" }))
 	})
 
-	next(r, standby)
-	next(r, r.listed)
+	receive(r, standby)
+	receive(r, r.listed)
 	insecure := http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	response, err := insecure.Post("https://127.0.0.1:"+strconv.Itoa(r.webhookPort)+"/mutate--v1-configmap", "application/json", strings.NewReader("{}"))
-	r.check(err)
-	r.check(response.Body.Close())
+	r.requireNoError(err)
+	r.requireNoError(response.Body.Close())
 	if response.StatusCode != http.StatusOK {
 		t.Errorf("the webhook responds with %s", response.Status)
 	}
-	none(r, leader, "the standby has worked")
+	expectNone(r, leader, "the standby has worked")
 
 	r.locks.Revoke(lock)
 	for range 4 {
-		next(r, leader)
+		receive(r, leader)
 	}
 }
 
@@ -285,57 +285,57 @@ func TestWatchesOfEarlierTermsGetNoEvents(t *testing.T) {
 		if err == nil {
 			_, err = informer.AddEventHandler(toolscache.ResourceEventHandlerFuncs{AddFunc: func(it any) { onEvent(it.(client.Object).GetName()) }})
 		}
-		return errors.Join(err, r.controller(mgr, onEvent, func(context.Context) { reconciled <- true }))
+		return errors.Join(err, r.addController(mgr, onEvent, func(context.Context) { reconciled <- true }))
 	})
-	next(r, reconciled)
+	receive(r, reconciled)
 	r.locks.HandOver(lock)
-	next(r, reconciled)
+	receive(r, reconciled)
 
-	r.create("late")
+	r.createConfigMap("late")
 
 	for range 2 {
-		if number := next(r, receivers); number != setups.Load() {
+		if number := receive(r, receivers); number != setups.Load() {
 			t.Errorf("a handler of setup %d got the event", number)
 		}
 	}
-	none(r, receivers, "another watch got the event")
+	expectNone(r, receivers, "another watch got the event")
 }
 
 func TestHandOverWaitsForAReconciliation(t *testing.T) {
 	r := newReplica(t)
 	steps, finish := make(chan string, 10), make(chan struct{})
 	r.start(func(mgr ctrl.Manager) error {
-		return r.controller(mgr, func(string) {}, func(ctx context.Context) {
+		return r.addController(mgr, func(string) {}, func(ctx context.Context) {
 			steps <- "begun"
 			<-ctx.Done()
 			steps <- "cancelled"
 			<-finish
 		})
 	})
-	next(r, steps)
+	receive(r, steps)
 
 	r.locks.HandOver(lock)
 
-	next(r, steps)
-	none(r, steps, "the next term has not waited")
+	receive(r, steps)
+	expectNone(r, steps, "the next term has not waited")
 	close(finish)
-	next(r, steps)
+	receive(r, steps)
 }
 
 func TestWorkThatOutlastsItsValidityEndsTheProcess(t *testing.T) {
 	r := newReplica(t)
 	begun := make(chan bool, 10)
 	r.start(func(mgr ctrl.Manager) error {
-		return r.controller(mgr, func(string) {}, func(context.Context) {
+		return r.addController(mgr, func(string) {}, func(context.Context) {
 			begun <- true
 			<-t.Context().Done()
 		})
 	})
-	next(r, begun)
+	receive(r, begun)
 
 	r.locks.Revoke(lock)
 
-	if code := next(r, r.exits); code != 1 {
+	if code := receive(r, r.exits); code != 1 {
 		t.Errorf("the exit code is %d", code)
 	}
 }
@@ -353,7 +353,7 @@ func (r *replica) awaitElected(others ...manager.Runnable) {
 		}
 		return err
 	})
-	next(r, begun)
+	receive(r, begun)
 }
 
 func TestProcessExitsAfterATermIfItHasWaitedForElected(t *testing.T) {
@@ -362,7 +362,7 @@ func TestProcessExitsAfterATermIfItHasWaitedForElected(t *testing.T) {
 
 	r.locks.HandOver(lock)
 
-	next(r, r.exits)
+	receive(r, r.exits)
 }
 
 func TestManagerThatStopsKeepsTheLockIfItHasWaitedForElected(t *testing.T) {
@@ -376,7 +376,7 @@ func TestManagerThatStopsKeepsTheLockIfItHasWaitedForElected(t *testing.T) {
 				r.awaitElected()
 				r.stop()
 			}
-			if err := next(r, r.ended); (err != nil) != hasFailed {
+			if err := receive(r, r.startResult); (err != nil) != hasFailed {
 				t.Fatalf("the manager has returned %v", err)
 			}
 
@@ -385,10 +385,10 @@ func TestManagerThatStopsKeepsTheLockIfItHasWaitedForElected(t *testing.T) {
 				rival <- r.locks.Pod().Lead(t.Context(), lock, func(context.Context, holdfast.Lease) error { return nil })
 			}()
 
-			none(r, rival, "another pod has led before the exit")
-			none(r, r.exits, "the shutdown was cut short")
+			expectNone(r, rival, "another pod has led before the exit")
+			expectNone(r, r.exits, "the shutdown was cut short")
 			r.locks.Revoke(lock)
-			next(r, r.exits)
+			receive(r, r.exits)
 		})
 	}
 }
@@ -413,12 +413,12 @@ func TestEachSetupGetsItsSecondCacheStartedOnAStandby(t *testing.T) {
 
 	r.start(func(mgr ctrl.Manager) error { return mgr.Add(secondCache{started: started}) })
 
-	next(r, started)
-	next(r, started)
+	receive(r, started)
+	receive(r, started)
 }
 
-// terms reports the begin and the end of each term.
-func (r *replica) terms() (begun, ended chan bool) {
+// startAndTrackTerms reports the begin and the end of each term.
+func (r *replica) startAndTrackTerms() (begun, ended chan bool) {
 	begun, ended = make(chan bool, 10), make(chan bool, 10)
 	r.start(func(mgr ctrl.Manager) error {
 		return mgr.Add(manager.RunnableFunc(func(ctx context.Context) error {
@@ -433,15 +433,15 @@ func (r *replica) terms() (begun, ended chan bool) {
 
 func TestLeaderWithoutTheAPIServerResignsOnlyForAStandby(t *testing.T) {
 	r := newReplica(t)
-	begun, ended := r.terms()
-	next(r, begun)
+	begun, ended := r.startAndTrackTerms()
+	receive(r, begun)
 
 	r.isCutOff.Store(true)
 
-	time.Sleep(20 * second)
-	none(r, ended, "the pod has resigned in vain")
-	next(r, r.standBy())
-	next(r, ended)
+	time.Sleep(20 * scaledSecond)
+	expectNone(r, ended, "the pod has resigned in vain")
+	receive(r, r.startStandby())
+	receive(r, ended)
 }
 
 func TestNoSetupRunsWithoutTheAPIServer(t *testing.T) {
@@ -450,28 +450,28 @@ func TestNoSetupRunsWithoutTheAPIServer(t *testing.T) {
 	setups, begun := make(chan bool, 10), make(chan bool, 10)
 	r.start(func(mgr ctrl.Manager) error {
 		setups <- true
-		return r.controller(mgr, func(string) {}, func(context.Context) { begun <- true })
+		return r.addController(mgr, func(string) {}, func(context.Context) { begun <- true })
 	})
-	next(r, setups)
-	next(r, setups)
+	receive(r, setups)
+	receive(r, setups)
 
 	r.isCutOff.Store(true)
-	time.Sleep(4 * second)
+	time.Sleep(4 * scaledSecond)
 	r.isCutOff.Store(false)
 	r.locks.Revoke(lock)
-	next(r, begun)
-	none(r, setups, "the standby has repeated the setup")
+	receive(r, begun)
+	expectNone(r, setups, "the standby has repeated the setup")
 
 	r.isCutOff.Store(true)
 	r.locks.HandOver(lock)
-	time.Sleep(4 * second)
-	none(r, setups, "the former leader has not waited")
+	time.Sleep(4 * scaledSecond)
+	expectNone(r, setups, "the former leader has not waited")
 	r.isCutOff.Store(false)
-	next(r, begun)
+	receive(r, begun)
 }
 
-// watch sends the request of an informer, and reports its status.
-func (r *replica) watch(mgr ctrl.Manager) chan int {
+// startWatch sends the request of an informer, and reports its status.
+func (r *replica) startWatch(mgr ctrl.Manager) chan int {
 	status := make(chan int, 1)
 	go func() {
 		if response, err := mgr.GetHTTPClient().Get(r.api.URL + "/api/v1/configmaps?watch=true"); err == nil {
@@ -484,68 +484,68 @@ func (r *replica) watch(mgr ctrl.Manager) chan int {
 
 func TestStandbyThatLosesItsRightsDoesNotLeadAndItsWatchesWait(t *testing.T) {
 	r := newReplica(t)
-	r.failure = http.StatusForbidden
+	r.failureStatus = http.StatusForbidden
 	r.locks.Hold(lock)
 	begun := make(chan bool, 10)
 	mgr := r.start(func(mgr ctrl.Manager) error {
-		return r.controller(mgr, func(string) {}, func(context.Context) { begun <- true })
+		return r.addController(mgr, func(string) {}, func(context.Context) { begun <- true })
 	})
-	next(r, r.watch(mgr))
+	receive(r, r.startWatch(mgr))
 
 	r.isCutOff.Store(true)
 	r.locks.Revoke(lock)
 
-	time.Sleep(6 * second)
-	status := r.watch(mgr)
-	none(r, begun, "the pod has led")
-	none(r, status, "an informer would back off")
+	time.Sleep(6 * scaledSecond)
+	status := r.startWatch(mgr)
+	expectNone(r, begun, "the pod has led")
+	expectNone(r, status, "an informer would back off")
 	r.isCutOff.Store(false)
-	if got := next(r, status); got != http.StatusOK {
+	if got := receive(r, status); got != http.StatusOK {
 		t.Errorf("the watch has the status %d", got)
 	}
-	next(r, begun)
+	receive(r, begun)
 }
 
 func TestLeaderWithAnOldSidecarResignsAndLeadsAgainIfNoOtherPodDoes(t *testing.T) {
 	r := newReplica(t)
-	r.isOld = true
-	begun, ended := r.terms()
-	next(r, begun)
+	r.hasOldSidecar = true
+	begun, ended := r.startAndTrackTerms()
+	receive(r, begun)
 
 	r.isCutOff.Store(true)
 
-	next(r, ended)
-	next(r, begun)
+	receive(r, ended)
+	receive(r, begun)
 }
 
 func TestStandbyWithoutTheAPIServerDoesNotLead(t *testing.T) {
 	r := newReplica(t)
 	r.locks.Hold(lock)
 	r.isCutOff.Store(true)
-	begun, _ := r.terms()
+	begun, _ := r.startAndTrackTerms()
 
 	r.locks.Revoke(lock)
 
-	time.Sleep(10 * second)
-	none(r, begun, "the pod has led")
+	time.Sleep(10 * scaledSecond)
+	expectNone(r, begun, "the pod has led")
 	r.isCutOff.Store(false)
-	time.Sleep(4 * second)
-	none(r, begun, "the pod has not waited for its informers")
-	next(r, begun)
+	time.Sleep(4 * scaledSecond)
+	expectNone(r, begun, "the pod has not waited for its informers")
+	receive(r, begun)
 }
 
 func TestLeaderWithoutTheAPIServerDoesNotFollowAnotherPod(t *testing.T) {
 	r := newReplica(t)
-	begun, ended := r.terms()
-	next(r, begun)
+	begun, ended := r.startAndTrackTerms()
+	receive(r, begun)
 	r.isCutOff.Store(true)
 
 	r.locks.Hold(lock)
-	next(r, ended)
+	receive(r, ended)
 	r.locks.Revoke(lock)
 
-	time.Sleep(4 * second)
-	none(r, begun, "the pod has led again")
+	time.Sleep(4 * scaledSecond)
+	expectNone(r, begun, "the pod has led again")
 }
 
 func TestErrorOfARunnableThatIsAddedLaterEndsTheManager(t *testing.T) {
@@ -557,7 +557,7 @@ func TestErrorOfARunnableThatIsAddedLaterEndsTheManager(t *testing.T) {
 		}))
 	})
 
-	if err := next(r, r.ended); !errors.Is(err, broken) {
+	if err := receive(r, r.startResult); !errors.Is(err, broken) {
 		t.Errorf("the manager has returned %v", err)
 	}
 }
@@ -570,13 +570,13 @@ func TestErrorOfALaterSetupEndsTheManager(t *testing.T) {
 	results <- nil
 	results <- broken
 	r.start(func(mgr ctrl.Manager) error {
-		return errors.Join(<-results, r.controller(mgr, func(string) {}, func(context.Context) { begun <- true }))
+		return errors.Join(<-results, r.addController(mgr, func(string) {}, func(context.Context) { begun <- true }))
 	})
-	next(r, begun)
+	receive(r, begun)
 
 	r.locks.HandOver(lock)
 
-	if err := next(r, r.ended); !errors.Is(err, broken) {
+	if err := receive(r, r.startResult); !errors.Is(err, broken) {
 		t.Errorf("the manager has returned %v", err)
 	}
 }

@@ -21,9 +21,9 @@ import (
 )
 
 // How often a process whose term has ended reads its validity.
-const validityPeriod = 20 * time.Millisecond
+const validityPollInterval = 20 * time.Millisecond
 
-var errCutOff = errors.New("this pod cannot use the API server")
+var errAPIServerUnusable = errors.New("this pod cannot use the API server")
 
 // NewManager replaces controller-runtime's NewManager. The lock of mode Leader takes the place of the Lease, whatever
 // options.LeaderElection says, and the sidecar is that of [holdfast.New].
@@ -41,41 +41,41 @@ func NewManager(config *rest.Config, lock string, options manager.Options) (mana
 }
 
 // newManager lets tests shorten a second, and survive an exit.
-func newManager(config *rest.Config, client *holdfast.Client, lock string, options manager.Options, second time.Duration, exit func(int)) (manager.Manager, error) {
-	m := &singleTerm{client: client, lock: lock, exit: exit, wanted: make(chan struct{}), elected: make(chan struct{})}
-	namesLease, hasCustomLock := options.LeaderElectionID != "", options.LeaderElectionResourceLockInterface != nil
-	timings := timingsOf(options, second)
+func newManager(config *rest.Config, client *holdfast.Client, lock string, options manager.Options, timeUnit time.Duration, exit func(int)) (manager.Manager, error) {
+	m := &singleTermManager{client: client, lock: lock, exit: exit, readyToCampaign: make(chan struct{}), elected: make(chan struct{})}
+	hasLeaseName, hasCustomLock := options.LeaderElectionID != "", options.LeaderElectionResourceLockInterface != nil
+	timings := leaseTimingsFromOptions(options, timeUnit)
 	options.LeaderElectionID = cmp.Or(options.LeaderElectionID, lock)
 	options.LeaderElection, options.LeaderElectionReleaseOnCancel = true, false
-	options.LeaderElectionResourceLockInterface = resourceLock{lock, sync.OnceFunc(func() { close(m.wanted) }), m.elected}
+	options.LeaderElectionResourceLockInterface = resourceLockAdapter{lock, sync.OnceFunc(func() { close(m.readyToCampaign) }), m.elected}
 	// Only the validity ends a term, so client-go's timers must not.
 	options.RetryPeriod, options.RenewDeadline, options.LeaseDuration = ptr.To(time.Minute), ptr.To(24*time.Hour), ptr.To(48*time.Hour)
 	base := options.BaseContext
 	if base == nil {
 		base = context.Background
 	}
-	options.BaseContext = func() context.Context { return withLease{base(), m} }
+	options.BaseContext = func() context.Context { return leaseContext{base(), m} }
 
 	var err error
 	if m.Manager, err = manager.New(config, options); err != nil {
 		return nil, err
 	}
 	m.log = m.GetLogger().WithValues("lock", lock)
-	m.api = &apiServer{client: client, lock: lock, log: m.log, second: second, firstTimeout: renewDeadline * second, timeout: renewDeadline * second}
-	wrapWatches(m.GetHTTPClient(), m.api, func(url.URL) {})
+	m.api = &apiServerMonitor{client: client, lock: lock, log: m.log, timeUnit: timeUnit, initialOutageTimeout: renewDeadlineSeconds * timeUnit, outageTimeout: renewDeadlineSeconds * timeUnit}
+	installWatchRetryTransport(m.GetHTTPClient(), m.api, func(url.URL) {})
 	config = cmp.Or(options.LeaderElectionConfig, m.GetConfig())
-	if m.api.http, err = rest.HTTPClientFor(config); err != nil {
+	if m.api.httpClient, err = rest.HTTPClientFor(config); err != nil {
 		return nil, err
 	}
-	if m.api.server, _, err = rest.DefaultServerUrlFor(config); err != nil {
+	if m.api.serverURL, _, err = rest.DefaultServerUrlFor(config); err != nil {
 		return nil, err
 	}
 	namespace := cmp.Or(options.LeaderElectionNamespace, ownNamespace())
-	leaseURL := m.api.server.JoinPath("apis/coordination.k8s.io/v1/namespaces", namespace, "leases", options.LeaderElectionID).String()
-	m.api.addProbe(leaseURL)
-	if namesLease { // A Lease that only happens to have the lock's name belongs to another program.
+	leaseURL := m.api.serverURL.JoinPath("apis/coordination.k8s.io/v1/namespaces", namespace, "leases", options.LeaderElectionID).String()
+	m.api.addProbeURL(leaseURL)
+	if hasLeaseName { // A Lease that only happens to have the lock's name belongs to another program.
 		m.composite = &compositeLock{
-			leases:   leaseClient{m.api.http, leaseURL, max(second, timings.renewDeadline/2)},
+			leases:   leaseClient{m.api.httpClient, leaseURL, max(timeUnit, timings.renewDeadline/2)},
 			identity: "holdfast.dev/" + ownNamespace() + "/" + lock,
 			timings:  timings,
 			log:      m.log.WithValues("lease", namespace+"/"+options.LeaderElectionID),
@@ -92,63 +92,63 @@ func ownNamespace() string {
 	return cmp.Or(strings.TrimSpace(string(name)), "default")
 }
 
-// A singleTerm is a manager that leads once.
-type singleTerm struct {
+// A singleTermManager is a manager that leads once.
+type singleTermManager struct {
 	manager.Manager
 	client *holdfast.Client
 	lock   string
-	api    *apiServer
+	api    *apiServerMonitor
 	log    logr.Logger
 	exit   func(code int)
 
 	composite *compositeLock // nil if the options name no Lease
 
-	wanted    chan struct{} // closed when the manager is ready to lead
-	elected   chan struct{}
-	lease     holdfast.Lease // set before elected is closed
-	leaseLost atomic.Bool    // whether the process has lost the Kubernetes Lease
-	start     sync.Once
+	readyToCampaign     chan struct{} // closed when the manager is ready to lead
+	elected             chan struct{}
+	lease               holdfast.Lease // set before elected is closed
+	kubernetesLeaseLost atomic.Bool    // whether the process has lost the Kubernetes Lease
+	startOnce           sync.Once
 }
 
-func (m *singleTerm) Start(process context.Context) error {
-	ctx, stop := context.WithCancelCause(process)
+func (m *singleTermManager) Start(processCtx context.Context) error {
+	ctx, stop := context.WithCancelCause(processCtx)
 	defer stop(nil)
-	m.start.Do(func() {
+	m.startOnce.Do(func() {
 		go func() {
 			select {
-			case <-m.wanted:
+			case <-m.readyToCampaign:
 				stop(m.campaign(ctx, func(term context.Context) {
 					stop(fmt.Errorf("leader election lost: %w", context.Cause(term)))
-					m.exitInTime(process, context.Cause(term))
+					m.exitBeforeValidityEnds(processCtx, context.Cause(term))
 				}))
 			case <-ctx.Done():
 			}
 		}()
 	})
 	err := m.Manager.Start(ctx)
-	if process.Err() != nil {
+	if processCtx.Err() != nil {
 		return err
 	}
 	return errors.Join(context.Cause(ctx), err)
 }
 
 // campaign returns only if no term has begun.
-func (m *singleTerm) campaign(ctx context.Context, onEnd func(term context.Context)) error {
+func (m *singleTermManager) campaign(ctx context.Context, onEnd func(term context.Context)) error {
 	for ctx.Err() == nil {
 		m.api.awaitUsable(ctx)
-		attempt, withdraw := context.WithCancelCause(ctx)
+		attempt, cancelCampaign := context.WithCancelCause(ctx)
 		var watching sync.WaitGroup
-		spawn(&watching, func() {
+		goInGroup(&watching, func() {
 			m.api.awaitOutage(attempt, m.elected)
-			withdraw(errCutOff)
+			cancelCampaign(errAPIServerUnusable)
 		})
 		err := m.client.Lead(attempt, m.lock, func(term context.Context, lease holdfast.Lease) error {
-			stopRenewing, err := m.holdLease(term, lease, withdraw)
+			stopRenewing, err := m.holdKubernetesLease(term, lease, cancelCampaign)
 			if err != nil {
 				return err
 			}
 			m.log.Info("Started leading", "fencingToken", lease.FencingToken())
-			reportSeveralHolders(m.log, lease)
+			logIfMultipleHolders(m.log, lease)
 			m.lease = lease
 			close(m.elected)
 			<-term.Done()
@@ -157,18 +157,18 @@ func (m *singleTerm) campaign(ctx context.Context, onEnd func(term context.Conte
 			stopRenewing()
 			select {} // A return would resign, while the goroutines of the term run on.
 		})
-		withdraw(nil)
+		cancelCampaign(nil)
 		watching.Wait()
-		if !errors.Is(err, errCutOff) {
+		if !errors.Is(err, errAPIServerUnusable) {
 			return err
 		}
 	}
 	return nil
 }
 
-// holdLease waits until the Kubernetes Lease lets the term begin, and fails if the Holdfast lock is lost first. It then
+// holdKubernetesLease waits until the Kubernetes Lease lets the term begin, and fails if the Holdfast lock is lost first. It then
 // renews the Lease until stop is called. The end of the term does not stop that, because a shutdown can be slow.
-func (m *singleTerm) holdLease(term context.Context, lease holdfast.Lease, endTerm context.CancelCauseFunc) (stop func(), err error) {
+func (m *singleTermManager) holdKubernetesLease(term context.Context, lease holdfast.Lease, endTerm context.CancelCauseFunc) (stop func(), err error) {
 	if m.composite == nil {
 		return func() {}, nil
 	}
@@ -179,35 +179,35 @@ func (m *singleTerm) holdLease(term context.Context, lease holdfast.Lease, endTe
 	renewing, stop := context.WithCancel(context.WithoutCancel(term))
 	go m.composite.keepRenewing(renewing, func(cause error) {
 		m.log.Error(cause, "A pod without Holdfast may lead now, so this process does not wait for its runnables")
-		m.leaseLost.Store(true)
+		m.kubernetesLeaseLost.Store(true)
 		endTerm(cause)
 	})
 	return stop, nil
 }
 
-// exitInTime ends the process before another pod can lead. If the manager has stopped for a reason of its own, the sidecar
+// exitBeforeValidityEnds ends the process before another pod can lead. If the manager has stopped for a reason of its own, the sidecar
 // still extends the validity, and a process that lingers would keep the lock for ever.
-func (m *singleTerm) exitInTime(process context.Context, cause error) {
-	isLimited := process.Err() == nil && m.lease.Check() == nil
-	limit := time.Now().Add(renewDeadline * m.api.second)
-	if errors.Is(cause, errCutOff) {
-		limit = time.Now().Add(m.api.second) // Its reconciliations cannot finish, and a Lease would not wait for them either.
+func (m *singleTermManager) exitBeforeValidityEnds(processCtx context.Context, cause error) {
+	hasExitDeadline := processCtx.Err() == nil && m.lease.Check() == nil
+	exitDeadline := time.Now().Add(renewDeadlineSeconds * m.api.timeUnit)
+	if errors.Is(cause, errAPIServerUnusable) {
+		exitDeadline = time.Now().Add(m.api.timeUnit) // Its reconciliations cannot finish, and a Lease would not wait for them either.
 	}
-	for m.lease.ValidFor() > timeToExit && !m.leaseLost.Load() && (!isLimited || time.Now().Before(limit)) {
-		time.Sleep(validityPeriod)
+	for m.lease.ValidFor() > exitMargin && !m.kubernetesLeaseLost.Load() && (!hasExitDeadline || time.Now().Before(exitDeadline)) {
+		time.Sleep(validityPollInterval)
 	}
 	m.log.Error(nil, "Exiting, because the term is over, and the goroutines of this process would work beside the next leader")
 	m.exit(1)
 }
 
-// withLease is the context of runnables, some of which start before the term.
-type withLease struct {
+// leaseContext is the context of runnables, some of which start before the term.
+type leaseContext struct {
 	context.Context
-	m *singleTerm
+	m *singleTermManager
 }
 
-func (c withLease) Value(key any) any {
-	if key == (leaseKey{}) && isClosed(c.m.elected) {
+func (c leaseContext) Value(key any) any {
+	if key == (leaseContextKey{}) && isClosed(c.m.elected) {
 		return c.m.lease
 	}
 	return c.Context.Value(key)

@@ -15,19 +15,19 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 )
 
-func (r *replica) manager(name string) ctrl.Manager {
+func (r *replica) newManager(name string) ctrl.Manager {
 	options := r.options()
 	options.LeaderElectionID = "never-created"
-	mgr, err := holdfastctrl.NewManagerInTest(&rest.Config{Host: r.api.URL}, r.pod(), name, options, second, func(code int) { r.exits <- code })
-	r.check(err)
+	mgr, err := holdfastctrl.NewManagerInTest(&rest.Config{Host: r.api.URL}, r.startSidecar(), name, options, scaledSecond, func(code int) { r.exits <- code })
+	r.requireNoError(err)
 	return mgr
 }
 
-// elect starts a manager, and returns its Elected.
-func (r *replica) elect(runnables ...manager.Runnable) <-chan struct{} {
-	mgr := r.manager(lock)
+// startManager starts a manager, and returns its Elected.
+func (r *replica) startManager(runnables ...manager.Runnable) <-chan struct{} {
+	mgr := r.newManager(lock)
 	for _, each := range runnables {
-		r.check(mgr.Add(each))
+		r.requireNoError(mgr.Add(each))
 	}
 	r.run(mgr)
 	return mgr.Elected()
@@ -37,22 +37,22 @@ func TestRunnablesAndElectedWaitForTheLock(t *testing.T) {
 	r := newReplica(t)
 	r.locks.Hold(lock)
 	standby, tokens := make(chan int64, 10), make(chan int64, 10)
-	mgr := r.manager(lock)
-	r.check(errors.Join(
-		mgr.Add(everywhere{func(ctx context.Context) error { standby <- token(ctx); return nil }}),
-		mgr.Add(manager.RunnableFunc(func(ctx context.Context) error { tokens <- token(ctx); return nil })),
-		r.controller(mgr, func(string) {}, func(ctx context.Context) { tokens <- token(ctx) })))
+	mgr := r.newManager(lock)
+	r.requireNoError(errors.Join(
+		mgr.Add(nonLeaderRunnable{func(ctx context.Context) error { standby <- fencingToken(ctx); return nil }}),
+		mgr.Add(manager.RunnableFunc(func(ctx context.Context) error { tokens <- fencingToken(ctx); return nil })),
+		r.addController(mgr, func(string) {}, func(ctx context.Context) { tokens <- fencingToken(ctx) })))
 	r.run(mgr)
 
-	if early := next(r, standby); early != 0 {
+	if early := receive(r, standby); early != 0 {
 		t.Errorf("the standby has the token %d", early)
 	}
-	none(r, mgr.Elected(), "the standby is elected")
-	none(r, tokens, "the standby has worked")
+	expectNone(r, mgr.Elected(), "the standby is elected")
+	expectNone(r, tokens, "the standby has worked")
 	r.locks.Revoke(lock)
 
-	next(r, mgr.Elected())
-	if one, other := next(r, tokens), next(r, tokens); one == 0 || one != other {
+	receive(r, mgr.Elected())
+	if one, other := receive(r, tokens), receive(r, tokens); one == 0 || one != other {
 		t.Errorf("the tokens are %d and %d", one, other)
 	}
 }
@@ -62,8 +62,8 @@ func TestProcessKeepsTheLockUntilItExits(t *testing.T) {
 	for _, isHandOver := range []bool{false, true} {
 		t.Run(strconv.FormatBool(isHandOver), func(t *testing.T) {
 			r := newReplica(t)
-			next(r, r.elect())
-			rival := r.standBy()
+			receive(r, r.startManager())
+			rival := r.startStandby()
 
 			if isHandOver {
 				r.locks.HandOver(lock)
@@ -71,14 +71,14 @@ func TestProcessKeepsTheLockUntilItExits(t *testing.T) {
 				r.stop()
 			}
 
-			if err := next(r, r.ended); (err != nil) != isHandOver || errors.Is(err, holdfast.ErrLost) != isHandOver {
+			if err := receive(r, r.startResult); (err != nil) != isHandOver || errors.Is(err, holdfast.ErrLost) != isHandOver {
 				t.Fatalf("the manager has returned %v", err)
 			}
-			time.Sleep(12 * second)
-			none(r, rival, "another pod has led before the exit")
-			none(r, r.exits, "the shutdown was cut short")
+			time.Sleep(12 * scaledSecond)
+			expectNone(r, rival, "another pod has led before the exit")
+			expectNone(r, r.exits, "the shutdown was cut short")
 			r.locks.Revoke(lock)
-			if code := next(r, r.exits); code != 1 {
+			if code := receive(r, r.exits); code != 1 {
 				t.Errorf("the exit code is %d", code)
 			}
 		})
@@ -87,50 +87,50 @@ func TestProcessKeepsTheLockUntilItExits(t *testing.T) {
 
 func TestLossEndsAProcessWhoseManagerCannotStop(t *testing.T) {
 	r := newReplica(t)
-	next(r, r.elect(manager.RunnableFunc(func(context.Context) error {
+	receive(r, r.startManager(manager.RunnableFunc(func(context.Context) error {
 		<-t.Context().Done()
 		return nil
 	})))
 
 	r.locks.Revoke(lock)
 
-	next(r, r.exits)
-	none(r, r.ended, "the manager has not waited for its runnable")
+	receive(r, r.exits)
+	expectNone(r, r.startResult, "the manager has not waited for its runnable")
 }
 
 func TestProcessThatLingersAfterItsManagerHasFailedExits(t *testing.T) {
 	r := newReplica(t)
 	broken := errors.New("broken")
 
-	r.elect(manager.RunnableFunc(func(context.Context) error { return broken }))
+	r.startManager(manager.RunnableFunc(func(context.Context) error { return broken }))
 
-	if err := next(r, r.ended); !errors.Is(err, broken) {
+	if err := receive(r, r.startResult); !errors.Is(err, broken) {
 		t.Errorf("the manager has returned %v", err)
 	}
-	next(r, r.exits)
+	receive(r, r.exits)
 }
 
 func TestStandbyThatStopsJustReturns(t *testing.T) {
 	r := newReplica(t)
 	r.locks.Hold(lock)
-	elected := r.elect()
-	none(r, elected, "the standby is elected")
+	elected := r.startManager()
+	expectNone(r, elected, "the standby is elected")
 
 	r.stop()
 
-	r.check(next(r, r.ended))
+	r.requireNoError(receive(r, r.startResult))
 	r.locks.Revoke(lock)
-	next(r, r.standBy())
-	none(r, r.exits, "the standby has exited")
+	receive(r, r.startStandby())
+	expectNone(r, r.exits, "the standby has exited")
 }
 
 func TestLockOfAnotherModeEndsTheManager(t *testing.T) {
 	r := newReplica(t)
 	r.locks.Hold("keys", "one")
 
-	r.run(r.manager("keys"))
+	r.run(r.newManager("keys"))
 
-	if err := next(r, r.ended); !errors.Is(err, holdfast.ErrRefused) {
+	if err := receive(r, r.startResult); !errors.Is(err, holdfast.ErrRefused) {
 		t.Errorf("the manager has returned %v", err)
 	}
 }
@@ -140,67 +140,67 @@ func TestLeaderWithoutTheAPIServerExitsOnlyForAStandbyThatCanUseIt(t *testing.T)
 	for _, failure := range []int{http.StatusUnauthorized, http.StatusForbidden, http.StatusTooManyRequests, http.StatusGatewayTimeout} {
 		t.Run(strconv.Itoa(failure), func(t *testing.T) {
 			leader := newReplica(t)
-			standby := replicaOf(t, leader.locks)
-			leader.failure, standby.failure = failure, failure
-			next(leader, leader.elect())
-			elected := standby.elect()
+			standby := newReplicaWithLocks(t, leader.locks)
+			leader.failureStatus, standby.failureStatus = failure, failure
+			receive(leader, leader.startManager())
+			elected := standby.startManager()
 
 			standby.isCutOff.Store(true)
 			leader.isCutOff.Store(true)
-			time.Sleep(25 * second)
-			none(leader, leader.ended, "the leader has ended in vain")
+			time.Sleep(25 * scaledSecond)
+			expectNone(leader, leader.startResult, "the leader has ended in vain")
 			standby.isCutOff.Store(false)
 
-			if err := next(leader, leader.ended); err == nil {
+			if err := receive(leader, leader.startResult); err == nil {
 				t.Error("the manager has returned no error")
 			}
-			next(leader, leader.exits)
-			none(standby, elected, "the lock was released before the exit")
+			receive(leader, leader.exits)
+			expectNone(standby, elected, "the lock was released before the exit")
 			leader.locks.Revoke(lock)
-			next(standby, elected)
+			receive(standby, elected)
 		})
 	}
 }
 
 func TestLeaderStaysIfTheStandbyNoticesTheReturnFirst(t *testing.T) {
 	r := newReplica(t)
-	next(r, r.elect())
+	receive(r, r.startManager())
 	r.isCutOff.Store(true)
-	time.Sleep(15 * second)
+	time.Sleep(15 * scaledSecond)
 
-	r.standBy()
-	time.Sleep(second)
+	r.startStandby()
+	time.Sleep(scaledSecond)
 	r.isCutOff.Store(false)
 
-	time.Sleep(6 * second)
-	none(r, r.ended, "the leader has ended")
+	time.Sleep(6 * scaledSecond)
+	expectNone(r, r.startResult, "the leader has ended")
 }
 
 func TestWatchesOfALeaderWaitForTheEndOfAnOutage(t *testing.T) {
 	r := newReplica(t)
-	mgr := r.manager(lock)
+	mgr := r.newManager(lock)
 	r.run(mgr)
-	next(r, mgr.Elected())
+	receive(r, mgr.Elected())
 	r.isCutOff.Store(true)
-	time.Sleep(6 * second)
+	time.Sleep(6 * scaledSecond)
 
-	status := r.watch(mgr)
+	status := r.startWatch(mgr)
 
-	none(r, status, "an informer would back off")
+	expectNone(r, status, "an informer would back off")
 	r.isCutOff.Store(false)
-	if got := next(r, status); got != http.StatusOK {
+	if got := receive(r, status); got != http.StatusOK {
 		t.Errorf("the watch has the status %d", got)
 	}
 }
 
 func TestLeaderWithAnOldSidecarEndsAsWithALease(t *testing.T) {
 	r := newReplica(t)
-	r.isOld = true
-	next(r, r.elect())
+	r.hasOldSidecar = true
+	receive(r, r.startManager())
 
 	r.isCutOff.Store(true)
 
-	if err := next(r, r.ended); err == nil {
+	if err := receive(r, r.startResult); err == nil {
 		t.Error("the manager has returned no error")
 	}
 }

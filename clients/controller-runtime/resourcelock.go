@@ -8,19 +8,19 @@ import (
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
 )
 
-const thisProcess = "this process"
+const localIdentity = "this process"
 
-// A resourceLock tells client-go's elector when the term begins. It stores nothing, and never reports the end of a term.
-type resourceLock struct {
-	name     string
-	campaign func()
-	elected  <-chan struct{}
+// A resourceLockAdapter tells client-go's elector when the term begins. It stores nothing, and never reports the end of a term.
+type resourceLockAdapter struct {
+	name          string
+	startCampaign func()
+	elected       <-chan struct{}
 }
 
 // Get blocks until the term begins, because the elector would otherwise notice it only at its next poll.
-func (l resourceLock) Get(ctx context.Context) (*resourcelock.LeaderElectionRecord, []byte, error) {
-	l.campaign()
-	holder := thisProcess
+func (l resourceLockAdapter) Get(ctx context.Context) (*resourcelock.LeaderElectionRecord, []byte, error) {
+	l.startCampaign()
+	holder := localIdentity
 	select {
 	case <-l.elected:
 	case <-ctx.Done():
@@ -29,19 +29,19 @@ func (l resourceLock) Get(ctx context.Context) (*resourcelock.LeaderElectionReco
 	return &resourcelock.LeaderElectionRecord{HolderIdentity: holder, LeaseDurationSeconds: math.MaxInt32}, []byte(holder), nil
 }
 
-func (l resourceLock) Update(context.Context, resourcelock.LeaderElectionRecord) error {
+func (l resourceLockAdapter) Update(context.Context, resourcelock.LeaderElectionRecord) error {
 	if !isClosed(l.elected) {
 		return errors.New("this process does not lead")
 	}
 	return nil
 }
 
-func (l resourceLock) Create(ctx context.Context, record resourcelock.LeaderElectionRecord) error {
+func (l resourceLockAdapter) Create(ctx context.Context, record resourcelock.LeaderElectionRecord) error {
 	return l.Update(ctx, record)
 }
 
-func (resourceLock) RecordEvent(string) {}
+func (resourceLockAdapter) RecordEvent(string) {}
 
-func (resourceLock) Identity() string { return thisProcess }
+func (resourceLockAdapter) Identity() string { return localIdentity }
 
-func (l resourceLock) Describe() string { return l.name }
+func (l resourceLockAdapter) Describe() string { return l.name }

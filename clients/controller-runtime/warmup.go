@@ -17,9 +17,9 @@ type warmable interface{ Warmup(context.Context) error }
 
 type hasCache interface{ GetCache() cache.Cache }
 
-// A warmUp is the manager that the first setup sees. Its controllers never work, and only start the informers of their
+// A warmUpManager is the manager that the first setup sees. Its controllers never work, and only start the informers of their
 // watches. If the controllers of the next term did that, a standby's queues would grow with each object that ever existed.
-type warmUp struct {
+type warmUpManager struct {
 	manager.Manager
 
 	mu          sync.Mutex
@@ -27,7 +27,7 @@ type warmUp struct {
 	caches      []manager.Runnable
 }
 
-func (w *warmUp) Add(runnable manager.Runnable) error {
+func (w *warmUpManager) Add(runnable manager.Runnable) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if it, ok := runnable.(warmable); ok {
@@ -39,7 +39,7 @@ func (w *warmUp) Add(runnable manager.Runnable) error {
 }
 
 // run never fails, because a watch that cannot start must end only a leader. The controllers log their errors.
-func (w *warmUp) run(ctx context.Context) error {
+func (w *warmUpManager) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var warming sync.WaitGroup
@@ -48,22 +48,22 @@ func (w *warmUp) run(ctx context.Context) error {
 		go func() { _ = each.Start(ctx) }()
 	}
 	for _, each := range w.controllers {
-		spawn(&warming, func() { _ = each.Warmup(ctx) })
+		goInGroup(&warming, func() { _ = each.Warmup(ctx) })
 	}
 	w.mu.Unlock()
 	warming.Wait()
 	return nil
 }
 
-func (*warmUp) Elected() <-chan struct{} { return nil }
+func (*warmUpManager) Elected() <-chan struct{} { return nil }
 
-func (w *warmUp) GetControllerOptions() config.Controller {
+func (w *warmUpManager) GetControllerOptions() config.Controller {
 	options := w.Manager.GetControllerOptions()
 	options.EnableWarmup = cmp.Or(options.EnableWarmup, ptr.To(true))
 	return options
 }
 
-func (w *warmUp) GetCache() cache.Cache { return warmUpCache{w.Manager.GetCache()} }
+func (w *warmUpManager) GetCache() cache.Cache { return warmUpCache{w.Manager.GetCache()} }
 
 // A warmUpCache gives no event to any handler.
 type warmUpCache struct{ cache.Cache }
@@ -73,7 +73,7 @@ func (c warmUpCache) GetInformer(ctx context.Context, kind client.Object, option
 	if err != nil {
 		return nil, err
 	}
-	return informerWith{informer, func(_ toolscache.ResourceEventHandler, options toolscache.HandlerOptions) (toolscache.ResourceEventHandlerRegistration, error) {
+	return interceptingInformer{informer, func(_ toolscache.ResourceEventHandler, options toolscache.HandlerOptions) (toolscache.ResourceEventHandlerRegistration, error) {
 		return informer.AddEventHandlerWithOptions(toolscache.ResourceEventHandlerFuncs{}, options)
 	}}, nil
 }

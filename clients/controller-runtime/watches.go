@@ -7,32 +7,32 @@ import (
 	"strings"
 )
 
-// watches is the transport of a manager that outlives an outage of the API server. A watch that fails in the outage waits
+// watchRetryTransport is the transport of a manager that outlives an outage of the API server. A watch that fails in the outage waits
 // for its end. An informer would otherwise back off for up to a minute, and as long again before it lists, so a leader
 // would miss changes and a standby could not lead.
-type watches struct {
-	next   http.RoundTripper
-	api    *apiServer
-	onOpen func(watch url.URL)
+type watchRetryTransport struct {
+	next          http.RoundTripper
+	api           *apiServerMonitor
+	onWatchOpened func(watch url.URL)
 }
 
-func wrapWatches(client *http.Client, api *apiServer, onOpen func(watch url.URL)) {
-	client.Transport = watches{cmp.Or(client.Transport, http.DefaultTransport), api, onOpen}
+func installWatchRetryTransport(client *http.Client, api *apiServerMonitor, onWatchOpened func(watch url.URL)) {
+	client.Transport = watchRetryTransport{cmp.Or(client.Transport, http.DefaultTransport), api, onWatchOpened}
 }
 
-func (w watches) RoundTrip(request *http.Request) (*http.Response, error) {
+func (w watchRetryTransport) RoundTrip(request *http.Request) (*http.Response, error) {
 	response, err := w.next.RoundTrip(request)
 	if request.URL.Query().Get("watch") != "true" {
 		return response, err
 	}
 	if err == nil && response.StatusCode == http.StatusOK {
-		w.onOpen(*request.URL)
-	} else if end := w.api.outageEnd(); end != nil {
+		w.onWatchOpened(*request.URL)
+	} else if recovered := w.api.recoverySignal(); recovered != nil {
 		if err == nil {
 			_ = response.Body.Close()
 		}
 		select {
-		case <-end:
+		case <-recovered:
 			return w.next.RoundTrip(request)
 		case <-request.Context().Done():
 			return nil, request.Context().Err()
@@ -42,10 +42,10 @@ func (w watches) RoundTrip(request *http.Request) (*http.Response, error) {
 }
 
 // WrappedRoundTripper lets client-go close idle connections.
-func (w watches) WrappedRoundTripper() http.RoundTripper { return w.next }
+func (w watchRetryTransport) WrappedRoundTripper() http.RoundTripper { return w.next }
 
-// firstObject drops the selectors, for which the API server would search. Only a name stays, because a role may need it.
-func firstObject(watch url.URL) string {
+// probeURLForWatch drops the selectors, for which the API server would search. Only a name stays, because a role may need it.
+func probeURLForWatch(watch url.URL) string {
 	query := url.Values{"limit": {"1"}}
 	if fields := watch.Query().Get("fieldSelector"); strings.Contains(fields, "metadata.name=") {
 		query.Set("fieldSelector", fields)

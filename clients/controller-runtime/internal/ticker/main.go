@@ -30,7 +30,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook"
 )
 
-func check(err error) {
+func exitOnError(err error) {
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -50,9 +50,9 @@ func setup(mgr ctrl.Manager, work func(context.Context)) error {
 	}))
 }
 
-// relyOnTheExit adds what is right only if the process ends with its term: timers that ignore their context, and a
+// setupExitDependentWork adds what is right only if the process ends with its term: timers that ignore their context, and a
 // webhook that reads the controller's memory. The term of a process is the time of its first step.
-func relyOnTheExit(mgr ctrl.Manager, step func(term int64)) error {
+func setupExitDependentWork(mgr ctrl.Manager, step func(term int64)) error {
 	term := sync.OnceValue(func() int64 { return time.Now().UnixMicro() })
 	repeat := func() {
 		for range time.Tick(100 * time.Millisecond) {
@@ -63,7 +63,7 @@ func relyOnTheExit(mgr ctrl.Manager, step func(term int64)) error {
 		<-mgr.Elected()
 		repeat()
 	}()
-	check(mgr.Add(manager.RunnableFunc(func(context.Context) error {
+	exitOnError(mgr.Add(manager.RunnableFunc(func(context.Context) error {
 		go repeat()
 		return nil
 	})))
@@ -81,9 +81,9 @@ func relyOnTheExit(mgr ctrl.Manager, step func(term int64)) error {
 
 func webhookServer() webhook.Server {
 	certificate, key, err := cert.GenerateSelfSignedCertKey("localhost", nil, nil)
-	check(err)
-	check(os.WriteFile(filepath.Join(os.TempDir(), "tls.crt"), certificate, 0o600))
-	check(os.WriteFile(filepath.Join(os.TempDir(), "tls.key"), key, 0o600))
+	exitOnError(err)
+	exitOnError(os.WriteFile(filepath.Join(os.TempDir(), "tls.crt"), certificate, 0o600))
+	exitOnError(os.WriteFile(filepath.Join(os.TempDir(), "tls.key"), key, 0o600))
 	return webhook.NewServer(webhook.Options{CertDir: os.TempDir()})
 }
 
@@ -95,10 +95,10 @@ func main() {
 	flag.Parse()
 	ctrl.SetLogger(zap.New())
 	steps, err := os.OpenFile(*path, os.O_WRONLY|os.O_APPEND, 0)
-	check(err)
+	exitOnError(err)
 	step := func(term int64) {
 		_, err := fmt.Fprintln(steps, time.Now().UnixMilli(), os.Getenv("HOSTNAME"), term)
-		check(err)
+		exitOnError(err)
 	}
 
 	options := ctrl.Options{
@@ -114,18 +114,18 @@ func main() {
 	} else {
 		mgr, err = ctrl.NewManager(ctrl.GetConfigOrDie(), options)
 	}
-	check(err)
+	exitOnError(err)
 	if *elector == "lead" {
-		check(holdfastctrl.Lead(mgr, holdfast.New(), *lock, func(mgr ctrl.Manager) error {
+		exitOnError(holdfastctrl.Lead(mgr, holdfast.New(), *lock, func(mgr ctrl.Manager) error {
 			return setup(mgr, func(ctx context.Context) {
 				lease, _ := holdfastctrl.Lease(ctx)
 				step(lease.FencingToken())
 			})
 		}))
 	} else {
-		check(relyOnTheExit(mgr, step))
+		exitOnError(setupExitDependentWork(mgr, step))
 	}
-	check(mgr.AddHealthzCheck("healthz", healthz.Ping))
-	check(mgr.AddReadyzCheck("readyz", healthz.Ping))
-	check(mgr.Start(ctrl.SetupSignalHandler()))
+	exitOnError(mgr.AddHealthzCheck("healthz", healthz.Ping))
+	exitOnError(mgr.AddReadyzCheck("readyz", healthz.Ping))
+	exitOnError(mgr.Start(ctrl.SetupSignalHandler()))
 }
