@@ -3,8 +3,9 @@ package dev.holdfast.redlock.election;
 import java.time.Duration;
 
 /**
- * One term of an {@link Election}, for a process that leads on behalf of workers in other processes. No call affects a
- * later term, and two objects for the same term are equal. Thread-safe, and never blocks. Later versions may add methods.
+ * A handle to one term of an {@link Election}, for a process that holds the lock on behalf of workers in other
+ * processes. No call affects a later term, and two handles to the same term are equal. Thread-safe, and never blocks.
+ * Later versions may add methods.
  *
  * @hidden
  */
@@ -15,57 +16,66 @@ public interface ActiveTerm {
     /** Whether a hand-over has begun, or the term is over. */
     boolean isHandingOver();
 
-    /** The last worker that this or an earlier process has {@linkplain #assign assigned}; empty for none. */
+    /**
+     * The id of the worker that this or an earlier process last {@linkplain #assign assigned}; empty if there is none.
+     */
     String worker();
 
     /**
-     * Saves the worker with the lease. If a hand-over that could be {@linkplain #prolong prolonged} then ends without a
-     * resignation, the next holder waits for {@code lockDelay}.
+     * Assigns the term to a worker, and saves the worker's id with the lease. If a hand-over that could be
+     * {@linkplain #prolong prolonged} then ends without a resignation, the worker may still be running, so the next
+     * holder waits for {@code lockDelay}.
      *
      * @param worker up to 64 letters, digits, hyphens and underscores
      * @throws IllegalArgumentException for any other name
      */
     void assign(String worker);
 
-    /** The validity for a response, as in {@link Election#promise()}. Zero if the term is over. */
+    /** Grants validity to the application and returns it, like {@link Election#promise()}. Zero if the term is over. */
     Duration promise();
 
-    /** How long all validity that was given out still lasts. */
+    /** The remaining validity that has been granted to the application so far. */
     Duration promisedFor();
 
-    /** False only if it is certain that neither this nor an earlier process has given out validity. */
+    /**
+     * Whether validity may have been granted in this term. False only if it is certain that neither this nor an earlier
+     * process has granted any.
+     */
     default boolean hasPromised() {
         return true;
     }
 
     /**
-     * Like {@link #promise}, for a worker that is still stopping. It also extends the validity in a hand-over, until its
-     * timeout, unless the lock is paused, or the application is unhealthy, supervised or ending.
+     * Grants validity to a worker that is still stopping. Unlike {@link #promise}, it also extends the validity during
+     * a hand-over, up to the hand-over timeout. It extends nothing if the lock is paused, or if the application is
+     * unhealthy, supervised or shutting down.
      */
     Duration prolong();
 
-    /** From now on, {@link #prolong} extends nothing during a hand-over. */
+    /** Prevents {@link #prolong} from extending the validity during a hand-over, for the rest of this term. */
     void stopProlonging();
 
     /**
-     * Keeps the term for its worker for one lease from now, because a step may block for longer than its validity. That is
-     * saved with the lease. A hand-over that could be {@linkplain #prolong prolonged} waits for it, until its timeout.
+     * Reserves the term for its worker for one lease duration from now, because a step of the work may block for longer
+     * than its validity. The reservation is saved with the lease. A hand-over that could be {@linkplain #prolong
+     * prolonged} waits for the reservation to expire, up to the hand-over timeout.
      */
     void keep();
 
-    /** The worker has stopped, so the term is not {@linkplain #keep kept} for it any more. */
+    /** Cancels the {@linkplain #keep reservation} of the term for its worker. Call it when the worker has stopped. */
     void stopKeeping();
 
-    /** How long the term is still {@linkplain #keep kept} for its worker. */
+    /** How long the term remains {@linkplain #keep reserved} for its worker; zero if it is not reserved. */
     Duration keptFor();
 
-    /** How long it takes until a renewal is due; zero if it is late. */
+    /** The time until the next lease renewal is due; zero if it is overdue. */
     Duration untilRenewal();
 
     /**
-     * Begins a hand-over, unless one has begun. This process campaigns again right after it.
+     * Begins a hand-over, unless one is in progress. This process campaigns again right after it, without a backoff.
      *
-     * @param mayStillWork whether the next holder waits for {@code lockDelay}
+     * @param mayStillWork whether the worker may still be running, so that the next holder must wait for
+     *     {@code lockDelay}
      */
     void handOver(boolean mayStillWork);
 }

@@ -22,19 +22,19 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
- * Campaigns for one lock until it is stopped. After a loss it campaigns again. Thread-safe.
+ * Leader election on one lock. It campaigns until it is stopped, and campaigns again after each loss. Thread-safe.
  *
  * <ol>
- *   <li>Campaign: wait in the lock's queue. Only watch the lock while a {@link Condition} is not met.
- *   <li>Lead: notify the observers, and promise the application a time with each answer.
- *   <li>Hand over: promise no later moment, and wait until the last promise has run out. An application that resigns
- *       skips this step, and a lost lease also skips the next one.
+ *   <li>Campaign: wait in the lock's queue. While a {@link Condition} is not met, only watch who holds the lock.
+ *   <li>Lead: notify the observers, and grant the application a validity with each response.
+ *   <li>Hand over: stop extending the validity, and wait until the granted validity has expired. An application that
+ *       resigns skips this step, and a lost lease also skips the next one.
  *   <li>Release: notify the observers, wait for them, and release the lease.
- *   <li>Stand down for a moment, so that another process can acquire the lock. Then begin again.
+ *   <li>Back off briefly, so that another process can acquire the lock. Then start again.
  * </ol>
  *
- * <p>The election calls observers in order, on its own thread, and before it releases the lock. When they return from
- * {@link ElectionEvent.Lost}, everything that they do while leading must have ended.
+ * <p>The election calls observers in order, on its own thread, and before it releases the lock. By the time an observer
+ * returns from {@link ElectionEvent.Lost}, all work that it does as leader must have stopped.
  */
 public final class Election implements AutoCloseable {
 
@@ -43,7 +43,7 @@ public final class Election implements AutoCloseable {
     private final ElectionDriver driver;
 
     /**
-     * An election that does not campaign yet.
+     * Creates an election, which does not campaign until {@link #start} is called.
      *
      * @throws IllegalArgumentException if the lock's lease duration does not fit the node set
      */
@@ -66,8 +66,9 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * Adds a listener that passes events on with its own threads. Its future completes when it has passed the event on.
-     * A release waits for that, for two seconds at most. Call it before {@link #start}, or the listener misses events.
+     * Adds an asynchronous listener, which delivers events on its own threads and returns a future that completes after
+     * the delivery. A release waits for that future, for at most two seconds. Call this method before {@link #start},
+     * or the listener misses events.
      *
      * @hidden
      */
@@ -76,21 +77,23 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * Leads again if an earlier process led, and its lease has not lapsed. See {@link Redlock#keepIn}. Call it once,
-     * before {@link #start} and {@link Redlock#dropSaved}. It waits for no node, and works before {@link Redlock#start}.
+     * Resumes the term that an earlier process has saved, if its lease has not expired. See {@link Redlock#keepIn}.
+     * Call it once, before {@link #start} and {@link Redlock#dropSaved}. It waits for no Redis node, and works before
+     * {@link Redlock#start}.
      *
-     * <p>The term keeps its token, its {@code since} and its promises, and {@code maxHold} counts on. A hand-over that
-     * had begun goes on. After {@link #start}, observers receive {@link ElectionEvent.Acquired}. A {@link Condition} that
-     * is not met begins a hand-over as usual, even if it was set before.
+     * <p>The term keeps its fencing token, its start time and its granted validity, and {@code maxHold} keeps counting.
+     * A hand-over that was in progress continues. After {@link #start}, observers receive
+     * {@link ElectionEvent.Acquired}. A {@link Condition} that is not met begins a hand-over as usual, even if it was
+     * set before this call.
      *
-     * @return whether this process leads. {@link #leadership} and {@link #promise} show it by then
+     * @return whether this process leads. {@link #leadership} and {@link #promise} reflect the result when it completes
      * @hidden
      */
     public CompletableFuture<Boolean> resume() {
         return state.resume();
     }
 
-    /** Begins to campaign, or goes on with a resumed term. Call once. */
+    /** Starts campaigning, or continues a resumed term. Call it once. */
     public void start() {
         redlock.observeNodes(nodes -> driver.submit(() -> state.onNodes(nodes)));
         driver.submit(state::start);
@@ -102,7 +105,7 @@ public final class Election implements AutoCloseable {
         return state.lock().name();
     }
 
-    /** The lock's settings. Calls of {@link #change} that the election has not processed yet do not count. */
+    /** The lock's current settings. A call of {@link #change} shows here only after the election has processed it. */
     public Lock settings() {
         return state.lock();
     }
@@ -112,13 +115,13 @@ public final class Election implements AutoCloseable {
         return state.lock().holders();
     }
 
-    /** This process's name, as others see it. */
+    /** The holder name of this process, under which other processes see it. */
     public String holder() {
         return redlock.holder();
     }
 
     /**
-     * This process's clocks for elapsed time.
+     * The current reading of this process's clocks for elapsed time.
      *
      * @hidden
      */
@@ -126,13 +129,13 @@ public final class Election implements AutoCloseable {
         return redlock.now();
     }
 
-    /** The status of each node, in order. */
+    /** The status of each Redis node, by node index. */
     public List<NodeStatus> nodes() {
         return redlock.nodeStatus();
     }
 
     /**
-     * See {@link Redlock#failureCauses}.
+     * The known causes for which Redis nodes are unreachable. See {@link Redlock#failureCauses}.
      *
      * @hidden
      */
@@ -140,7 +143,7 @@ public final class Election implements AutoCloseable {
         return redlock.failureCauses();
     }
 
-    /** How many nodes must vote. */
+    /** The number of Redis nodes that form a quorum. */
     public int quorum() {
         return redlock.quorum();
     }
@@ -151,31 +154,34 @@ public final class Election implements AutoCloseable {
         RUNNING,
         /** The application reports that it is healthy. */
         HEALTHY,
-        /** This process holds all locks that it must hold before this one. */
+        /** The lock order is respected: this process holds all locks that it must hold before this one. */
         IN_ORDER
     }
 
-    /** The state at this instant, for people, metrics and logs. To answer an application, use {@link #promise}. */
+    /**
+     * Returns the current leadership state without granting validity, for display, metrics and logs. To respond to an
+     * application, use {@link #promise}.
+     */
     public Leadership leadership() {
         return state.leadership(Lease::validFor);
     }
 
     /**
-     * The state at this instant, for an answer to the application. No other process takes over before the answer's
-     * {@code validFor} has passed, unless the application {@link #resign resigns} or this election is
-     * {@link #close closed}.
+     * Grants validity to the application, and returns the current leadership state for a response to it. No other
+     * process takes over before the result's {@code validFor} has passed, unless the application {@link #resign
+     * resigns} or this election is {@link #close closed}. The validity is at most ten seconds.
      */
     public Leadership promise() {
         return state.leadership(lease -> lease.promise(Term.LONGEST_PROMISE));
     }
 
-    /** Like {@link #promise()}, with another bound. A hand-over may then take that long. */
+    /** Grants validity like {@link #promise()}, but up to {@code atMost}. A hand-over may then take that long. */
     public Leadership promise(Duration atMost) {
         return state.leadership(lease -> lease.promise(atMost));
     }
 
     /**
-     * The present term; empty if this process does not lead.
+     * The current term; empty if this process does not lead.
      *
      * @hidden
      */
@@ -184,8 +190,8 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * Says that a supervisor starts and stops the application with each term. From now on, the next holder waits for
-     * {@code lockDelay} after each term without {@link #confirmStop}, because its application may have been killed.
+     * Declares that a supervisor starts and stops the application with each term. From now on, if a term ends without
+     * {@link #confirmStop}, the next holder waits for {@code lockDelay}, because the application may have been killed.
      *
      * @hidden
      */
@@ -196,7 +202,7 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * Undoes {@link #supervise}, because the supervisor has ended for good, and has no term.
+     * Undoes {@link #supervise}. Call it when the supervisor has exited for good and has no term.
      *
      * @hidden
      */
@@ -216,7 +222,8 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * Says that the supervised application has ended in order under this token. Call it before {@link #resign}.
+     * Reports that the supervised application has stopped gracefully in the term with this fencing token, so that the
+     * next holder need not wait for {@code lockDelay} on its account. Call it before {@link #resign}.
      *
      * @hidden
      */
@@ -225,9 +232,9 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * Releases the lock at once, because the application has stopped its work under this token.
+     * Releases the lock immediately. Call it when the application has stopped its work under this fencing token.
      *
-     * @param standDown how long this process does not campaign; one second if absent
+     * @param standDown the backoff before this process campaigns again; one second if empty
      * @return whether this process led under that token; completes when the lock is released
      */
     public CompletableFuture<Boolean> resign(long fencingToken, Optional<Duration> standDown) {
@@ -235,11 +242,11 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * Hands the lock over. This process keeps leading until its last promise has run out. After {@link #promise()}, that
-     * takes up to ten seconds. In a sidecar, the hand-over also waits for a worker that is still stopping, so it can take
-     * longer.
+     * Begins a hand-over. This process keeps leading until the validity that it has granted expires, which takes up to
+     * ten seconds after {@link #promise()}. In a sidecar, the hand-over also waits for a worker that is still stopping,
+     * so it can take longer.
      *
-     * @param standDown how long this process does not campaign afterwards; one second if absent
+     * @param standDown the backoff before this process campaigns again; one second if empty
      * @return whether this process leads; completes when the hand-over has begun
      */
     public CompletableFuture<Boolean> handOver(Optional<Duration> standDown) {
@@ -248,17 +255,18 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * Hands the lock over to one process, if this process leads with this token. Another process may take the lock if
-     * the successor does not wait for it, or does not take it within 300 ms. Across clusters, it has a second.
+     * Hands the lock over to a named successor, if this process leads with this fencing token. Another process may take
+     * the lock if the successor is not waiting for it, or does not take it within 300 ms (one second across clusters).
      */
     public void handOver(long token, String successor) {
         handOver(token, successor, () -> true);
     }
 
     /**
-     * The same, if it is still wanted when the election's thread gets to it, which can take seconds without CPU.
+     * Like {@link #handOver(long, String)}, but first checks on the election's thread that the hand-over is still
+     * wanted. In a process that is starved of CPU, that thread can be seconds behind.
      *
-     * @param isWanted runs on that thread, and must not block
+     * @param isWanted runs on the election's thread, and must not block
      * @hidden
      */
     public void handOver(long token, String successor, BooleanSupplier isWanted) {
@@ -270,7 +278,8 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * Sets how long a hand-over waits for a worker, also one that has begun.
+     * Sets the hand-over timeout, which limits how long a hand-over waits for a worker. It also applies to a hand-over
+     * that is in progress.
      *
      * @param timeout empty for the default of 30 seconds
      * @hidden
@@ -280,7 +289,7 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * See {@link #limitHandOvers}.
+     * The maximum time for which a hand-over waits for a worker. See {@link #limitHandOvers}.
      *
      * @hidden
      */
@@ -289,7 +298,8 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * Lets a process go first whenever the term with this token ends. It begins no hand-over, and never blocks.
+     * Names the process that gets the first chance at the lock when the term with this fencing token ends. It does not
+     * begin a hand-over, and never blocks.
      *
      * @hidden
      */
@@ -297,13 +307,13 @@ public final class Election implements AutoCloseable {
         driver.submit(() -> state.nameSuccessor(token, successor));
     }
 
-    /** How long the application may still rely on earlier promises. Zero if this process does not lead. */
+    /** The remaining validity that has been granted to the application. Zero if this process does not lead. */
     public Duration promisedFor() {
         return lease().map(Lease::promisedFor).orElse(Duration.ZERO);
     }
 
     /**
-     * Reads the holder from all nodes, once. See {@link Redlock#inspect}.
+     * Reads the lock's holder from all Redis nodes, once. See {@link Redlock#inspect}.
      *
      * @hidden
      */
@@ -312,7 +322,8 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * See {@link Contender#isTakeable}. False while this process leads.
+     * Whether this process could take the lock now if it did not back off, because the lock is free or its holder has
+     * not renewed for a whole lease. False while this process leads. See {@link Contender#isTakeable}.
      *
      * @hidden
      */
@@ -322,7 +333,7 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * See {@link Redlock#cluster}.
+     * The name of this process's cluster; empty unless several clusters share the node set.
      *
      * @hidden
      */
@@ -330,7 +341,10 @@ public final class Election implements AutoCloseable {
         return redlock.cluster();
     }
 
-    /** Submits an input that has a response. That is false if the election does not run, or if an observer throws. */
+    /**
+     * Submits an input to the state machine and returns its result. The result is false if the election is not running,
+     * or if an observer throws.
+     */
     private CompletableFuture<Boolean> request(Supplier<CompletableFuture<Boolean>> input) {
         CompletableFuture<Boolean> response = new CompletableFuture<>();
         driver.submit(() -> {
@@ -356,20 +370,23 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * Stops campaigning, or campaigns again at once. Unlike a {@link Condition}, this does not end a term. Observers
-     * receive {@link ElectionEvent.HolderChanged} if this process waited for the lock.
+     * Suspends campaigning, or resumes it immediately. Unlike an unmet {@link Condition}, a suspension does not end the
+     * current term. Observers receive {@link ElectionEvent.HolderChanged} if this process was waiting for the lock.
      */
     public void suspend(boolean isSuspended) {
         driver.submit(() -> state.suspend(isSuspended));
     }
 
-    /** Calls of {@link #suspend} that the election has not processed yet do not count. */
+    /**
+     * Whether campaigning is suspended. A call of {@link #suspend} shows here only after the election has processed it.
+     */
     public boolean isSuspended() {
         return state.isSuspended();
     }
 
     /**
-     * Sets this process's standing among the candidates. Those of a better standing go first. At first it is {@link Standing#WORKS}.
+     * Sets this process's priority among the candidates. Candidates with a higher priority go first. The initial
+     * priority is {@link Standing#WORKS}.
      *
      * @hidden
      */
@@ -378,9 +395,10 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * Like {@link #stand(Standing)}.
+     * Sets this process's priority like {@link #stand(Standing)}, and whether its application is requesting the lock.
      *
-     * @param isAsking whether the application waits for the lock, so that the holder finds it with {@link #askingWaiter}
+     * @param isAsking whether the application is waiting for the lock. The holder can then find this process with
+     *     {@link #askingWaiter}
      * @hidden
      */
     public void stand(Standing now, boolean isAsking) {
@@ -388,7 +406,8 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * Sets this process's preference among the candidates of its {@link Standing}, from 0 for the best, as at first.
+     * Sets this process's preference rank among the candidates of the same priority ({@link Standing}). Lower ranks go
+     * first, and the initial rank is 0.
      *
      * @hidden
      */
@@ -396,39 +415,50 @@ public final class Election implements AutoCloseable {
         driver.submit(() -> state.place.prefer(rank));
     }
 
-    /** For a shard: releases a new lease, before any listener learns of it, unless the test passes at that moment. */
+    /**
+     * Sets a guard for the start of a shard's term. A newly acquired lease that fails the guard is released before any
+     * listener is notified of it.
+     */
     void beginOnlyIf(Predicate<Lease> test) {
         state.beginOnlyIf(test);
     }
 
-    /** For a shard: {@link ActiveTerm#prolong} extends a hand-over only while the test passes. */
+    /**
+     * Sets a guard for a shard's hand-over: {@link ActiveTerm#prolong} extends the validity only while the guard
+     * passes.
+     */
     void prolongOnlyIf(Predicate<Lease> test) {
         state.prolongOnlyIf(test);
     }
 
-    /** Later terms are saved with this number of shards. A term with another number was for other work, and is not resumed. */
+    /**
+     * Sets the lock's shard count, which is saved with later terms. A saved term with a different count is not resumed,
+     * because its shard covered different work.
+     */
     void countShards(int count) {
         state.countShards(count);
     }
 
-    /** For a shard: sets the pod that gets it if the application resigns it; empty for any. */
+    /** Sets the pod that gets this shard if the application resigns it; empty for any pod. */
     void setStandby(String pod) {
         state.standby = pod;
     }
 
-    /** For a shard: the lease of the present term; empty if there is none, or if it has lapsed. */
+    /** The lease of the current term; empty if there is no term, or if its lease has expired. */
     Optional<Lease> lease() {
         Term term = state.phase().term();
         return term != null && term.lease.isHeld() ? Optional.of(term.lease) : Optional.empty();
     }
 
-    /** For a shard: whether this process leads, or has not finished the release that follows. */
+    /** Whether this process leads, or is still releasing the lease of its last term. */
     boolean isLeadingOrReleasing() {
         ElectionPhase phase = state.phase();
         return phase instanceof ElectionPhase.Releasing || phase.term() != null;
     }
 
-    /** For a shard: runs the task after each release, when the listeners of {@link ElectionEvent.Lost} have finished. */
+    /**
+     * Registers a task that runs after each release, when the listeners of {@link ElectionEvent.Lost} have finished.
+     */
     void afterEachRelease(Runnable task) {
         observe(event -> {
             if (event instanceof ElectionEvent.Lost && state.phase() instanceof ElectionPhase.Releasing releasing) {
@@ -437,22 +467,23 @@ public final class Election implements AutoCloseable {
         });
     }
 
-    /** For a shard: campaigns again after {@link #giveUp}. */
+    /** Resumes campaigning for a shard after {@link #giveUp}. */
     void want() {
         driver.submit(state::want);
     }
 
     /**
-     * For a shard: hands over if this process leads, and then neither campaigns nor watches the lock.
+     * Gives up a shard: hands it over if this process leads, and then neither campaigns nor watches the lock until
+     * {@link #want} is called.
      *
-     * @param successor empty for any. A later call may name another one
+     * @param successor the pod that should get the shard; empty for any. A later call may name another one
      */
     void giveUp(Reason reason, String successor) {
         driver.submit(() -> state.giveUp(reason, successor));
     }
 
     /**
-     * The standing. Calls of {@link #stand} that the election has not processed yet do not count.
+     * This process's priority. A call of {@link #stand} shows here only after the election has processed it.
      *
      * @hidden
      */
@@ -461,7 +492,8 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * Whether this process has resigned, and leaves the lock to others for more than another second.
+     * Whether this process has resigned and is in a long backoff, with more than one second left before it campaigns
+     * again.
      *
      * @hidden
      */
@@ -470,7 +502,7 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * Hands over if this process leads, and a candidate of a better standing waits now.
+     * Yields the lock: begins a hand-over if this process leads and a candidate with a higher priority is waiting now.
      *
      * @hidden
      */
@@ -479,7 +511,7 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * Whether this process leads, and a candidate waits whose standing is better than the given one.
+     * Whether this process leads and a candidate with a higher priority than the given one is waiting.
      *
      * @hidden
      */
@@ -491,7 +523,8 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * See {@link Redlock#askingWaiter}. Empty unless this process leads.
+     * Finds a waiter whose application is requesting the lock. Empty unless this process leads. See
+     * {@link Redlock#askingWaiter}.
      *
      * @hidden
      */
@@ -502,7 +535,7 @@ public final class Election implements AutoCloseable {
                 : CompletableFuture.completedFuture(Optional.empty());
     }
 
-    /** Whether all conditions are met. Calls of {@link #allow} that the election has not processed yet do not count. */
+    /** Whether all conditions are met. A call of {@link #allow} shows here only after the election has processed it. */
     public boolean mayLead() {
         return unmet().isEmpty();
     }
@@ -513,8 +546,9 @@ public final class Election implements AutoCloseable {
     }
 
     /**
-     * Changes the lock's settings. A held lease keeps its length, and gets the new {@code maxHold}. The next campaign
-     * uses all new settings. If the lock has fewer holders now, the holders of the removed slots hand over.
+     * Changes the lock's settings. A lease that is already held keeps its duration, but gets the new {@code maxHold}.
+     * The next campaign uses all new settings. If the lock now allows fewer holders, the holders of the removed slots
+     * hand over.
      *
      * @throws IllegalArgumentException if the name differs, or the lease duration does not fit the node set. Then
      *     nothing changes
@@ -527,19 +561,28 @@ public final class Election implements AutoCloseable {
         driver.submit(() -> state.change(terms));
     }
 
-    /** Stops campaigning. If this process leads, it hands over, and leads until its last promise has run out. */
+    /**
+     * Stops campaigning. If this process leads, it begins a hand-over, and leads until the granted validity has
+     * expired.
+     */
     public void stop() {
         state.markStopping();
         driver.submit(state::stop);
     }
 
-    /** Like {@link #stop()}, but also keeps the lock until the application has ended, or until {@link #close}. */
+    /**
+     * Like {@link #stop()}, but also keeps the lock until {@code applicationEnded} completes or {@link #close} is
+     * called.
+     */
     public void stop(CompletionStage<?> applicationEnded) {
         state.releaseOnlyAfter(applicationEnded);
         stop();
     }
 
-    /** Stops, and releases the lock at once, because the application has stopped. Blocks for two seconds at most. */
+    /**
+     * Stops the election and releases the lock immediately. Call it only when the application has stopped its work.
+     * Blocks for at most two seconds.
+     */
     @Override
     public void close() {
         end();
@@ -552,7 +595,9 @@ public final class Election implements AutoCloseable {
         driver.submit(state::end);
     }
 
-    /** Blocks after {@link #stop} until this process neither leads nor campaigns, for {@code patience} at most. */
+    /**
+     * Blocks after {@link #stop} until this process neither leads nor campaigns, or until the given timeout has passed.
+     */
     public void await(Duration patience) {
         if (state.isStopping() && state.resumption().isPresent()) {
             driver.start(state); // Otherwise the engine would renew a resumed lease forever.

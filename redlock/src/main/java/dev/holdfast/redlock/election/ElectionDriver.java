@@ -4,27 +4,30 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Gives an {@link ElectionState} its inputs, one at a time and in order. The product does that with a thread, and the
- * simulation does it in virtual time. Thread-safe.
+ * The event loop of an {@link ElectionState}. It runs the state machine's inputs, which are its calls and events, one
+ * at a time and in order. Production code uses a thread for that, and the simulation uses virtual time. Thread-safe.
  */
 interface ElectionDriver {
 
     /**
-     * Waits for {@link ElectionState#resumption}, calls {@link ElectionState#begin}, and then runs the inputs, including
-     * those that were submitted before. Only the first call has an effect.
+     * Starts the event loop. It waits for {@link ElectionState#resumption}, calls {@link ElectionState#begin}, and then
+     * runs the inputs, including those that were submitted earlier. Only the first call has an effect.
      */
     void start(ElectionState state);
 
-    /** Queues an input. It never runs within this call. */
+    /** Queues an input for the event loop. The input never runs within this call. */
     void submit(Runnable input);
 
-    /** Submits an input when the work has succeeded or failed, or after the timeout. It may complete {@code work}. */
+    /**
+     * Submits the input when {@code work} has succeeded or failed, or after the timeout, whichever is first. A timeout
+     * may complete {@code work} itself.
+     */
     void submitAfter(CompletableFuture<?> work, Duration timeout, Runnable input);
 
-    /** Whether an input that was submitted before this call is certain to run. */
+    /** Whether the event loop is running, so that each input that was submitted before this call is certain to run. */
     boolean isRunning();
 
-    /** Whether the caller runs within an input. */
+    /** Whether the calling code is running on the event loop, as part of an input. */
     boolean isInInput();
 
     /** Blocks until the election has stopped, or until the timeout. Returns at once before {@link #start}. */

@@ -8,48 +8,54 @@ import java.util.Optional;
 /** An event of an election, as one process sees it. */
 public sealed interface ElectionEvent {
 
-    /** This process leads. */
+    /** This process has acquired the lock, and leads now. */
     record Acquired(long fencingToken) implements ElectionEvent {}
 
-    /** A renewal failed, and less than half is left. Without a renewal, the lease ends after {@code validFor}. */
+    /**
+     * A renewal has failed, and less than half of the lease is left. Unless a renewal succeeds, the lease expires after
+     * {@code validFor}.
+     */
     record AtRisk(long fencingToken, Duration validFor) implements ElectionEvent {}
 
-    /** Renewals succeed again. */
+    /** Renewals succeed again after {@link AtRisk}. */
     record Recovered(long fencingToken, Duration validFor) implements ElectionEvent {}
 
     /**
-     * This process hands the lock over. It leads until its last promise has run out. {@link Lost} follows.
+     * This process has begun a hand-over. It leads until the granted validity has expired, and then {@link Lost}
+     * follows.
      *
-     * @param promised how long that takes
+     * @param promised the remaining validity that has been granted to the application
      */
     record HandingOver(long fencingToken, Reason reason, Duration promised) implements ElectionEvent {}
 
     /**
-     * This process does not lead any more. The event comes before another process takes over, unless this process or a
+     * This process no longer leads. The event is delivered before another process takes over, unless this process or a
      * listener was frozen or too slow.
      */
     record Lost(long fencingToken, Reason reason) implements ElectionEvent {}
 
-    /** Another process leads now, or none does. */
+    /** The lock's holder has changed: another process leads now, or none does if {@code holder} is empty. */
     record HolderChanged(Optional<Holder> holder) implements ElectionEvent {}
 
-    /** Too few nodes vote from now on. The refusal contains the other nodes and their reasons. */
+    /**
+     * The quorum is lost: too few Redis nodes can vote. The refusal lists the nodes that cannot, each with its reason.
+     */
     record NoQuorum(Acquisition.NoQuorum refusal) implements ElectionEvent {}
 
-    /** Enough nodes vote again. */
+    /** Enough Redis nodes can vote again after {@link NoQuorum}. */
     record QuorumRegained() implements ElectionEvent {}
 
     /** Why leadership ended. */
     enum Reason {
-        /** A caller asked for a hand-over. */
+        /** A caller resigned, or requested a hand-over without naming a successor. */
         RESIGNED,
-        /** A caller asked for a hand-over to a certain process. */
+        /** A caller requested a hand-over to a named successor, or a shard was moved. */
         HANDED_OVER,
-        /** {@code maxHold} was over. */
+        /** The term has lasted for {@code maxHold}. */
         MAX_HOLD,
-        /** The lock allows fewer holders now. */
+        /** The lock's number of holders was reduced, which removed this process's slot. */
         FEWER_HOLDERS,
-        /** The application is unhealthy or does not run. */
+        /** The application is unhealthy or is not running. */
         UNHEALTHY,
         /** This process lost a lock that it must hold before this one. */
         OUT_OF_ORDER,

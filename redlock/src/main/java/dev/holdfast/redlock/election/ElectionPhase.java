@@ -5,13 +5,13 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What an election does at the moment.
+ * The state of an election's state machine.
  *
  * <pre>
  * Idle ⇄ Watching ⇄ Campaigning → Leading → HandingOver → Releasing → (Idle, Watching, Campaigning or Stopped)
  * </pre>
  *
- * A leader that resigns or loses its lease skips {@link HandingOver}. A resumed term begins with {@link Leading} or
+ * <p>A leader that resigns or loses its lease skips {@link HandingOver}. A resumed term starts in {@link Leading} or
  * {@link HandingOver}.
  */
 sealed interface ElectionPhase {
@@ -21,26 +21,32 @@ sealed interface ElectionPhase {
         return null;
     }
 
-    /** Null unless this process watches the lock or campaigns. */
+    /** The contender with which this process campaigns or watches the lock; null in all other phases. */
     default @Nullable Contender contender() {
         return null;
     }
 
-    /** The election has not started, or its shard is not wanted. */
+    /** The election has not started yet, or it is for a shard that this pod is not contending for. */
     record Idle() implements ElectionPhase {}
 
-    /** This process must not lead, so it only follows who does. */
+    /**
+     * This process may not lead, because it is suspended or a condition is not met. It only tracks who holds the lock.
+     */
     record Watching(Contender contender) implements ElectionPhase {}
 
-    /** This process waits in the lock's queue. It may still stand down after its last term. */
+    /** This process waits in the lock's queue. It may still be in the backoff that follows its last term. */
     record Campaigning(Contender contender) implements ElectionPhase {}
 
     record Leading(Term term) implements ElectionPhase {}
 
-    /** This process leads until its last promise has run out. */
+    /** A hand-over is in progress: this process still leads, until the granted validity has expired. */
     record HandingOver(Term term) implements ElectionPhase {}
 
-    /** The term is over. The election waits for its listeners, and then for the nodes. */
+    /**
+     * The term is over. The election waits for its listeners, and then for the Redis nodes to confirm the release.
+     *
+     * @param finished completes when the election has left this phase
+     */
     record Releasing(Term ended, CompletableFuture<Void> finished) implements ElectionPhase {}
 
     record Stopped() implements ElectionPhase {}

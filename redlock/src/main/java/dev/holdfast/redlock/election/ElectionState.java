@@ -35,31 +35,73 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state machine of an {@link Election}, whose methods of the same names have the documentation. It has no thread and
- * never waits. Calls, the engine's events, and the end of listeners and of a release are all inputs, which an {@link
- * ElectionDriver} runs one at a time.
+ * The state machine of an {@link Election}, whose methods document what each input does.
  *
- * <p>The class is not final, because the simulation overrides single steps to show that it would notice their faults.
+ * <p><b>Problem.</b> The engine's {@link Lease} ensures that a lock has one holder. An election must also ensure that
+ * the application has stopped before the lock is released, although API calls, lease events and timers arrive
+ * concurrently, and although the application relies on the validity that it was last granted.
+ *
+ * <p><b>Model.</b> The state is the {@link ElectionPhase}. Each change is an <i>input</i>: an API call, an event of the
+ * engine, a timer, or the completion of listeners or of a release. One term takes these steps:
+ *
+ * <ol>
+ *   <li>{@link Campaigning}: a {@link Contender} waits in the lock's queue. While the election is suspended or a
+ *       {@link Condition} is not met, the phase is {@link Watching} instead, and the contender only tracks the holder.
+ *   <li>{@link Leading}: the acquired lease becomes a {@link Term}, and callers may grant validity from it.
+ *   <li>{@link HandingOver}: the lease is still renewed, but the validity is extended only for a worker that is
+ *       stopping. The election waits for the granted validity to expire, and then for the worker, up to the hand-over
+ *       timeout. A resignation or a close skips this step, because the application has stopped. So does a lost lease.
+ *   <li>{@link Releasing}: the listeners receive {@link ElectionEvent.Lost}, and then the lease is released. Each of
+ *       the two waits is limited by {@link #RELEASE_TIMEOUT}. After a backoff, the next campaign begins.
+ * </ol>
+ *
+ * <p><b>Invariants.</b>
+ *
+ * <ul>
+ *   <li>The election releases no lease before its granted validity has expired, unless the application has stopped.
+ *       Only {@link #releaseNow} bypasses that wait, and even {@link #abort} honors it.
+ *   <li>Listeners are notified before the release, because their completion or timeout is the input that sends it.
+ *   <li>A term that has ended is never resumed after a restart, because its lease stops being saved before the
+ *       listeners are notified.
+ *   <li>If the application may still be working, the lease is released as {@link Departure#VANISHED}, so that the next
+ *       holder waits for {@code lockDelay}.
+ *   <li>A delayed input cannot end a later term, because it is ignored unless its contender, lease, term or fencing
+ *       token is the current one. This does not apply to calls that name no term, such as {@link #stop}.
+ * </ul>
+ *
+ * <p><b>Threading.</b> The class has no thread and never blocks. An {@link ElectionDriver} runs the inputs one at a
+ * time, so they need no lock, and other threads read volatile fields. The engine renews the lease independently, and
+ * {@link #leadership} reads the lease itself, so a slow listener neither stops renewals nor makes a validity stale.
+ *
+ * <p><b>Not guaranteed.</b> Another process can take over before a listener has handled the loss, if this process is
+ * frozen or the listener exceeds the timeout. Only the validity and the fencing token protect against that.
+ *
+ * <p>The class is not final, because the simulation overrides single steps with faulty ones to prove that it detects
+ * them.
  */
 class ElectionState {
 
     /**
-     * How long a release waits for listeners, and then for nodes. Applications that follow the events must learn of the loss
-     * before another holder begins, even if this process gets very little CPU. But a listener that hangs must not keep
-     * the lock.
+     * The maximum time that a release waits for listeners, and then again for the Redis nodes. It is long enough for
+     * applications that follow the events to learn of the loss before another holder starts, even if this process gets
+     * very little CPU. It is limited so that a hung listener cannot keep the lock.
      */
     static final Duration RELEASE_TIMEOUT = Duration.ofSeconds(2);
 
-    /** How long a process does not campaign for a shard after {@link ShardKeeper#mayBegin} has refused a lease. */
+    /**
+     * The backoff before the next campaign for a shard, after {@link ShardKeeper#mayBegin} has rejected an acquired
+     * lease.
+     */
     private static final Duration AFTER_REFUSAL = Duration.ofMillis(250);
 
     /**
-     * How long a named successor has to take a shard. In a rollout it has just started, beside other pods that start. A
-     * shard that an old pod takes instead must move again.
+     * How long a released shard is reserved for its named successor. It is longer than for other locks, because in a
+     * rollout the successor has just started, alongside other starting pods. If an old pod took the shard instead, the
+     * shard would have to move again.
      */
     private static final Duration SHARD_RESERVATION = Duration.ofMillis(800);
 
-    /** How often a hand-over that waits for a silent worker checks whether that is still needed. */
+    /** How often a hand-over that is waiting for an unresponsive worker checks whether it must keep waiting. */
     private static final Duration WORKER_CHECK_PERIOD = Duration.ofMillis(250);
 
     final Redlock redlock;
@@ -67,19 +109,24 @@ class ElectionState {
     final QueuePlace place;
     private final QuorumState quorum;
 
-    // Callers write these fields.
+    // Any thread may write these fields.
     private final List<Function<ElectionEvent, CompletableFuture<?>>> listeners = new CopyOnWriteArrayList<>();
     private volatile Optional<CompletableFuture<Boolean>> resumption = Optional.empty();
+
+    /** Completes when a hand-over may release the lease. See {@link Election#stop(CompletionStage)}. */
     private volatile CompletionStage<?> mayRelease = CompletableFuture.completedFuture(null);
+
     private volatile Predicate<Lease> mayBegin = _ -> true;
     private volatile Predicate<Lease> mayProlong = _ -> true;
     volatile Duration handOverTimeout = Term.HAND_OVER_TIMEOUT;
 
-    /** See {@link Election#setStandby}. */
+    /** The pod that gets this shard if the application resigns it; empty for any. See {@link Election#setStandby}. */
     volatile String standby = "";
 
     private volatile boolean isStopping;
     private volatile int shards;
+
+    /** The fencing token of the last term in which the supervised application has confirmed a graceful stop. */
     private volatile long stoppedToken;
 
     // Only inputs write these fields, except that a resumed term sets the phase before the first input.
@@ -88,7 +135,10 @@ class ElectionState {
     private volatile Set<Condition> unmet = Set.of();
     private volatile boolean isSuspended;
     private volatile boolean isSupervised;
+
+    /** False while this election is for a shard that the pod has given up. Always true for other locks. */
     private boolean isWanted = true;
+
     private boolean wasSupervised;
 
     ElectionState(Redlock redlock, Lock lock, ElectionDriver driver) {
@@ -134,7 +184,12 @@ class ElectionState {
         return phase instanceof Stopped;
     }
 
-    /** Reads the live lease, so the result is right even if the inputs are behind. */
+    /**
+     * Computes the leadership state from the live lease, so that the result is correct even if the event loop is
+     * behind.
+     *
+     * @param validity returns the validity to report for the lease, and may grant it
+     */
     Leadership leadership(Function<Lease, Duration> validity) {
         ElectionPhase now = phase;
         Term term = now.term();
@@ -164,7 +219,7 @@ class ElectionState {
         mayProlong = test;
     }
 
-    /** Whether the hand-over of this term waits for a worker that is still stopping. */
+    /** Whether a hand-over of this term may extend the validity of a worker that is still stopping, and wait for it. */
     boolean mayProlong(Term term) {
         return term.mayBeProlonged() && !isStopping && !isSupervised && mayCampaign() && mayProlong.test(term.lease);
     }
@@ -177,7 +232,10 @@ class ElectionState {
         mayRelease = applicationEnded;
     }
 
-    /** No term begins from now on, even if its lease is among the inputs already. {@link #stop} or {@link #end} must follow. */
+    /**
+     * Prevents any new term from starting, even if its acquired lease is already queued as an input. A call of
+     * {@link #stop} or {@link #end} must follow.
+     */
     void markStopping() {
         isStopping = true;
     }
@@ -201,9 +259,11 @@ class ElectionState {
         return resumption;
     }
 
-    // The following methods are the inputs.
+    // The following methods are the inputs. Only the driver's event loop calls them.
 
-    /** The first input. It goes on with a resumed term. */
+    /**
+     * Announces a resumed term to the listeners, and continues its hand-over, if there is one. This is the first input.
+     */
     void begin() {
         Term term = phase.term();
         if (term != null) {
@@ -307,7 +367,7 @@ class ElectionState {
         }
     }
 
-    /** Begins a hand-over, or adds a reason to the one that has begun. Returns whether this process leads. */
+    /** Begins a hand-over, or merges the arguments into the one in progress. Returns whether this process leads. */
     boolean handOver(Reason reason, String successor, Duration standDownFor) {
         Term term = phase.term();
         if (term != null && term.leave(reason, successor, standDownFor, redlock.now())) {
@@ -327,7 +387,10 @@ class ElectionState {
                 : CompletableFuture.completedFuture(leads);
     }
 
-    /** Without a successor, the longest waiter would get the shard. In a rollout that is an old pod, which stops next. */
+    /**
+     * Names the shard's planned standby as the successor, unless the term has one. Otherwise the longest waiter would
+     * get the shard, and in a rollout that is an old pod, which stops next.
+     */
     private void nameStandbyAsSuccessor() {
         Term term = phase.term();
         String successor = standby;
@@ -348,8 +411,9 @@ class ElectionState {
     }
 
     /**
-     * The last input. After an observer has thrown, the engine would otherwise renew the lease forever. The application
-     * may not know of the end, so its promises are kept.
+     * Cleans up when the event loop exits. This is the last input. If an observer has thrown during a term, it releases
+     * the lease, which the engine would otherwise renew forever. The application may not know that the term is over, so
+     * the release waits until the granted validity has expired.
      */
     void abort() {
         ElectionPhase last = phase;
@@ -368,7 +432,10 @@ class ElectionState {
 
     // The following methods are the steps of one term, in their order.
 
-    /** Enters the phase that fits a process without a term. */
+    /**
+     * Withdraws the current contender, and enters the right phase for a process without a term: stopped, idle,
+     * campaigning or watching.
+     */
     private void campaign() {
         ElectionPhase last = phase;
         Optional.ofNullable(last.contender()).ifPresent(Contender::withdraw);
@@ -392,7 +459,7 @@ class ElectionState {
 
     private void onAcquired(Contender by, Lease lease) {
         if (by != phase.contender()) {
-            return; // It has withdrawn, and the engine releases the lease.
+            return; // That contender was withdrawn, so the engine releases its lease.
         }
         if (isStopping || !mayBegin.test(lease)) {
             standDown(AFTER_REFUSAL);
@@ -422,10 +489,14 @@ class ElectionState {
         emit(new ElectionEvent.HandingOver(term.lease.fencingToken(), reason, term.lease.promise()));
     }
 
-    /** A worker resigns when it has stopped, so one that has not may still work. */
+    /**
+     * Delays the end of a hand-over while the term is reserved for a worker, up to the hand-over timeout or
+     * {@code maxHold}. A worker resigns when it has stopped, so one that has not resigned may still be running. If the
+     * wait ends that way, the next holder waits for {@code lockDelay}.
+     */
     private void awaitWorker(Term term) {
         if (phase.term() != term) {
-            return; // It was lost or released meanwhile.
+            return; // The term was lost or released in the meantime.
         }
         if (!term.worker().isEmpty() && mayProlong(term)) {
             Tick now = redlock.now();
@@ -440,7 +511,10 @@ class ElectionState {
         onPromisesEnded(term);
     }
 
-    /** During a hand-over, the lease sends no event when {@code maxHold} is over. */
+    /**
+     * Whether the term has lasted for {@code maxHold}. The election checks this itself, because the lease sends no
+     * event for it during a hand-over.
+     */
     private boolean hasReachedMaxHold(Term term) {
         return lock.maxHold()
                 .filter(limit ->
@@ -448,7 +522,7 @@ class ElectionState {
                 .isPresent();
     }
 
-    /** The application has stopped, so it relies on no promise any more. */
+    /** Ends the term without waiting for the granted validity to expire, because the application has stopped. */
     private void releaseNow(Reason reason, Duration standDownFor) {
         Term term = phase.term();
         if (term != null) {
@@ -461,9 +535,12 @@ class ElectionState {
         await(endTerm(term, term.reason().orElseThrow()), () -> onListenersFinished(term));
     }
 
-    /** The result completes when all listeners have ended their work as leader. */
+    /**
+     * Ends the term and notifies the listeners. The result completes when all of them have stopped their work as
+     * leader.
+     */
     CompletableFuture<?> endTerm(Term term, Reason reason) {
-        term.lease.stopSaving(); // A term that has ended for the application never comes back.
+        term.lease.stopSaving(); // A restart must not resume a term that has ended for the application.
         wasSupervised = isSupervised; // A listener may end the supervision before the release.
         enter(new Releasing(term, new CompletableFuture<>()));
         return emit(new ElectionEvent.Lost(term.lease.fencingToken(), reason));
@@ -534,7 +611,7 @@ class ElectionState {
                         .toArray(CompletableFuture[]::new));
     }
 
-    /** Turns the engine's events for one campaign into inputs. */
+    /** Creates the contender of one campaign, and submits its events as inputs of the state machine. */
     private final class CampaignListener implements Contender.Listener {
         private final Contender contender = redlock.contend(lock, Contender.FOREVER, this);
         private @Nullable Lease won;
@@ -565,7 +642,10 @@ class ElectionState {
         }
     }
 
-    /** Resumes the term of an earlier process, so that the application gets promises before the election starts. */
+    /**
+     * Receives the resumed lease of an earlier process and restores its term. It sets the phase directly, so that the
+     * application can be granted validity before the election starts.
+     */
     private final class ResumeListener implements Contender.Listener {
         private final Term.Note note;
         private final CompletableFuture<Boolean> leads = new CompletableFuture<>();
@@ -581,7 +661,7 @@ class ElectionState {
                 won = lease;
                 Term term = Term.resume(lease, note);
                 if (note.reason().isPresent()) {
-                    lease.stopPromising(); // The process may have died before it got that far.
+                    lease.stopPromising(); // The earlier process may have died before it made this call.
                 }
                 phase = note.reason().isPresent() ? new HandingOver(term) : new Leading(term);
             }

@@ -7,7 +7,10 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** Runs an election and its observers on a virtual thread of their own, so that observers may block. */
+/**
+ * The production {@link ElectionDriver}. It runs an election and its observers on a dedicated virtual thread, so that
+ * observers may block.
+ */
 final class ElectionThread implements ElectionDriver {
 
     private final BlockingQueue<Runnable> inputs = new LinkedBlockingQueue<>();
@@ -36,7 +39,7 @@ final class ElectionThread implements ElectionDriver {
         } finally {
             hasEnded = true;
             state.abort();
-            inputs.forEach(Runnable::run); // Their callers wait for responses.
+            inputs.forEach(Runnable::run); // Drain the queue, because callers are waiting for the results.
         }
     }
 

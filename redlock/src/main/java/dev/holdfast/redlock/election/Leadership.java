@@ -8,16 +8,16 @@ import java.util.Optional;
 /** This process's state in an election, at one instant. */
 public sealed interface Leadership {
 
-    /** It does not know yet whether a quorum of nodes votes. */
+    /** This process does not know yet whether a quorum of Redis nodes can vote. */
     record Starting() implements Leadership {}
 
     /**
-     * It leads.
+     * This process leads.
      *
-     * @param slot the slot of the lock that it holds, from 0 on
-     * @param validFor how long it leads for certain, from the instant of the call
-     * @param since wall time, for people
-     * @param handingOver whether it hands the lock over, so that {@code validFor} is not extended any more
+     * @param slot the index of the lock's slot that it holds, starting at 0
+     * @param validFor the validity: how long it is certain to lead, from the instant of the call
+     * @param since the wall-clock time at which the term began, for display
+     * @param handingOver whether a hand-over is in progress, so that {@code validFor} is no longer extended
      */
     record Leading(long fencingToken, int slot, Duration validFor, Instant since, boolean handingOver)
             implements Leadership {}
@@ -25,9 +25,9 @@ public sealed interface Leadership {
     /** Another process leads, or none does yet. If there are several holders, one of them is shown. */
     record Following(Optional<Holder> holder) implements Leadership {}
 
-    /** Too few nodes vote, so no process can begin to lead. */
+    /** Too few Redis nodes can vote, so no process can acquire the lock. */
     record NoQuorum(Optional<Holder> holder) implements Leadership {}
 
-    /** It has stopped campaigning for good. */
+    /** This process has stopped campaigning for good. */
     record Stopping() implements Leadership {}
 }

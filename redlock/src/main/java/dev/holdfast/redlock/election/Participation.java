@@ -1,35 +1,36 @@
 package dev.holdfast.redlock.election;
 
 /**
- * Whether this process takes part in sharing a lock's {@link Shards}, at one instant.
+ * A snapshot of whether this process takes part in sharing a lock's {@link Shards}.
  *
  * @hidden
  */
 public sealed interface Participation {
 
     /**
-     * Its application has not asked lately, or has resigned.
+     * This process does not take part, for example because its application has not polled recently or has resigned.
      *
      * @hidden
      */
     record Absent() implements Participation {}
 
     /**
-     * Its application asks, and no quorum of nodes has listed it yet.
+     * The application is polling for shards, but no quorum of Redis nodes has stored this process's roster entry yet.
      *
      * @hidden
      */
     record Joining() implements Participation {}
 
     /**
-     * It is in the roster. It may have no shard, if there are more pods than shards.
+     * This process is a member of the roster. It may still own no shard, if there are more pods than shards.
      *
      * @hidden
      */
     record Enlisted() implements Participation {}
 
     /**
-     * It takes no shard, because {@code pod} divides the same work into another number of {@code shards}.
+     * This process takes no shard because of a shard count mismatch: {@code pod} divides the same work into a different
+     * number of {@code shards}.
      *
      * @hidden
      */

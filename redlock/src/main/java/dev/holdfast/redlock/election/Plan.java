@@ -9,11 +9,44 @@ import java.util.function.BiPredicate;
 import java.util.function.IntPredicate;
 
 /**
- * Who should own which shard. Each pod computes the same plan from the same roster. A wrong plan only costs time, because
- * each shard is a lock.
+ * Computes which pod should own each shard of a lock, and which pods stand by for it.
  *
- * <p>A plan stays the same while pods carry it out, in whatever order. Otherwise a shard would arrive at a pod for which it
- * is not planned any more, and move again. So a deal first decides how many shards each pod gets, and then which.
+ * <p><b>Problem.</b> Shards must be spread evenly over a changing set of pods, without a coordinator. Each move
+ * interrupts the work on a shard, so there should be few moves.
+ *
+ * <p><b>Model.</b> A plan is a pure function of one snapshot of the roster: its members, and the current owner of each
+ * shard. Members are sorted by join time and name, so all pods compute the same plan from the same roster. Each pod
+ * then carries out its own part in {@link ShardMoves}. Every result is a list of pod names, indexed by shard.
+ *
+ * <p><b>Steps.</b> {@link Deal} first decides how many shards each pod gets, and only then which ones.
+ *
+ * <ol>
+ *   <li>Fill: each member's quota starts at the number of shards that it owns. Each unowned shard raises the smallest
+ *       quota among the members that accept more shards.
+ *   <li>Rebalance, if requested: quota moves from the most loaded member to the least loaded one that accepts shards,
+ *       until the two differ by at most one. Ties favor the youngest member, because in a rollout it stays the longest.
+ *       {@link #roundRobin} replaces these two steps, to balance the total of several locks.
+ *   <li>Assign: owners keep their lowest-numbered shards, up to their quota. The other shards go, in ascending order,
+ *       to the members with quota left, in one consecutive run per member.
+ * </ol>
+ *
+ * <p>A shard's standby is the pod that would get it if the plan were filled without the shard's owner. If both are on
+ * one Kubernetes node, a second standby is computed without all pods of that node.
+ *
+ * <p><b>Invariants.</b>
+ *
+ * <ul>
+ *   <li>A plan is stable: it stays the same while pods carry it out, in any order. The quotas do not depend on which
+ *       shards a pod has, and a shard that arrives uses up one unit of its own run, which leaves the other runs as they
+ *       were. Otherwise a shard could arrive at a pod for which it is no longer planned, and would move again.
+ *   <li>Filling takes no shard from a member, and a member that accepts no more shards gets none.
+ * </ul>
+ *
+ * <p><b>Threading.</b> Instances are immutable. They read no clock and do no I/O.
+ *
+ * <p><b>Not guaranteed.</b> Pods may read different rosters for a while, and then compute different plans. A wrong plan
+ * only costs time and never causes a second owner, because each shard is a lock. If no member accepts more shards, an
+ * unowned shard is planned for {@link #NOBODY}.
  */
 final class Plan {
 
@@ -21,28 +54,33 @@ final class Plan {
 
     private static final int NONE = -1;
 
-    /** Of equal pods the youngest gets a shard first. In a rollout it is a new one, which keeps what it gets. */
+    /**
+     * The order in which equally loaded pods get shards. The youngest goes first, because in a rollout it is a new pod,
+     * which will keep what it gets.
+     */
     private static final Comparator<Sharer> YOUNGEST_FIRST =
             Comparator.comparingLong(Sharer::since).reversed().thenComparing(Sharer::pod);
 
     private final List<Sharer> members;
 
-    /** For each shard, the index of its owner in the members. */
+    /** For each shard, the index of its owner in {@link #members}, or {@link #NONE}. */
     private final int[] owners;
 
     /**
-     * A pod that takes part.
+     * A pod that takes part in sharing the shards.
      *
-     * @param since when it joined, by its own clock
-     * @param takes whether it may get more shards
+     * @param since when the pod joined, in microseconds by its own wall clock
+     * @param takes whether the pod accepts more shards
+     * @param machine identifies the pod's Kubernetes node
      */
     record Sharer(String pod, String machine, long since, boolean takes) {}
 
     /**
-     * A plan for one state of the roster.
+     * Creates a plan for one snapshot of the roster.
      *
-     * @param members in any order
-     * @param owners the pod of each shard. {@link #NOBODY}, or a pod that is no member, stands for none
+     * @param members the participating pods, in any order
+     * @param owners the current owner of each shard. A shard is unowned if its entry is {@link #NOBODY} or names no
+     *     member
      */
     Plan(List<Sharer> members, List<String> owners) {
         this.members = members.stream().sorted(YOUNGEST_FIRST).toList();
@@ -54,12 +92,18 @@ final class Plan {
         return owners[shard] != NONE;
     }
 
-    /** Owners keep their shards, and the other shards go to the pods with the fewest. */
+    /**
+     * Returns the planned owner of each shard without rebalancing: owners keep their shards, and unowned shards go to
+     * the pods with the fewest.
+     */
     List<String> filled() {
         return names(new Deal(_ -> true).shards());
     }
 
-    /** As {@link #filled}. Then shards move from the fullest pod to the emptiest, until the two differ by one at most. */
+    /**
+     * Returns the planned owner of each shard after rebalancing. It starts from {@link #filled}, and moves shards from
+     * the most loaded pod to the least loaded one until the two differ by at most one.
+     */
     List<String> levelled() {
         Deal deal = new Deal(_ -> true);
         deal.level();
@@ -67,10 +111,11 @@ final class Plan {
     }
 
     /**
-     * As {@link #levelled}, but the pods that get one shard more are those of a round robin by name. Otherwise each lock would
-     * give its remainder to the same pods.
+     * Rebalances like {@link #levelled}, but chooses the pods that get one extra shard by a round robin over the pod
+     * names, which continues across locks. Otherwise every lock would give its remainder to the same pods. Falls back
+     * to {@link #levelled} if any pod accepts no more shards.
      *
-     * @param offset how many shards of other locks the round robin has dealt before
+     * @param offset the number of shards of other locks that the round robin has already assigned
      */
     List<String> roundRobin(int offset) {
         if (!members.stream().allMatch(Sharer::takes)) {
@@ -85,12 +130,18 @@ final class Plan {
         return names(deal.shards());
     }
 
-    /** Who gets each shard if its owner goes. The shards of one owner spread over the other pods. */
+    /**
+     * Returns the standby of each shard: the pod that gets it if its owner leaves. One owner's shards are spread over
+     * the other pods.
+     */
     List<String> standbys() {
         return names(firstStandbys());
     }
 
-    /** Who gets each shard if its owner's machine goes with the standby on it. {@link #NOBODY} for all other shards. */
+    /**
+     * Returns the second standby of each shard whose owner and first standby share a Kubernetes node: the pod that gets
+     * the shard if that node fails. {@link #NOBODY} for all other shards.
+     */
     List<String> secondStandbys() {
         int[] first = firstStandbys();
         return names(standbysAmong(
@@ -132,7 +183,10 @@ final class Plan {
         return names;
     }
 
-    /** How many shards each of some members gets. At first it keeps its own, and gets its part of those without an owner. */
+    /**
+     * Allocates shards to a subset of the members, by first computing a quota for each. Initially, a member's quota is
+     * the number of shards that it owns, plus its part of the shards that have no owner within the subset.
+     */
     private final class Deal {
         private final int[] shares = new int[members.size()];
         private final boolean[] takes = new boolean[members.size()];
@@ -162,7 +216,11 @@ final class Plan {
             }
         }
 
-        /** Owners keep their first shards. The others go in one run to each pod that has room, so each arrival leaves the rest. */
+        /**
+         * Turns the quotas into an assignment, and returns the member index for each shard. Owners keep their
+         * lowest-numbered shards. The other shards go in one consecutive run to each member with quota left, so that
+         * the arrival of one shard does not change where the others are planned.
+         */
         int[] shards() {
             int[] room = shares.clone();
             int[] dealt = new int[owners.length];
@@ -196,7 +254,7 @@ final class Plan {
             return emptiest;
         }
 
-        /** Of equal pods the oldest. */
+        /** The index of the member with the largest quota. A tie goes to the oldest member. */
         private int fullest() {
             int fullest = 0;
             for (int member = 0; member < shares.length; member++) {

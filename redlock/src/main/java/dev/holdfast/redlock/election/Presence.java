@@ -6,10 +6,16 @@ import java.time.Duration;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/** Whether the application wants shards. Asking is joining. Not thread-safe. */
+/**
+ * Tracks whether the local application wants shards. The application joins by polling or by opening an event stream,
+ * and leaves by resigning or by no longer polling. Not thread-safe.
+ */
 final class Presence {
 
-    /** An application that has not asked for this long, and for a whole lease, loses its shards. */
+    /**
+     * An application loses its shards when it has not polled for this long, or for one lease duration if that is
+     * longer.
+     */
     private static final Duration SILENCE = Duration.ofSeconds(10);
 
     private @Nullable Tick askedAt;
@@ -18,7 +24,9 @@ final class Presence {
     private boolean isEnding;
     private boolean isPaused;
 
-    /** How many requests in a row came after the pod had lost its shards for its silence. */
+    /**
+     * The number of consecutive polls that arrived after the poll timeout, when the pod had already lost its shards.
+     */
     private int latePolls;
 
     private boolean isStopped;
@@ -42,7 +50,7 @@ final class Presence {
         isPaused = now;
     }
 
-    /** What the application or the end of its pod does that keeps shards away. */
+    /** Why the pod gets no more shards, if the cause is the application's behavior or the pod's shutdown. */
     Optional<Shards.Obstacle> obstacle() {
         if (isEnding || isStopped) {
             return Optional.of(Shards.Obstacle.ENDING);
@@ -61,7 +69,9 @@ final class Presence {
         latePolls = 0;
     }
 
-    /** The end of a stream counts as a last question, so that the application has time to connect again. */
+    /**
+     * Records that an event stream has closed. That counts as a poll, so that the application has time to reconnect.
+     */
     void unfollow(Tick now) {
         followers--;
         askedAt = now;
@@ -84,7 +94,10 @@ final class Presence {
         standDown = standDownFor;
     }
 
-    /** Ends a resignation when its time is over. After it, only another question joins again. */
+    /**
+     * Clears a resignation once its backoff has passed. Call it while the pod holds no shard. The application must then
+     * poll again to rejoin.
+     */
     void onNothingHeld(Tick now) {
         if (resignedAt != null && Duration.ofNanos(now.leastSince(resignedAt)).compareTo(standDown) >= 0) {
             resignedAt = null;
@@ -96,7 +109,10 @@ final class Presence {
         return resignedAt != null;
     }
 
-    /** In nanoseconds: how long the pod takes part if the application says nothing more. 0 if it takes no part. */
+    /**
+     * How many more nanoseconds the pod takes part without another poll. It is 0 if the pod does not take part, and
+     * {@link Long#MAX_VALUE} while an event stream is open.
+     */
     long left(Tick now, Duration lease) {
         if (isStopped || isPaused || resignedAt != null) {
             return 0;
@@ -108,12 +124,18 @@ final class Presence {
         return askedAt == null ? 0 : Math.max(0, silence - now.leastSince(askedAt));
     }
 
-    /** One late request may follow a restart. After the second, the pod would take shards from others and never see them. */
+    /**
+     * Whether the pod accepts more shards. One late poll is tolerated, because the application may have restarted.
+     * After two in a row, it polls too rarely to use the shards that it would take from other pods.
+     */
     boolean takes() {
         return wantsMore && !isEnding && latePolls < 2;
     }
 
-    /** Why the pod gives up its shards when it takes no part. A silent application may still be working. */
+    /**
+     * The reason with which the pod gives up its shards when it does not take part. A poll timeout counts as
+     * {@link Reason#UNHEALTHY}, because the unresponsive application may still be working.
+     */
     Reason whyAbsent() {
         if (isStopped) {
             return Reason.STOPPED;

@@ -9,12 +9,13 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where the contenders of an election stand in the lock's queue, and how long they stand down. Only inputs of the election
- * call its methods, except for {@link #standing} and {@link #standsDownLong}.
+ * Holds an election's priority, preference rank and campaign backoff, and applies them to its contender in the lock's
+ * wait queue. Only the election's event loop may call its methods, except for {@link #standing} and
+ * {@link #standsDownLong}.
  */
 final class QueuePlace {
 
-    /** How long a process does not campaign after it gave up the lock, unless the caller sets another time. */
+    /** The default backoff before a process campaigns again after it has given up the lock. */
     static final Duration STAND_DOWN = Duration.ofSeconds(1);
 
     private final Redlock redlock;
@@ -24,7 +25,10 @@ final class QueuePlace {
     private int preference;
     private Duration standDown = Duration.ZERO;
     private Tick standDownSince;
+
+    /** Whether more than {@link #STAND_DOWN} of the current campaign's backoff is left. */
     private volatile boolean standsDownLong;
+
     private @Nullable Contender campaigning;
 
     QueuePlace(Redlock redlock, ElectionDriver driver) {
@@ -56,13 +60,13 @@ final class QueuePlace {
         }
     }
 
-    /** The next contenders leave the lock to others for this long from now. */
+    /** Starts a backoff: for this long from now, contenders that are started leave the lock to other processes. */
     void standDown(Duration duration) {
         standDown = duration;
         standDownSince = redlock.now();
     }
 
-    /** Starts a contender, and moves it with each change until {@link #endCampaign}. */
+    /** Starts a contender after the remaining backoff, and keeps its priority up to date until {@link #endCampaign}. */
     void campaign(Contender contender) {
         campaigning = contender;
         Duration left = standDown.minusNanos(redlock.now().leastSince(standDownSince));
@@ -79,7 +83,10 @@ final class QueuePlace {
         standsDownLong = false;
     }
 
-    /** Starts a contender that never acquires the lock, so it must not look like a better candidate to others. */
+    /**
+     * Starts a contender that only watches the lock. It gets the lowest priority, so that other processes do not take
+     * it for a better candidate.
+     */
     void watch(Contender contender) {
         contender.stand(Standing.LEAVING, preference);
         contender.start(Contender.FOREVER);
@@ -92,7 +99,10 @@ final class QueuePlace {
         }
     }
 
-    /** No holder must hand over to a process that would not take the lock. */
+    /**
+     * Applies the current priority to the campaigning contender. During a long backoff it gets the lowest priority, so
+     * that no holder hands over to a process that would not take the lock.
+     */
     private void move() {
         if (campaigning != null) {
             campaigning.stand(standsDownLong ? Standing.LEAVING : standing, preference, isAsking);

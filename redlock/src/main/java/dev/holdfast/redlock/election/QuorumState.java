@@ -7,7 +7,10 @@ import dev.holdfast.redlock.NodeStatus;
 import java.util.List;
 import java.util.Optional;
 
-/** Whether enough nodes vote, as far as an election's listeners know. Only inputs of that election change it. */
+/**
+ * Tracks whether a quorum of Redis nodes can vote, as last reported to an election's listeners. Only that election's
+ * event loop changes it.
+ */
 final class QuorumState {
 
     private enum Quorum {
@@ -23,7 +26,9 @@ final class QuorumState {
         this.needed = needed;
     }
 
-    /** Returns the event for the listeners, if the quorum was lost or regained. */
+    /**
+     * Applies a new status of the Redis nodes. Returns an event for the listeners if the quorum was lost or regained.
+     */
     Optional<ElectionEvent> onNodes(List<NodeStatus> nodes) {
         int voting = voting(nodes);
         if (voting >= needed) {
@@ -38,7 +43,10 @@ final class QuorumState {
         return quorum == Quorum.REACHED ? miss(new Acquisition.NoQuorum(voting, needed, faults)) : Optional.empty();
     }
 
-    /** No node votes at the start, so only a failed attempt shows that the quorum is really missing then. */
+    /**
+     * Applies an attempt that failed for lack of a quorum, and returns an event if the quorum was unknown so far. At
+     * startup no node counts as voting yet, so only a failed attempt proves that the quorum is really missing.
+     */
     Optional<ElectionEvent> onRefusal(Acquisition.NoQuorum refusal) {
         return quorum == Quorum.UNKNOWN ? miss(refusal) : Optional.empty();
     }
@@ -48,7 +56,7 @@ final class QuorumState {
         return Optional.of(new ElectionEvent.NoQuorum(refusal));
     }
 
-    /** The state of a process that does not lead. */
+    /** Returns the leadership state of a process that does not lead: starting, following, or without a quorum. */
     Leadership standby(List<NodeStatus> nodes, Optional<Holder> holder) {
         if (voting(nodes) >= needed) {
             return new Leadership.Following(holder);

@@ -8,17 +8,21 @@ import java.util.TreeMap;
 import java.util.function.BinaryOperator;
 
 /**
- * What a pod says about itself in the roster of a lock with shards. Later versions may append words.
+ * One pod's entry in the roster of a sharded lock. It is stored as space-separated fields, to which later versions may
+ * append more.
  *
- * @param since when it joined, in microseconds by its own clock
- * @param sequence rises with each change, because a node that missed a request still has an earlier entry
- * @param count how many shards the lock has for this pod
- * @param owns a bit for each shard that it holds and does not hand over
- * @param awaits a bit for each shard that it contends for
- * @param spareMillis how long the entry stays after the pod counts as lost. For that time it only keeps pods with
- *     another count away, because the pod's application may still work
- * @param offset see {@link Shards#spreadAfter}; {@link #NO_OFFSET} if the pod has only this lock, or an older version
- * @param isFailing see {@link Shards#reportFailing}; false for older versions
+ * @param since when the pod joined, in microseconds by its own wall clock
+ * @param sequence increases with each change, so that readers can discard the older entry of a Redis node that missed a
+ *     write
+ * @param count the lock's shard count, as this pod is configured
+ * @param owns a bit mask of the shards that the pod holds and is not handing over
+ * @param awaits a bit mask of the shards that the pod is contending for
+ * @param spareMillis the grace period for which the entry stays after the pod counts as lost. During it, the entry only
+ *     keeps out pods with a different shard count, because this pod's application may still be working
+ * @param offset the round-robin offset of {@link Shards#spreadAfter}; {@link #NO_OFFSET} if the pod has only this lock,
+ *     or runs an older version
+ * @param isFailing whether the pod's work is failing, see {@link Shards#reportFailing}; false for older versions
+ * @param machine a hash that identifies the pod's Kubernetes node
  */
 record RosterEntry(
         String pod,
@@ -39,18 +43,21 @@ record RosterEntry(
     private static final Comparator<RosterEntry> OLDEST_FIRST =
             Comparator.comparingLong(RosterEntry::since).thenComparingLong(RosterEntry::sequence);
 
+    /** A pod's membership state. The names of the constants are part of the stored format. */
     enum Stance {
-        /** It takes part. */
+        /** The pod is a member, and accepts more shards. */
         TAKES,
-        /** It keeps its shards, and wants no more. */
+        /** The pod is a member that keeps its shards, but accepts no more. */
         FULL,
-        /** It takes no part, and still holds shards. */
+        /** The pod is no longer a member, but may still hold shards. */
         LEAVES,
-        /** It takes no part, and holds nothing. */
+        /** The pod is not a member, and holds no shard. */
         GONE
     }
 
-    /** Empty for any text that {@link #text} does not begin. */
+    /**
+     * Parses the format of {@link #text}, and ignores unknown trailing fields. Returns empty if the text is malformed.
+     */
     static Optional<RosterEntry> parse(String text) {
         String[] words = text.split(" ", -1);
         if (words.length < 9 || words[0].isEmpty()) {
@@ -75,9 +82,10 @@ record RosterEntry(
     }
 
     /**
-     * The newest entry of each pod, in the order of their names. A pod that has not written in time {@link Stance#LEAVES}.
+     * Returns the newest entry of each pod, sorted by pod name. A member that has not refreshed its entry in time is
+     * returned in the state {@link Stance#LEAVES}.
      *
-     * @param read for each entry, how many more milliseconds it stays
+     * @param read the text of each entry, with its remaining TTL in milliseconds
      */
     static List<RosterEntry> newest(Map<String, Long> read) {
         Map<String, RosterEntry> pods = new TreeMap<>();
@@ -126,14 +134,15 @@ record RosterEntry(
         return stance == Stance.TAKES || stance == Stance.FULL;
     }
 
-    /** Whether the pod's application may work on a shard, now or soon. */
+    /** Whether the pod's application may be working on a shard, now or soon. */
     boolean mayWork() {
         return spareMillis > 0;
     }
 
     /**
-     * The longest lease that this entry outlasts, in milliseconds. It stays for one such lease in which the pod counts
-     * itself as listed, and for another in which the pod's last promises run out.
+     * The maximum lease duration that this entry's grace period covers, in milliseconds. The grace period lasts two
+     * such leases: one in which the pod still considers itself a member, and one in which its last granted validity
+     * expires.
      */
     long coveredLeaseMillis() {
         return spareMillis / 2;

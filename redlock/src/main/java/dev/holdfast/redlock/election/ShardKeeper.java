@@ -20,15 +20,19 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps this pod in the roster of a lock while its application asks, and moves shards by what the roster says. While no quorum stores its entry, the last
- * plan stays for one lease. Thread-safe, and never blocks.
+ * Maintains this pod's membership in the roster of a sharded lock while its application wants shards. It polls the
+ * roster, refreshes the pod's entry with each poll, and has {@link ShardMoves} act on the result. If no quorum stores
+ * the entry, the last plan stays in effect for one lease. Thread-safe, and never blocks.
  *
- * <p>A pod reads the roster before it writes, and again when it writes. It stays out if it finds another number of shards,
- * so of two such pods at most one gets in.
+ * <p>Pods with different shard counts must not work at the same time. So a pod reads the roster before it writes its
+ * entry, and again with the write, and stays out if it finds a different count. Of two such pods, at most one joins.
  */
 final class ShardKeeper {
 
-    /** Shards are balanced when the same pods have been there for this long. In a rollout, an old pod usually stops sooner. */
+    /**
+     * How long the membership must be unchanged before shards are rebalanced. In a rollout, the next old pod usually
+     * stops sooner, which avoids needless moves.
+     */
     private static final Duration SETTLING = Duration.ofSeconds(5);
 
     private static final Duration BETWEEN_LOOKS = Duration.ofMillis(100);
@@ -36,7 +40,7 @@ final class ShardKeeper {
     private static final Duration LONGEST_PERIOD = Duration.ofSeconds(2);
     private static final int LOOKS_PER_LEASE = 8;
 
-    /** A pod that misses so many looks is no member any more. */
+    /** The number of poll intervals after which a pod that has not refreshed its entry no longer counts as a member. */
     private static final int LOOKS_TO_STAY = 3;
 
     private final Environment environment;
@@ -50,7 +54,10 @@ final class ShardKeeper {
     /** One election per shard, for the current shard count. */
     private volatile List<Election> elections;
 
-    /** The elections for the new shard count, which this pod changes to as soon as it has left the roster. */
+    /**
+     * The elections for a new shard count, to which this pod switches once it has left the roster; null if no resize is
+     * pending.
+     */
     private @Nullable List<Election> resized;
 
     private volatile boolean isSuspended;
@@ -63,23 +70,35 @@ final class ShardKeeper {
     private List<RosterEntry> others = List.of();
     private Tick othersSince;
 
-    /** Whether the last look showed no other number of shards, so that this pod may write its entry. */
+    /**
+     * Whether this pod may write its entry as a member, because the last poll showed no pod with a different shard
+     * count.
+     */
     private boolean mayEnlist;
 
-    /** Whether nodes may have an entry of this pod that it has not taken back. */
+    /** Whether Redis nodes may hold an entry of this pod that it has not withdrawn yet. */
     private boolean isListed;
 
-    /** When the roster last showed an earlier process of this pod, whose promises may still run. */
+    /**
+     * When the roster last showed the entry of an earlier process of this pod, whose granted validity may not have
+     * expired.
+     */
     private @Nullable Tick predecessorSeenAt;
 
     private long predecessorLeaseMillis;
 
-    /** The longest lease that this pod's entry outlasts, whether or not the nodes have got its latest write. */
+    /**
+     * The maximum lease duration that this pod's roster entry covers, whether or not the Redis nodes have received its
+     * latest write.
+     */
     private long coveredLeaseMillis;
 
+    /** When this pod sent the last member entry that a quorum has stored; null if it has not joined, or has left. */
     private @Nullable Tick enlistedAt;
 
-    /** When this pod last wrote an entry that keeps other numbers of shards out, as a member or while it leaves. */
+    /**
+     * When this pod last wrote an entry that keeps out pods with a different shard count, as a member or while leaving.
+     */
     private @Nullable Tick writtenAt;
 
     private @Nullable Tick lookedAt;
@@ -88,8 +107,11 @@ final class ShardKeeper {
     private Environment.Timer nextLook = () -> {};
 
     /**
-     * @param self the pod, its machine and its number of shards
+     * Creates a keeper, which does nothing until {@link #start} is called.
+     *
+     * @param self this pod's name, Kubernetes node and shard count
      * @param onParticipation runs after each change of {@link #participation} or {@link #elections}
+     * @param lease supplies the lock's current lease duration
      */
     ShardKeeper(
             Environment environment,
@@ -110,7 +132,10 @@ final class ShardKeeper {
 
     record Self(String pod, String machine, int count) {}
 
-    /** Call it before the locks campaign. A shard that is held already counts as a question of the application. */
+    /**
+     * Starts polling the roster. Call it before the shards' elections start. A shard that is already held, because its
+     * term was resumed, counts as a poll by the application.
+     */
     void start() {
         synchronized (this) {
             startedAt = environment.now();
@@ -118,7 +143,8 @@ final class ShardKeeper {
             if (moves.owns() != 0) {
                 presence.asked(environment.now(), presence.takes(), lease.get());
             } else if (hasWorker()) {
-                // Its shards are leaving. Only a pod in the roster can keep them while that worker stops.
+                // The resumed shards are being handed over. The pod can keep them while their worker stops only if it
+                // is in the roster.
                 presence.asked(environment.now(), false, lease.get());
             }
             hasNews = true;
@@ -164,7 +190,7 @@ final class ShardKeeper {
                 .anyMatch(other -> other.stance() == Stance.TAKES && !other.isFailing() && other.since() <= joinedBy);
     }
 
-    /** The next write of the roster has the change. */
+    /** Sets whether this pod's work is failing. Other pods see the change after the next write to the roster. */
     synchronized void reportFailing(boolean failing) {
         isFailing = failing;
     }
@@ -188,12 +214,15 @@ final class ShardKeeper {
         lookSoon();
     }
 
-    /** See {@link Shards#spreadAfter}. */
+    /** Sets the round-robin offset for this pod's roster entry. See {@link Shards#spreadAfter}. */
     synchronized void spreadAfter(int shards) {
         offset = shards;
     }
 
-    /** The old entry must be gone from a quorum first, because the new one would replace it while it still guards work. */
+    /**
+     * Switches to the pending shard count, once this pod holds no shard and has withdrawn its old entry from a quorum.
+     * An earlier switch would overwrite the old entry while it still protects running work.
+     */
     private void finishResize() {
         if (resized != null && moves != null && !moves.holdsAny() && !isListed) {
             elections = resized;
@@ -208,12 +237,18 @@ final class ShardKeeper {
         }
     }
 
-    /** Completes after {@link Presence#stop}, when this pod holds nothing and has tried to say so in the roster. */
+    /**
+     * Returns a future that completes after {@link Presence#stop}, when this pod holds no shard and has tried to
+     * withdraw its roster entry.
+     */
     CompletableFuture<Void> gone() {
         return gone;
     }
 
-    /** Changes what the application wants, and acts on it without waiting for the nodes. Returns whether it joins by that. */
+    /**
+     * Applies a change to the application's {@link Presence}, and acts on it without waiting for the Redis nodes.
+     * Returns whether the change makes this pod start taking part.
+     */
     synchronized boolean change(BiConsumer<Presence, Tick> change) {
         Tick now = environment.now();
         ShardMoves started = moves;
@@ -227,14 +262,18 @@ final class ShardKeeper {
             onHoldings();
         }
         if (wasPresent && !isPresent(now)) {
-            // Standbys must see this before the shards arrive, or they would pass on what looks like a surplus.
+            // Write to the roster now. Standbys must see that this pod is leaving before its shards arrive, or they
+            // would take them for a surplus and pass them on.
             lookedAt = null;
             schedule();
         }
         return !wasPresent && isPresent(now);
     }
 
-    /** This pod has acquired a shard, or holds one no more. */
+    /**
+     * Called when the held or wanted shards may have changed. Gives up shards that this pod must not keep, and
+     * schedules an early poll of the roster.
+     */
     synchronized void onHoldings() {
         if (moves != null) {
             holdBack(moves, environment.now());
@@ -243,8 +282,9 @@ final class ShardKeeper {
     }
 
     /**
-     * Whether a shard that was just acquired may go to the application. A pod that was frozen or cut off still contends by
-     * its old plan, and pods with another number of shards may have begun meanwhile.
+     * Decides whether a newly acquired shard may be given to the application, and records its lease if so. The check is
+     * needed because a pod that was frozen or partitioned still contends according to its old plan, while pods with a
+     * different shard count may have started in the meantime.
      */
     synchronized boolean mayBegin(Lease acquired) {
         Tick now = environment.now();
@@ -259,7 +299,10 @@ final class ShardKeeper {
         return mayBegin;
     }
 
-    /** Whether a leaving shard may get more validity. This pod's entry in the roster must outlast that. */
+    /**
+     * Whether the validity of a shard that is being handed over may be extended. This pod's roster entry must outlast
+     * the extended validity.
+     */
     synchronized boolean mayProlong(Lease leaving) {
         return (!isSuspended || expectsResize)
                 && resized == null
@@ -276,7 +319,10 @@ final class ShardKeeper {
         return presence.left(now, lease.get()) > 0;
     }
 
-    /** Gives up what the application does not want. That needs no fresh roster. */
+    /**
+     * Makes the moves that need no fresh roster. Hands over all shards if the application has left or this pod's entry
+     * is expiring, and stops contending if the application accepts no more shards.
+     */
     private void holdBack(ShardMoves started, Tick now) {
         if (!isPresent(now)) {
             started.leave(others, presence.whyAbsent());
@@ -287,7 +333,10 @@ final class ShardKeeper {
         }
     }
 
-    /** Full nodes may renew leases and refuse the entry. Without it, a pod with another number of shards could begin. */
+    /**
+     * Whether no quorum has stored this pod's entry for a whole lease. Redis nodes that are out of memory may refuse
+     * the entry but still renew leases. Without the entry, a pod with a different shard count could start working.
+     */
     private boolean isEntryLapsing(Tick now) {
         return enlistedAt == null ? now.mostSince(startedAt) >= lease.get().toNanos() : !isEnlisted(now);
     }
@@ -304,7 +353,7 @@ final class ShardKeeper {
             return;
         }
         Tick now = environment.now();
-        // The jitter parts two pods with different numbers of shards that have refused each other.
+        // The jitter breaks the tie between two pods with different shard counts that have both backed off.
         double apart = (hasNews ? BETWEEN_LOOKS : period()).toNanos()
                 * (1 + environment.random().nextDouble() / 8);
         long due = lookedAt == null ? 0 : Math.max(0, (long) apart - now.leastSince(lookedAt));
@@ -318,7 +367,10 @@ final class ShardKeeper {
                 lease.get().toNanos() / LOOKS_PER_LEASE, SHORTEST_PERIOD.toNanos(), LONGEST_PERIOD.toNanos()));
     }
 
-    /** Calls the engine and the observer outside the monitor, because they may run the code of other locks. */
+    /**
+     * Polls the roster once. It calls the engine and the observer outside the monitor, because they may run code of
+     * other locks.
+     */
     private void look() {
         Participation before = participation;
         int count = elections.size();
@@ -328,6 +380,9 @@ final class ShardKeeper {
         }
     }
 
+    /**
+     * Updates this pod's entry for the next poll, and returns the action that the caller must run outside the monitor.
+     */
     private synchronized Runnable prepareLook() {
         if (!isLooking) {
             finishResize();
@@ -375,8 +430,9 @@ final class ShardKeeper {
     }
 
     /**
-     * Nodes in quarantine keep a member in the roster. They let no pod in, because they may have forgotten one with another
-     * number of shards. Such a pod cannot have got in while this one was a member.
+     * Handles a write that a quorum has stored only with the help of quarantined Redis nodes. Such a write extends an
+     * existing membership, because no pod with a different shard count can have joined while this one was a member. It
+     * admits no new member, because those nodes may have forgotten such a pod.
      */
     private synchronized void onStored(Stance written, Tick sent) {
         if ((written == Stance.TAKES || written == Stance.FULL) && isEnlisted(environment.now())) {
@@ -390,7 +446,7 @@ final class ShardKeeper {
                 ? (presence.takes() ? Stance.TAKES : Stance.FULL)
                 : (started.holdsAny() ? Stance.LEAVES : Stance.GONE);
         boolean joins = mayEnlist && !own.isMember();
-        // A held lease keeps its length when the setting becomes shorter.
+        // Cover the held leases too, because they keep their duration when the lock's setting is shortened.
         long longest = stance == Stance.GONE ? 0 : Math.max(lease.get().toMillis(), started.longestLeaseMillis());
         long spare = 2 * Math.max(longest, mayPredecessorHavePromised() ? predecessorLeaseMillis : 0);
         RosterEntry now = new RosterEntry(

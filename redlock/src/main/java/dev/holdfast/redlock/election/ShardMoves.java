@@ -13,24 +13,30 @@ import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Carries out this pod's part of the {@link Plan}: which shards it contends for, and which it hands to whom. Not
- * thread-safe.
+ * Carries out this pod's part of the {@link Plan}: decides which shards the pod contends for, and which shards it hands
+ * over to which pod. Not thread-safe.
  */
 final class ShardMoves {
 
     private final List<Election> locks;
     private final boolean[] wanted;
 
-    /** An election shows a lease only a moment after the keeper has admitted it. */
+    /**
+     * The leases that {@link ShardKeeper#mayBegin} has accepted. They are tracked here because an election exposes its
+     * lease only a moment later.
+     */
     private final List<Lease> admitted = new ArrayList<>();
 
-    /** To whom this pod hands each shard, until the roster shows an owner. */
+    /**
+     * For each shard, the pod to which this pod is handing it over. An element is cleared when the roster shows an
+     * owner.
+     */
     private final String[] successors;
 
-    /** When the plan last gave each shard to this pod, or made it a standby. */
+    /** For each shard, when the plan last made this pod its owner or a standby. */
     private final @Nullable Tick[] calledAt;
 
-    /** Takes over the shards that are held already, and leaves all others alone. */
+    /** Adopts the shards that this pod already holds, and keeps the elections of all other shards idle. */
     ShardMoves(List<Election> locks) {
         this.locks = locks;
         this.wanted = new boolean[locks.size()];
@@ -45,17 +51,20 @@ final class ShardMoves {
         }
     }
 
-    /** See {@link RosterEntry#owns}. */
+    /** A bit mask of the shards that this pod holds and is not handing over. */
     long owns() {
         return bits(shard -> wanted[shard] && keeps(shard));
     }
 
-    /** See {@link RosterEntry#awaits}. */
+    /** A bit mask of the shards that this pod is contending for and does not hold yet. */
     long awaits() {
         return bits(shard -> wanted[shard] && !holds(shard));
     }
 
-    /** Includes a shard that is being released, because its application may not have learned of the end yet. */
+    /**
+     * Whether this pod holds any shard. A shard that is being released counts, because the application may not have
+     * been notified yet.
+     */
     boolean holdsAny() {
         return admitted.stream().anyMatch(Lease::isHeld) || locks.stream().anyMatch(Election::isLeadingOrReleasing);
     }
@@ -92,11 +101,12 @@ final class ShardMoves {
     }
 
     /**
-     * Follows the plan, as a member.
+     * Computes the plan for the given roster, and starts or stops contending for each shard accordingly. Call it only
+     * while this pod is a member.
      *
-     * @param levels whether shards move from fuller pods to emptier ones
-     * @param lingers in nanoseconds, how long it takes until a dead owner shows in the roster. A former standby waits on for
-     *     that long, because a new standby would have to watch the owner for a whole lease again
+     * @param levels whether to rebalance, by moving shards from more loaded pods to less loaded ones
+     * @param lingers how long a former standby keeps contending, in nanoseconds. It is the time that a dead owner takes
+     *     to show in the roster. A new standby would have to watch that owner for a whole lease again
      */
     void follow(RosterEntry own, List<RosterEntry> others, boolean levels, Tick now, long lingers) {
         List<RosterEntry> members = new ArrayList<>(others);
@@ -105,7 +115,8 @@ final class ShardMoves {
         Plan plan = new Plan(sharers(members), owners);
         List<String> levelled = levelled(plan, members);
         List<String> planned = levels ? levelled : plan.filled();
-        // The standbys of the levelled state wait in time for a pod that stops right after the last move.
+        // Choose standbys for the rebalanced state, so that they are already waiting if a pod stops right after the
+        // last move.
         Plan next = levels ? new Plan(sharers(members), planned) : plan;
         List<String> standbys = next.standbys();
         List<String> secondStandbys = next.secondStandbys();
@@ -122,8 +133,8 @@ final class ShardMoves {
             }
             Tick called = calledAt[shard];
             boolean isCalled = called != null && now.leastSince(called) < lingers;
-            // The owner may begin to level before this pod does, and hand the shard over before the roster would show
-            // that this pod has stopped waiting.
+            // Keep contending for a shard that may be on its way here. Its owner may start rebalancing before this pod
+            // does, and hand the shard over before the roster shows that this pod has stopped waiting.
             boolean mayArrive = !plan.isOwned(shard) || levelled.get(shard).equals(own.pod());
             if (holds(shard)) {
                 handToWaiting(shard, planned.get(shard), others);
@@ -135,20 +146,26 @@ final class ShardMoves {
         }
     }
 
-    /** All pods must compute the same plan, so the offset counts only if each has one. Older versions have none. */
+    /**
+     * Returns the rebalanced owners. All pods must compute the same plan, so the round-robin offset is used only if
+     * every member has one. Older versions have none.
+     */
     private static List<String> levelled(Plan plan, List<RosterEntry> members) {
         int offset = members.stream().mapToInt(RosterEntry::offset).min().orElseThrow();
         return offset < 0 ? plan.levelled() : plan.roundRobin(offset);
     }
 
-    /** A shard leaves only for a pod that waits for it already. Otherwise a standby would take it, and pass it on. */
+    /**
+     * Hands a shard over to its planned owner, but only if that pod is already waiting for it. Otherwise a standby
+     * would take the shard, and would have to pass it on.
+     */
     private void handToWaiting(int shard, String planned, List<RosterEntry> others) {
         if (others.stream().anyMatch(other -> other.pod().equals(planned) && other.awaits(shard))) {
             giveUp(shard, Reason.HANDED_OVER, planned);
         }
     }
 
-    /** Contends for nothing, and keeps what it holds. */
+    /** Stops contending for all shards that this pod does not hold, and keeps the others. */
     void takeNoMore() {
         for (int shard = 0; shard < wanted.length; shard++) {
             if (!holds(shard)) {
@@ -157,11 +174,15 @@ final class ShardMoves {
         }
     }
 
-    /** Hands all shards to their standbys. Without a name, the pod that has waited longest would get most of them. */
+    /**
+     * Hands all shards over, each to the successor that the plan names without this pod. Without named successors, the
+     * pod that has waited longest would get most of them.
+     */
     void leave(List<RosterEntry> others, Reason reason) {
         List<String> owners = owners(others);
         for (int shard = 0; shard < wanted.length; shard++) {
-            // The roster does not show yet where a shard is that this pod has just released.
+            // Count a shard that this pod has just released for its successor, because the roster does not show the new
+            // owner yet.
             if (owners.get(shard).equals(NOBODY) && !holds(shard)) {
                 owners.set(shard, successors[shard]);
             }
@@ -176,7 +197,10 @@ final class ShardMoves {
         return members.stream().map(RosterEntry::sharer).toList();
     }
 
-    /** A shard that is leaving has no owner, so that it counts for its next one. Of two claims, the later one counts. */
+    /**
+     * Returns the owner of each shard according to the roster. A shard that is being handed over has none, so that the
+     * plan counts it for its next owner. If two members claim a shard, the later one in the list wins.
+     */
     private List<String> owners(List<RosterEntry> members) {
         List<String> owners = new ArrayList<>(Collections.nCopies(wanted.length, NOBODY));
         for (RosterEntry member : members) {

@@ -19,14 +19,16 @@ import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
 /**
- * Divides the shards of a lock with the other processes whose applications ask for them. Each shard is a lock with an
- * {@link Election} and fencing tokens of its own, so it never has two owners. Thread-safe; only {@link #close} blocks.
+ * Shares the shards of a lock among all processes whose applications request them. Each shard is a lock with its own
+ * {@link Election} and fencing tokens, so it never has two owners. Thread-safe; only {@link #close} blocks.
  *
  * <ol>
- *   <li>Each process writes into a roster on the nodes what it owns, and computes the same plan from it.
- *   <li>Owners keep their shards, and a shard without one goes to the process with the fewest.
- *   <li>When the same processes have been there for five seconds, the fullest ones hand some over.
- *   <li>Each shard has a standby that waits for it, so a crash costs one lease at most, and a stop a few round trips.
+ *   <li>Each process writes the shards that it owns into a roster on the Redis nodes, and computes the same plan from
+ *       that roster.
+ *   <li>Owners keep their shards, and an unowned shard goes to the process with the fewest.
+ *   <li>When the membership has been unchanged for five seconds, the most loaded processes hand some shards over.
+ *   <li>Each shard has a standby that waits for it, so a crash costs at most one lease, and a graceful stop a few round
+ *       trips.
  * </ol>
  *
  * @hidden
@@ -34,7 +36,7 @@ import java.util.stream.IntStream;
 public final class Shards implements AutoCloseable {
 
     /**
-     * An entry of the roster has one bit for each shard.
+     * The maximum number of shards of a lock. A roster entry has one bit of a {@code long} for each shard.
      *
      * @hidden
      */
@@ -44,7 +46,7 @@ public final class Shards implements AutoCloseable {
     private final Redlock redlock;
     private final Function<Lock, Election> electionOf;
 
-    /** As many as the lock has ever had shards. Those beyond the present number stay idle. */
+    /** One election per shard, for the largest shard count so far. Those beyond the current count stay idle. */
     private final List<Election> elections = new CopyOnWriteArrayList<>();
 
     private final List<ObjIntConsumer<Election>> onElection = new ArrayList<>();
@@ -61,30 +63,31 @@ public final class Shards implements AutoCloseable {
      * @hidden
      */
     public enum Obstacle {
-        /** See {@link #suspend}. */
+        /** The lock is suspended. See {@link #suspend}. */
         SUSPENDED,
-        /** See {@link #resize}. */
+        /** The shard count is changing. See {@link #resize}. */
         RESIZING,
-        /** The process ends. */
+        /** The process is shutting down. */
         ENDING,
-        /** The application has handed all shards over, and still stands down. */
+        /** The application has resigned all shards, and its backoff is not over yet. */
         RESIGNED,
-        /** The application has asked for no more. */
+        /** The application has reported that it wants no more shards. */
         WANTS_NO_MORE,
-        /** The application's last request came after the {@link #pollTimeout}. */
+        /** The application's last poll arrived after the {@link #pollTimeout}. */
         POLLS_TOO_SELDOM,
-        /** There are enough other processes for all shards. */
+        /** There are at least as many other members as shards. */
         MORE_PODS_THAN_SHARDS
     }
 
     /**
-     * Shards that take no part yet.
+     * Creates the shards of a lock. This process takes part only after {@link #start} and a poll by its application.
      *
-     * @param count from 2 to {@link #MOST}
-     * @param machine on which this process runs; empty if unknown. A shard whose standby is on its owner's machine gets a
-     *     second standby
-     * @param environment that of {@code redlock}
-     * @throws IllegalArgumentException for another count, or if the lock's lease duration does not fit the node set
+     * @param count the number of shards, from 2 to {@link #MOST}
+     * @param machine the Kubernetes node on which this process runs; empty if unknown. A shard whose standby is on the
+     *     same node as its owner gets a second standby
+     * @param environment the environment that {@code redlock} uses
+     * @throws IllegalArgumentException if the count is out of range, or the lock's lease duration does not fit the node
+     *     set
      */
     public Shards(Redlock redlock, Lock lock, int count, String machine, Environment environment) {
         this(redlock, lock, count, machine, environment, shard -> new Election(redlock, shard));
@@ -102,7 +105,8 @@ public final class Shards implements AutoCloseable {
         this.settings = lock;
         this.electionOf = electionOf;
         this.roster = redlock.roster(lock);
-        // A hash keeps the entry short. Two machines with the same one only cause a needless second standby.
+        // Hash the Kubernetes node's name to keep the roster entry short. A collision only causes a needless second
+        // standby.
         String place = Integer.toHexString((machine.isEmpty() ? redlock.holder() : machine).hashCode());
         this.keeper = new ShardKeeper(
                 environment,
@@ -119,7 +123,7 @@ public final class Shards implements AutoCloseable {
         observers.forEach(Runnable::run);
     }
 
-    /** Creates those that are missing. */
+    /** Returns the elections of the first {@code count} shards, and creates any that do not exist yet. */
     private synchronized List<Election> electionsFor(int count) {
         if (count < 2 || count > MOST) {
             throw new IllegalArgumentException("shards is " + count + "; set 2 to " + MOST);
@@ -146,61 +150,68 @@ public final class Shards implements AutoCloseable {
     }
 
     /**
-     * The election of each shard, by its number. Use them to observe, to promise, to resign and to resume. This class starts
-     * them, and decides which of them campaign. After {@link #resize}, a later call returns another list.
+     * The election of each shard, indexed by shard. Use them to observe events, grant validity, resign and resume. This
+     * class starts them, and decides which of them campaign. After {@link #resize}, a later call returns a different
+     * list.
      */
     public List<Election> elections() {
         return keeper.elections();
     }
 
-    /** Runs an action for each election and its shard, now and before {@link #resize} starts a further one. It must not block. */
+    /**
+     * Runs an action for each existing election with its shard index, and later for each election that {@link #resize}
+     * adds, before that one starts. The action must not block.
+     */
     public synchronized void forEachElection(ObjIntConsumer<Election> action) {
         onElection.add(action);
         IntStream.range(0, elections.size()).forEach(shard -> action.accept(elections.get(shard), shard));
     }
 
-    /** Empty if nothing is known that keeps shards from this process.  */
+    /** Why this process gets no more shards; empty if no cause is known. */
     public Optional<Obstacle> obstacle() {
         return keeper.obstacle();
     }
 
     /**
-     * Whether the roster has shown another process at the last poll. This process polls it while it takes part or stands down.
+     * Whether the last poll of the roster showed another member. This process polls the roster while it takes part, and
+     * during the backoff after a resignation.
      *
-     * @param thatTakes whether that process must also want more shards
+     * @param thatTakes whether only members that accept more shards count
      */
     public boolean hasOtherMember(boolean thatTakes) {
         return keeper.hasOtherMember(thatTakes);
     }
 
     /**
-     * Whether the roster has shown another process that wants more shards and is not {@linkplain #reportFailing failing}.
+     * Whether the roster showed another member that accepts more shards and is not {@linkplain #reportFailing failing}.
      *
-     * @param minAge only a process that has joined at least this long ago counts, by the wall clocks of both
+     * @param minAge how long ago the member must have joined, comparing its wall clock with that of this process
      */
     public boolean hasHealthyMember(Duration minAge) {
         return keeper.hasHealthyMember(minAge);
     }
 
-    /** Tells the other processes whether the work of this one fails. It does not change who gets which shard. */
+    /**
+     * Reports to the other members whether this process's work is failing. It does not affect the assignment of shards.
+     */
     public void reportFailing(boolean isFailing) {
         keeper.reportFailing(isFailing);
     }
 
-    /** How long after its application's last request this process takes part. */
+    /** How long this process keeps taking part after its application's last poll. */
     public Duration pollTimeout() {
         return Presence.timeout(settings.leaseDuration());
     }
 
-    /** While it is suspended, this process hands all shards over and takes none. */
+    /** Suspends or resumes this process's participation. While suspended, it hands all shards over and takes none. */
     public void suspend(boolean isSuspended) {
         keeper.suspend(isSuspended);
         notifyObservers();
     }
 
     /**
-     * Says whether a {@link #resize} is about to follow. A suspension then waits for running work, as other hand-overs do,
-     * because the lock resumes as soon as all shards are released.
+     * Sets whether a {@link #resize} is about to follow. If so, a suspension waits for running work, as other
+     * hand-overs do, because the lock resumes as soon as all shards are released.
      */
     public void expectResize(boolean isExpected) {
         keeper.expectResize(isExpected);
@@ -212,8 +223,8 @@ public final class Shards implements AutoCloseable {
     }
 
     /**
-     * Changes the number of shards. This process first hands all shards over. It takes new ones when no process with another number
-     * is in the roster any more.
+     * Changes the number of shards. This process first hands all its shards over. It takes new ones when the roster no
+     * longer has a process with a different shard count.
      *
      * @throws IllegalArgumentException unless the count is from 2 to {@link #MOST}
      */
@@ -221,28 +232,32 @@ public final class Shards implements AutoCloseable {
         keeper.resize(electionsFor(count));
     }
 
-    /** Sets how long a shard that must move waits for its worker, as {@link Election#limitHandOvers} does. */
+    /**
+     * Sets the hand-over timeout of all shards: how long a shard that must move waits for its worker. See
+     * {@link Election#limitHandOvers}.
+     */
     public void limitHandOvers(Optional<Duration> timeout) {
         handOverTimeout = timeout;
         elections.forEach(election -> election.limitHandOvers(timeout));
         notifyObservers();
     }
 
-    /** Whether {@link #limitHandOvers} has replaced the default. */
+    /** Whether {@link #limitHandOvers} has overridden the default hand-over timeout. */
     public boolean hasHandOverTimeout() {
         return handOverTimeout.isPresent();
     }
 
     /**
-     * Evens out the total of several locks that the same processes share.
+     * Sets this lock's round-robin offset, which balances the total load when the same processes share several locks.
      *
-     * @param shards how many shards the locks have that come before this one, in an order that is the same in each process
+     * @param shards the total shard count of the locks that precede this one, in an order that is the same in every
+     *     process
      */
     public void spreadAfter(int shards) {
         keeper.spreadAfter(shards);
     }
 
-    /** Whether this process takes part. */
+    /** Whether and how this process currently takes part in sharing the shards. */
     public Participation participation() {
         return keeper.participation();
     }
@@ -252,7 +267,10 @@ public final class Shards implements AutoCloseable {
         observers.add(observer);
     }
 
-    /** Goes on with resumed shards, and waits for the application to ask. Call once, after {@link Election#resume}. */
+    /**
+     * Starts the elections, continues resumed terms, and waits for the application to poll. Call it once, after
+     * {@link Election#resume}.
+     */
     public synchronized void start() {
         forEachElection((election, _) -> {
             election.beginOnlyIf(keeper::mayBegin);
@@ -269,17 +287,23 @@ public final class Shards implements AutoCloseable {
     }
 
     /**
-     * The application has asked for its shards. This process takes part for ten seconds from now, or for one lease if that
-     * is longer.
+     * Records a poll by the application. This process then takes part for ten seconds, or for one lease if that is
+     * longer.
      *
-     * @param more false if it keeps its shards and wants no more, until it asks again
-     * @return whether this question begins its {@link #participation}
+     * @param more whether the application accepts more shards. If false, it keeps its shards but gets no more until a
+     *     later poll says otherwise
+     * @return whether this poll starts the process's {@link #participation}
      */
     public boolean asked(boolean more) {
         return keeper.change((presence, now) -> presence.asked(now, more, settings.leaseDuration()));
     }
 
-    /** The application follows its shards. This process takes part until the result is run, which counts as a question. */
+    /**
+     * Records that the application has opened an event stream for its shards. This process takes part for as long as
+     * the stream is open.
+     *
+     * @return the action to run when the stream closes. That counts as a last poll
+     */
     public Runnable follow() {
         keeper.change((presence, _) -> presence.follow());
         AtomicBoolean follows = new AtomicBoolean(true);
@@ -291,24 +315,27 @@ public final class Shards implements AutoCloseable {
     }
 
     /**
-     * Leaves the roster, and hands all shards over. Each stays until its last promise has run out, or until the application
-     * {@linkplain Election#resign resigns} it.
+     * Leaves the roster, and hands all shards over. Each shard stays held until its granted validity has expired, or
+     * until the application {@linkplain Election#resign resigns} it.
      *
-     * @param standDown how long at least questions do not join again; one second if absent
+     * @param standDown the minimum backoff, during which polls do not rejoin the roster; one second if empty
      */
     public void handOver(Optional<Duration> standDown) {
         keeper.change((presence, now) -> presence.resign(now, standDown.orElse(QueuePlace.STAND_DOWN)));
     }
 
-    /** This process ends soon, so it takes no more shards. */
+    /**
+     * Stops accepting more shards for good, because this process is about to shut down. It keeps the shards that it
+     * holds.
+     */
     public void takeNoMore() {
         keeper.change((presence, _) -> presence.end());
     }
 
     /**
-     * Changes the lease duration and the lock delay of later acquisitions.
+     * Changes the lease duration and the lock delay for later acquisitions.
      *
-     * @throws IllegalArgumentException as {@link Election#change}
+     * @throws IllegalArgumentException in the same cases as {@link Election#change}
      */
     public synchronized void change(Lock terms) {
         redlock.check(terms);
@@ -318,16 +345,21 @@ public final class Shards implements AutoCloseable {
     }
 
     /**
-     * Leaves the roster for good, and names the standby of each shard. Call it before you stop or close an election.
+     * Leaves the roster for good, and names each shard's standby as its successor. Call it before you stop or close any
+     * of the elections.
      *
-     * @return completes when no shard is held, and the roster says so or does not answer. Never before {@link #start}
+     * @return completes when no shard is held, and the roster entry is withdrawn or the Redis nodes have failed to
+     *     respond. It never completes before {@link #start}
      */
     public CompletableFuture<Void> stop() {
         keeper.change((presence, _) -> presence.stop());
         return keeper.gone().copy();
     }
 
-    /** Stops, and releases all shards at once, because the application has stopped. Blocks for two seconds at most. */
+    /**
+     * Stops, and releases all shards immediately. Call it only when the application has stopped its work. Blocks for at
+     * most two seconds.
+     */
     @Override
     public void close() {
         CompletableFuture<Void> gone = stop();

@@ -12,18 +12,25 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One term of leadership, and why it ends. While promises run out, more reasons may follow the first. The lease is saved
- * with all of this, so that the next process can go on with the term. Thread-safe.
+ * The state of one term of leadership: its lease, its worker, and why and how it ends. A hand-over can be requested
+ * several times while the granted validity expires, and those requests are merged. The state is saved with the lease,
+ * so that the next process can resume the term after a restart. Thread-safe.
  */
 final class Term {
 
-    /** No response promises more than this, so a hand-over that waits for no worker takes no longer, even with long leases. */
+    /**
+     * The maximum validity that one response grants by default. It limits the duration of a hand-over that waits for no
+     * worker, even with long leases.
+     */
     static final Duration LONGEST_PROMISE = Duration.ofSeconds(10);
 
-    /** How long a hand-over waits for a worker by default. Kubernetes gives a pod the same time to stop. */
+    /**
+     * The default time for which a hand-over waits for a worker. It equals Kubernetes' default termination grace
+     * period.
+     */
     static final Duration HAND_OVER_TIMEOUT = Duration.ofSeconds(30);
 
-    /** Begins each note. Another form of the note needs another word. */
+    /** The first field of a serialized {@link Note}. An incompatible format needs a different value. */
     private static final String FORM = "term1";
 
     private static final String OF = " shards=";
@@ -31,10 +38,13 @@ final class Term {
     private static final String LEAVING = " leaving=";
     private static final String KEPT = " kept=";
 
-    /** Without spaces, so that it cannot pass for another field of the note. */
+    /**
+     * The valid worker ids. They contain no spaces, so that they cannot be mistaken for another field of the saved
+     * state.
+     */
     private static final Pattern WORKER_NAME = Pattern.compile("[\\w-]{1,64}");
 
-    /** Holders have no longer names. */
+    /** The maximum length of a successor's name that is saved. No holder has a longer name. */
     private static final int LONGEST_SUCCESSOR = 317;
 
     final Lease lease;
@@ -62,7 +72,7 @@ final class Term {
         return term;
     }
 
-    /** The term that an earlier process saved with this note. */
+    /** Restores a term from the state that an earlier process saved with the lease. */
     static Term resume(Lease lease, Note note) {
         Term term = new Term(lease, note.since, note.shards);
         term.reason = note.reason.orElse(null);
@@ -75,7 +85,10 @@ final class Term {
         return term;
     }
 
-    /** Adds a reason to end. Returns whether it is the first. */
+    /**
+     * Records a request to end the term, and returns whether it is the first. The term keeps the first reason, the last
+     * named successor and the longest backoff.
+     */
     synchronized boolean leave(Reason why, String to, Duration standDownFor, Tick now) {
         boolean isFirst = reason == null;
         if (isFirst) {
@@ -111,7 +124,11 @@ final class Term {
         return worker;
     }
 
-    /** @param since the worker's last poll; empty if it has stopped */
+    /**
+     * Reserves the term for its worker for one lease duration, or cancels the reservation.
+     *
+     * @param since the time of the worker's last poll; empty if the worker has stopped
+     */
     synchronized void keep(Optional<Tick> since) {
         keptSince = since;
         save();
@@ -124,7 +141,10 @@ final class Term {
                 .orElse(Duration.ZERO);
     }
 
-    /** How long the hand-over may still wait for the worker. Older sidecars saved no start time, so the first call sets it. */
+    /**
+     * The time left until the hand-over times out; negative if it has. Older sidecars did not save the start of a
+     * hand-over, so the first call sets it if it is missing.
+     */
     synchronized Duration handOverLeft(Duration timeout, Tick now) {
         if (leavingSince == null) {
             leavingSince = now;
@@ -149,7 +169,7 @@ final class Term {
         lease.save(new Note(since, reason(), departure, standDown, to, worker, leaving, keptSince, shards).toText());
     }
 
-    /** The first reason to end; empty if there is none yet. */
+    /** The first reason for which the term was requested to end; empty if there has been no such request. */
     synchronized Optional<Reason> reason() {
         return Optional.ofNullable(reason);
     }
@@ -158,7 +178,7 @@ final class Term {
         return departure;
     }
 
-    /** Empty for none. */
+    /** The holder that gets the first chance at the lock after this term; empty if none was named. */
     synchronized String successor() {
         return successor;
     }
@@ -168,11 +188,13 @@ final class Term {
     }
 
     /**
-     * A term without its lease. Older versions read the fields after the successor as part of it, which then matches no waiter.
-     * Version 0.0.5 reads {@code keptSince} as a part of {@code leavingSince}, which it then takes for unknown.
+     * The state of a term that is saved with its lease, and its text format.
      *
-     * @param worker empty for none or unknown
-     * @param shards how many the lock had; 0 for none or unknown
+     * <p>Older versions parse the fields after the successor as part of the successor's name, which then matches no
+     * waiter. Version 0.0.5 parses {@code keptSince} as part of {@code leavingSince}, which it then treats as unknown.
+     *
+     * @param worker the id of the assigned worker; empty if there is none or it is unknown
+     * @param shards the lock's shard count; 0 if the lock has no shards or the count is unknown
      */
     record Note(
             Instant since,
@@ -200,7 +222,10 @@ final class Term {
                             + (shards == 0 ? "" : OF + shards));
         }
 
-        /** Empty if the text has another form, or a reason that this version does not know. */
+        /**
+         * Parses the format of {@link #toText}. Returns empty for any other format, or for a reason that this version
+         * does not know.
+         */
         static Optional<Note> parse(String text) {
             String[] parts = text.split(" ", 6);
             if (parts.length < 6 || !parts[0].equals(FORM)) {

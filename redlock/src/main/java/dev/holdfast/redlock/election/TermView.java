@@ -4,7 +4,7 @@ import dev.holdfast.redlock.election.ElectionEvent.Reason;
 import java.time.Duration;
 import java.util.Optional;
 
-/** Gives other threads access to a term. */
+/** Implements {@link ActiveTerm}: a thread-safe handle to one term, for callers outside the election's event loop. */
 record TermView(ElectionState state, Term term) implements ActiveTerm {
 
     @Override

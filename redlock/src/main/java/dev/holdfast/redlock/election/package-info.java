@@ -1,13 +1,13 @@
 /*
- * Where to read. Election has the public calls, and passes
- * them as inputs to ElectionState, which goes from one ElectionPhase to the next. An ElectionThread
- * runs the inputs. The engine renews the lease even while that thread is busy.
+ * Reading guide. Election is the public API. It submits each call as an input to the state machine, ElectionState,
+ * which moves from one ElectionPhase to the next. ElectionThread runs those inputs. The engine renews the lease even
+ * while that thread is busy.
  *
  * Shards has one election for each shard. Read its parts in this order:
  *
- * 1. Plan says who should own which shard, and RosterEntry is what a pod says about itself.
- * 2. ShardMoves carries out this pod's part of the plan, on those elections.
- * 3. ShardKeeper reads and writes the roster while the application's Presence lasts.
+ * 1. {@code Plan} computes who should own each shard, from the RosterEntry that each pod publishes.
+ * 2. {@code ShardMoves} carries out this pod's part of the plan on those elections.
+ * 3. {@code ShardKeeper} reads and writes the roster while {@code Presence} says that the application wants shards.
  */
 
 /**
