@@ -32,17 +32,14 @@ public class Workers {
     private static final long LONGEST_POLL = Duration.ofMillis(3400).toNanos();
 
     /** A worker that is this late is silent. */
-    private static final long GRACE = Duration.ofSeconds(2).toNanos();
-
-    /** A response rounds its times down to this. */
-    private static final long MILLISECOND = Duration.ofMillis(1).toNanos();
+    static final long GRACE = Duration.ofSeconds(2).toNanos();
 
     private static final long STANDBY_CHECK_PERIOD = Duration.ofSeconds(1).toNanos();
 
     /** A process that exits this soon after it got a term has done no work, however orderly its exit is. */
     private static final long AT_ONCE = Duration.ofSeconds(1).toNanos();
 
-    private final Kind kind;
+    private final AssignmentPolicy policy;
     private final WorkerHost host;
     private final Map<String, Worker> workers = new HashMap<>();
     private final Map<ActiveTerm, Assignment> assignments = new LinkedHashMap<>();
@@ -107,9 +104,9 @@ public class Workers {
      * @param saved by an earlier sidecar of this pod
      */
     public Workers(Kind kind, WorkerHost host, History saved) {
-        this.kind = kind;
         this.host = host;
         this.backOff = new ShardBackOff(host);
+        this.policy = AssignmentPolicy.of(kind, host, backOff);
         this.history = saved;
         for (ActiveTerm term : host.terms()) {
             Assignment resumed = new Assignment(term);
@@ -160,11 +157,7 @@ public class Workers {
                 validity.put(each.term, validFor);
                 pollAfter = Math.min(pollAfter, untilNextPoll(each, validFor));
             } else if (each.phase == Phase.EXPIRED && poll.wantsMore()) {
-                if (kind == Kind.LEADER) {
-                    end(each);
-                } else if (untilDelayIsOver(each) > 0) {
-                    pollAfter = Math.min(pollAfter, untilDelayIsOver(each) + MILLISECOND);
-                }
+                pollAfter = Math.min(pollAfter, policy.onPollForExpiredTerm(this, each));
             }
         }
         worker.presentUntil = host.now() + pollAfter + GRACE;
@@ -173,7 +166,7 @@ public class Workers {
         return new Response(validity, Duration.ofNanos(pollAfter));
     }
 
-    private static boolean isNamed(Assignment it, Poll poll) {
+    static boolean isNamed(Assignment it, Poll poll) {
         return poll.tokens().contains(it.term.fencingToken());
     }
 
@@ -192,34 +185,25 @@ public class Workers {
     }
 
     boolean mayHave(Assignment it, Poll poll, long workerNumber) {
-        // A shard that no worker wants must still go to one, which works on it or releases it.
-        boolean takes = poll.wantsMore() || (kind == Kind.SHARDS && !isWantedByOthers(poll.worker()));
+        boolean takes = policy.acceptsNewTerm(this, poll);
         boolean isOwn = it.belongsTo(poll.worker());
         boolean replacesCrashed = takes && workerNumber > it.closedAfter;
         return switch (it.phase) {
             case VACANT -> takes;
             case UNKNOWN -> isNamed(it, poll);
-            case ASSIGNED -> isOwn ? !isBlockedByOldRound(it, poll) : replacesCrashed;
-            case SILENT -> kind == Kind.WHEN_HELD && isOwn;
-            case EXPIRED ->
-                replacesCrashed || (kind == Kind.WHEN_HELD && (isOwn || (takes && untilDelayIsOver(it) <= 0)));
+            case ASSIGNED -> isOwn ? policy.mayExtendValidity(this, it, poll) : replacesCrashed;
+            case SILENT -> policy.mayContinueLapsedTerm(this, it, poll);
+            case EXPIRED -> replacesCrashed || policy.mayContinueLapsedTerm(this, it, poll);
             case ENDED -> false;
         };
     }
 
-    /**
-     * Whether a worker whose old round hangs has not begun work on this shard, and another pod would take it. The shard may have
-     * come while no other pod took any. Without further validity, it then moves like that of a silent worker.
-     */
-    private boolean isBlockedByOldRound(Assignment it, Poll poll) {
-        return kind == Kind.SHARDS
-                && hangs(worker(poll.worker()))
-                && !isNamed(it, poll)
-                && host.now() - it.assignedAt > GRACE
-                && host.hasOtherMember(true);
+    /** Whether this worker has kept working under a term that has ended, for longer than {@link #GRACE}. */
+    boolean hasHungRound(String id) {
+        return hasHungRound(worker(id));
     }
 
-    private boolean hangs(Worker worker) {
+    private boolean hasHungRound(Worker worker) {
         return host.now() - GRACE > worker.overrunsSince;
     }
 
@@ -297,7 +281,7 @@ public class Workers {
      * beside an old one of the same shard, so a shard that came back to a round that hangs would get no work.
      */
     public boolean takesShards() {
-        return backOff.takesShards() && !(isAnyPresent(this::hangs) && host.hasOtherMember(true));
+        return backOff.takesShards() && !(isAnyPresent(this::hasHungRound) && host.hasOtherMember(true));
     }
 
     /** Call it before {@link #resign}. A worker that gives up a shard unasked, and wants others, has failed at it. */
@@ -335,7 +319,8 @@ public class Workers {
         if (it == null || term.worker().isEmpty()) {
             return Optional.empty();
         }
-        boolean isOverdue = host.now() >= it.dueAt && kind != Kind.WHEN_HELD && report.status() != Status.ABSENT;
+        boolean isOverdue =
+                host.now() >= it.dueAt && policy.capsValidityWhenWorkerIsOverdue() && report.status() != Status.ABSENT;
         long limit = Math.min(it.handOverEnd, isOverdue ? it.validUntil : NEVER);
         return limit == NEVER ? Optional.empty() : Optional.of(until(limit));
     }
@@ -348,7 +333,7 @@ public class Workers {
      */
     public boolean resign(String id, Optional<ActiveTerm> term) {
         followTerms();
-        worker(id).wantsMore |= kind != Kind.SHARDS;
+        worker(id).wantsMore |= policy.wantsNewTermAfterResigning();
         // The token alone is not enough, because an older sidecar has given it to all workers of the pod.
         Optional<Assignment> own = term.map(assignments::get).filter(it -> it.belongsTo(id));
         own.ifPresent(it -> it.phase = Phase.ENDED);
@@ -391,8 +376,8 @@ public class Workers {
             workers.remove(id);
             List<Assignment> own = termsOf(id);
             boolean isLoop = own.stream().anyMatch(each -> isCrash(each, close)) && crashes.add(id, host.now());
-            if (isLoop && kind == Kind.SHARDS) {
-                backOff.onCrashLoop();
+            if (isLoop) {
+                policy.onCrashLoop();
             }
             for (Assignment each : own) {
                 each.stopKeeping(host.now());
@@ -403,7 +388,7 @@ public class Workers {
     }
 
     boolean isCrash(Assignment it, Close close) {
-        return kind != Kind.WHEN_HELD
+        return policy.detectsCrashLoops()
                 && it.phase != Phase.ENDED
                 && !it.term.isHandingOver()
                 && (close != Close.BY_EXIT || host.now() - it.assignedAt < AT_ONCE);
@@ -423,7 +408,7 @@ public class Workers {
         for (Assignment each : assignments.values()) {
             if (each.hasWorker()) {
                 next = Math.min(next, each.isValid() ? each.validUntil : each.expiresAt());
-            } else if (kind != Kind.WHEN_HELD && isIdle(each)) {
+            } else if (policy.offersIdleTerms() && isIdle(each)) {
                 offer(each);
                 next = Math.min(next, each.nextStandbyCheck);
             }
@@ -452,7 +437,7 @@ public class Workers {
         if (history == History.NONE) {
             return Status.UNUSED;
         }
-        boolean mayMove = kind == Kind.LEADER && assignments.values().stream().anyMatch(it -> !it.hasNoStandby);
+        boolean mayMove = policy.isLookingForStandby(assignments.values());
         return !isAbsent ? Status.PRESENT : mayMove ? Status.LEAVING : Status.ABSENT;
     }
 
@@ -482,8 +467,8 @@ public class Workers {
 
     void expire(Assignment it) {
         it.phase = history == History.NONE ? Phase.VACANT : Phase.EXPIRED;
-        if (it.phase == Phase.EXPIRED && kind == Kind.SHARDS) {
-            end(it);
+        if (it.phase == Phase.EXPIRED) {
+            policy.onExpired(this, it);
         }
         requestPolls();
     }
@@ -499,11 +484,7 @@ public class Workers {
     void offer(Assignment it) {
         if (host.now() >= it.nextStandbyCheck) {
             it.nextStandbyCheck = host.now() + STANDBY_CHECK_PERIOD;
-            if (kind == Kind.LEADER) {
-                host.checkForStandby(isWaiting -> onStandbyCheck(it, isWaiting));
-            } else if (!it.term.isHandingOver() && backOff.leave()) {
-                it.phase = Phase.ENDED;
-            }
+            policy.offerIdleTerm(this, it);
         }
     }
 
@@ -531,7 +512,7 @@ public class Workers {
     boolean isAbsent() {
         return history != History.NONE
                 && assignments.values().stream().noneMatch(Assignment::hasWorker)
-                && !isAnyPresent(each -> each.wantsMore || kind == Kind.SHARDS);
+                && !isAnyPresent(each -> each.wantsMore || policy.countsWorkersThatWantNoTerm());
     }
 
     private boolean isAnyPresent(Predicate<Worker> test) {

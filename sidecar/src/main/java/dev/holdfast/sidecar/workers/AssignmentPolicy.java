@@ -1,0 +1,83 @@
+package dev.holdfast.sidecar.workers;
+
+import dev.holdfast.sidecar.workers.Workers.Poll;
+import java.util.Collection;
+
+/**
+ * The rules of {@link Workers} that depend on the {@linkplain Workers.Kind kind of lock}. Each default method is the
+ * rule that two of the three kinds share. Call it only on the thread that uses {@link Workers}.
+ */
+sealed interface AssignmentPolicy permits LeaderAssignmentPolicy, WhenHeldAssignmentPolicy, ShardAssignmentPolicy {
+
+    static AssignmentPolicy of(Workers.Kind kind, WorkerHost host, ShardBackOff backOff) {
+        return switch (kind) {
+            case LEADER -> new LeaderAssignmentPolicy(host);
+            case WHEN_HELD -> new WhenHeldAssignmentPolicy();
+            case SHARDS -> new ShardAssignmentPolicy(host, backOff);
+        };
+    }
+
+    /** Whether the polling worker may be given a term that it does not have yet. */
+    default boolean acceptsNewTerm(Workers workers, Poll poll) {
+        return poll.wantsMore();
+    }
+
+    /** Whether the polling worker gets more validity for a term that is already assigned to it. */
+    default boolean mayExtendValidity(Workers workers, Assignment assignment, Poll poll) {
+        return true;
+    }
+
+    /**
+     * Whether the polling worker may continue a term, with the same fencing token, after the validity of the term's
+     * worker has run out. The replacement of a crashed worker does not need this permission.
+     */
+    default boolean mayContinueLapsedTerm(Workers workers, Assignment assignment, Poll poll) {
+        return false;
+    }
+
+    /** Called when a term has just entered the phase {@code EXPIRED}. */
+    default void onExpired(Workers workers, Assignment assignment) {}
+
+    /**
+     * Called when a worker that wants a term has polled, and was not given this expired one.
+     *
+     * @return the maximum delay until that worker's next poll, in nanoseconds; {@link Assignment#NEVER} for no limit
+     */
+    long onPollForExpiredTerm(Workers workers, Assignment assignment);
+
+    /** Whether a term is offered to other pods once this pod has no worker left. */
+    default boolean offersIdleTerms() {
+        return true;
+    }
+
+    /** Offers a term without a worker to other pods. Called periodically, and only if {@link #offersIdleTerms}. */
+    void offerIdleTerm(Workers workers, Assignment assignment);
+
+    /** Whether this pod, which has no worker left, is still looking for a standby to take one of these terms. */
+    default boolean isLookingForStandby(Collection<Assignment> assignments) {
+        return false;
+    }
+
+    /** Whether requests without a worker id stop extending a term's validity once the term's worker is overdue. */
+    default boolean capsValidityWhenWorkerIsOverdue() {
+        return true;
+    }
+
+    /** Whether a worker that resigns a term is assumed to want another one, until its next poll says otherwise. */
+    default boolean wantsNewTermAfterResigning() {
+        return true;
+    }
+
+    /** Whether the pod counts as having a worker while its only responsive workers want no further term. */
+    default boolean countsWorkersThatWantNoTerm() {
+        return false;
+    }
+
+    /** Whether worker crashes are counted, so that repeated ones are reported as a crash loop. */
+    default boolean detectsCrashLoops() {
+        return true;
+    }
+
+    /** Called for each crash that follows another recent one. */
+    default void onCrashLoop() {}
+}

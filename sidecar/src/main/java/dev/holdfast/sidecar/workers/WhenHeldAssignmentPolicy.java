@@ -1,0 +1,47 @@
+package dev.holdfast.sidecar.workers;
+
+import dev.holdfast.sidecar.workers.Assignment.Phase;
+import dev.holdfast.sidecar.workers.Workers.Poll;
+import java.time.Duration;
+
+/**
+ * The rules for a Leader lock in a pod with the start policy {@code WhenHeld}. The pod's containers would keep running
+ * without the lock, so the loss of a worker never ends the term. The same worker may continue it at any time, and
+ * another worker after {@code lockDelay}, both with the same fencing token.
+ */
+final class WhenHeldAssignmentPolicy implements AssignmentPolicy {
+
+    /** Added to a poll delay, because a response rounds it down to whole milliseconds. */
+    private static final long ROUNDING_MARGIN_NANOS = Duration.ofMillis(1).toNanos();
+
+    @Override
+    public boolean mayContinueLapsedTerm(Workers workers, Assignment assignment, Poll poll) {
+        return assignment.belongsTo(poll.worker())
+                || (assignment.phase == Phase.EXPIRED && poll.wantsMore() && workers.untilDelayIsOver(assignment) <= 0);
+    }
+
+    /** Makes the waiting worker poll again as soon as {@code lockDelay} has passed. */
+    @Override
+    public long onPollForExpiredTerm(Workers workers, Assignment assignment) {
+        long remainingNanos = workers.untilDelayIsOver(assignment);
+        return remainingNanos > 0 ? remainingNanos + ROUNDING_MARGIN_NANOS : Assignment.NEVER;
+    }
+
+    @Override
+    public boolean offersIdleTerms() {
+        return false;
+    }
+
+    @Override
+    public void offerIdleTerm(Workers workers, Assignment assignment) {}
+
+    @Override
+    public boolean capsValidityWhenWorkerIsOverdue() {
+        return false;
+    }
+
+    @Override
+    public boolean detectsCrashLoops() {
+        return false;
+    }
+}
