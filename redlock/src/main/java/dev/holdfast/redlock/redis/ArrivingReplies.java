@@ -11,10 +11,16 @@ import redis.clients.jedis.Protocol;
 import redis.clients.jedis.exceptions.JedisDataException;
 import redis.clients.jedis.util.RedisInputStream;
 
-/** Collects a node's bytes until a reply is complete, because Jedis would wait for the rest. Not thread-safe. */
+/**
+ * Buffers the bytes from a Redis node until a reply is complete, and only then lets Jedis parse it. Jedis would block
+ * on a partial reply. Not thread-safe.
+ */
 final class ArrivingReplies {
 
-    /** In bytes. The answers to a full call fit, unless they are refusals. */
+    /**
+     * The initial size of the buffer, and the maximum size of one read. The replies to a full batch fit, unless they
+     * are refusals.
+     */
     private static final int USUAL = 4096;
 
     private final BoundedReplies node;
@@ -27,8 +33,11 @@ final class ArrivingReplies {
     private long parsed;
 
     /**
-     * @param node times out instead of blocking
-     * @param onAnswer also receives errors, as {@link JedisDataException}
+     * Creates a buffer for the replies of one connection.
+     *
+     * @param node the connection's input stream, whose reads must time out instead of blocking
+     * @param onAnswer receives each reply to a command. An error reply arrives as {@link JedisDataException}
+     * @param onNotification receives each RESP3 push message
      */
     ArrivingReplies(InputStream node, Consumer<Object> onAnswer, Consumer<List<?>> onNotification) {
         this.node = new BoundedReplies(node);
@@ -36,7 +45,7 @@ final class ArrivingReplies {
         this.onNotification = onNotification;
     }
 
-    /** Reads once, and passes on each reply that is complete then. */
+    /** Reads the available bytes without blocking, and dispatches each reply that they complete. */
     void receive() throws IOException {
         do {
             makeRoom();
@@ -52,7 +61,7 @@ final class ArrivingReplies {
             for (; parsed < node.complete(); parsed++) {
                 parse();
             }
-        } while (node.available() > 0); // No selector reports the rest of a record that TLS has decrypted.
+        } while (node.available() > 0); // The selector does not report bytes that TLS has already decrypted.
     }
 
     private void makeRoom() {
@@ -67,7 +76,7 @@ final class ArrivingReplies {
         }
     }
 
-    @SuppressWarnings("deprecation") // Jedis 6 and 7 lack its successor.
+    @SuppressWarnings("deprecation") // Jedis 6 and 7 lack the replacement of Protocol.read.
     private void parse() {
         boolean isNotification = parser.peek(Protocol.GREATER_THAN_BYTE);
         Object reply;

@@ -7,13 +7,19 @@ import java.util.function.IntFunction;
 import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Protocol.Command;
 
-/** Calls {@code bar.lua} for all slots of one lock, on one connection. Not thread-safe. */
+/**
+ * Runs {@code bar.lua}, which sets or lifts the pause markers of all slots of one lock, over one connection to one
+ * Redis node. Not thread-safe.
+ */
 final class BarScript {
 
-    /** The step that bars a slot unless it is held. */
+    /** The script step that sets a slot's pause marker, unless the slot is held. */
     static final String BAR = "bar";
 
-    /** Like {@link #BAR}, but a node that has lost the entry stays open for the holder's renewals. */
+    /**
+     * A script step like {@link #BAR}, except that it writes nothing if the slot has no entry. A Redis node that has
+     * lost the entry thus keeps accepting the holder's renewals.
+     */
     static final String SPARE = "spare";
 
     static final String LIFT = "lift";
@@ -25,7 +31,11 @@ final class BarScript {
     private final String lock;
     private final String marker;
 
-    /** @throws RuntimeException of any kind if the server cannot be a node */
+    /**
+     * Checks the server behind the connection, and prepares calls for one lock.
+     *
+     * @throws RuntimeException of any kind if the server is not fit to be a Redis node of the set
+     */
     BarScript(NodeSet set, int node, NodeConnection connection, String lock) {
         Handshake handshake = new Handshake(set, node);
         handshake.check(connection);
@@ -36,18 +46,24 @@ final class BarScript {
     }
 
     /**
-     * The lock on one node.
+     * The pause state of the lock on one Redis node.
      *
-     * @param greatest no fencing token that the node has stored for the lock is greater
-     * @param open by slot; all other slots are barred, and no lease counts on this node for them
+     * @param greatest an upper limit of the fencing tokens that the node has stored for the lock
+     * @param open the slots that are not fully paused, by index. All other slots have a pause marker, and this node
+     *     counts for no lease on them
+     * @param votes whether the Redis node may vote
      */
     record View(boolean votes, long greatest, Map<Integer, OpenSlot> open) {}
 
     /**
-     * A slot on which a lease may still count.
+     * A slot that is not fully paused on a Redis node, because a lease may still count on that node.
      *
-     * @param record attempt, operation and lease, with commas between them. As a step, it says that the lease has expired
-     * @param attempt empty if the slot was spared. As a step, it displaces the lease
+     * @param record the lease's attempt id, sequence number and duration, separated by commas. Passed as a script step,
+     *     it declares that the displaced lease has expired
+     * @param attempt the holder's attempt id; empty if the slot has no entry and was skipped. Passed as a script step,
+     *     it displaces the lease
+     * @param isDisplaced whether a pause marker has replaced the lease's record
+     * @param number the greatest fencing token in the slot's entry
      */
     record OpenSlot(boolean isDisplaced, String record, String attempt, long leaseMillis, long number) {
 
@@ -57,10 +73,10 @@ final class BarScript {
     }
 
     /**
-     * Carries out one step on each slot.
+     * Runs the script with one step for each slot, and returns the resulting state.
      *
-     * @param successor takes places in the queues of slots that are held; empty for none
-     * @throws RuntimeException of any kind if the node does not answer as the script does
+     * @param successor the name to put at the front of the wait queue of each held slot; empty for none
+     * @throws RuntimeException of any kind if the reply is not one that the script gives
      */
     View call(int slots, String successor, IntFunction<String> steps) {
         CommandArguments command = new CommandArguments(Command.EVAL)

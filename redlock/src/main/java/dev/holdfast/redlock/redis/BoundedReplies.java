@@ -5,36 +5,39 @@ import java.io.IOException;
 import java.io.InputStream;
 
 /**
- * A node's replies, up to the first one that is larger than any reply of the scripts. Jedis allocates the size that a
- * reply announces, and recurses into nested arrays. Without a bound, ten bytes from a faulty node could end this
- * process.
+ * An input stream that limits the size and nesting depth of a Redis node's replies. It fails at the first reply that is
+ * larger than any that the scripts give. Jedis allocates whatever size a reply announces, and recurses into nested
+ * arrays, so without limits ten bytes from a faulty node could crash this process.
  *
- * <p>Follows the structure of RESP3, and skips the contents of strings.
+ * <p>It tracks the structure of RESP3 as the bytes pass through, and skips the contents of strings.
  */
 final class BoundedReplies extends FilterInputStream {
 
-    /** The largest reply, in bytes. The scripts and INFO need about ten thousand. */
+    /** The maximum size of one reply. The replies of the scripts and of INFO need about 10 KB. */
     private static final int MOST = 1 << 20;
 
-    /** The memory of an array's element besides its bytes. An error becomes an exception with its stack trace. */
+    /**
+     * The memory that is charged for each array element, in addition to its bytes. It is large because an error element
+     * becomes an exception with a stack trace.
+     */
     private static final int ELEMENT = 256;
 
     private static final int MOST_LEVELS = 8;
 
-    /** How many elements of each open array are still to come, the outermost first. */
+    /** For each open array, outermost first, the number of elements that have not been read yet. */
     private final int[] lacking = new int[MOST_LEVELS];
 
     private int levels;
     private int room = MOST;
 
-    /** The first byte of the current line; 0 between two lines. */
+    /** The RESP3 type byte with which the current line began; 0 between two lines. */
     private int type;
 
     private int length;
     private boolean isNull;
     private boolean lineEnds;
 
-    /** How many bytes of a string are still to come. */
+    /** The number of bytes of the current string that have not been read yet, including its final CRLF. */
     private int contents;
 
     private long complete;
@@ -43,7 +46,7 @@ final class BoundedReplies extends FilterInputStream {
         super(in);
     }
 
-    /** How many replies have been read to their end. */
+    /** The number of replies that have been read completely. */
     long complete() {
         return complete;
     }
@@ -54,7 +57,11 @@ final class BoundedReplies extends FilterInputStream {
         return read(one, 0, 1) < 0 ? -1 : Byte.toUnsignedInt(one[0]);
     }
 
-    /** @throws IOException if no Redis node sends such a reply. The message is for people */
+    /**
+     * Reads bytes, and checks them against the RESP3 structure and the limits.
+     *
+     * @throws IOException if the reply is malformed or too large. The message is meant for users
+     */
     @Override
     public int read(byte[] bytes, int offset, int most) throws IOException {
         int count = super.read(bytes, offset, most);
@@ -127,7 +134,7 @@ final class BoundedReplies extends FilterInputStream {
         return type == '$' || type == '=';
     }
 
-    /** Also a set, a notification, or a map. */
+    /** Whether the RESP3 type byte starts an aggregate: an array, a set, a push message or a map. */
     private static boolean isArray(int type) {
         return type == '*' || type == '~' || type == '>' || type == '%';
     }

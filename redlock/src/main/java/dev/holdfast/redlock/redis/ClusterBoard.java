@@ -17,11 +17,13 @@ import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Protocol.Command;
 
 /**
- * Lets the operators of all clusters of a shared set read each other's {@link ClusterReport}, and the state of their
- * locks. Calls block for round trips. Only one thread at a time may call.
+ * Exchanges status reports between the operators of all clusters that share a node set. Through the Redis nodes, each
+ * operator publishes its {@link ClusterReport}, and reads those of the others and the state of the locks. Calls block
+ * for several round trips. Only one thread at a time may call it.
  *
- * <p>A report also claims its cluster's name. A copy of a cluster has the same name, but another identity. It finds the
- * report of the original and writes none, however old that is, until a person says that it replaces the original.
+ * <p>A report also claims its cluster's name. A clone of a cluster has the same name but a different identity. It finds
+ * the original's report, however old that is, and writes none of its own until an administrator declares that it
+ * replaces the original.
  *
  * @hidden
  */
@@ -29,10 +31,13 @@ public final class ClusterBoard {
 
     private static final int SERVER_ID = 12;
 
-    /** So many of the longest ids fit into one reply. */
+    /** The maximum number of waiters that are read per lock. This many ids of the maximum length fit into one reply. */
     private static final String MOST_WAITERS = "1500";
 
-    /** Writes a report unless another one was written since it was read. Answers the text that the node has now. */
+    /**
+     * A Lua script that writes a report unless the stored one has changed since it was read. It returns the text that
+     * is stored afterwards.
+     */
     private static final String COMPARE_AND_SET = """
             local text=redis.call('MGET',KEYS[1])[1] or ''
             if text~=ARGV[1] then return text end
@@ -41,14 +46,16 @@ public final class ClusterBoard {
 
     private final String identity;
 
-    // From the last exchange.
+    // The state from the last exchange.
     private List<NodeSet.Endpoint> addresses = List.of();
     private List<String> servers = List.of();
     private NameClaim claim;
 
     /**
-     * @param identity of this cluster
-     * @throws IllegalArgumentException unless it has 1 to 64 letters, digits, '_' and '-'
+     * Creates the board for this cluster.
+     *
+     * @param identity distinguishes this cluster from a clone with the same name
+     * @throws IllegalArgumentException unless the identity consists of 1 to 64 letters, digits, '_' and '-'
      */
     public ClusterBoard(String identity) {
         if (!ClusterReport.IDENTITY.matcher(identity).matches()) {
@@ -60,28 +67,28 @@ public final class ClusterBoard {
     }
 
     /**
-     * Whose the name of this cluster is.
+     * The ownership of this cluster's name on the Redis nodes.
      *
      * @hidden
      */
     public sealed interface Name {
 
         /**
-         * A quorum of nodes has this cluster's report.
+         * This cluster owns its name: a quorum of Redis nodes has its report.
          *
          * @hidden
          */
         record Own() implements Name {}
 
         /**
-         * Another cluster reports under this name.
+         * Another cluster, with the given identity, reports under this cluster's name.
          *
          * @hidden
          */
         record Taken(String identity) implements Name {}
 
         /**
-         * Too few nodes have answered, or they have no report yet.
+         * The ownership is undecided, because too few Redis nodes have responded or they have no report yet.
          *
          * @hidden
          */
@@ -89,11 +96,12 @@ public final class ClusterBoard {
     }
 
     /**
-     * What the nodes have shown.
+     * The result of one exchange with the Redis nodes.
      *
-     * @param servers for each place; empty if it did not answer
-     * @param reports the newest one of each cluster that has any
-     * @param locks by name; empty unless a quorum of nodes has answered
+     * @param servers the server process that responded, by node index; empty for a node that did not respond
+     * @param reports the newest report of each cluster that has one, by cluster name
+     * @param locks the state of each requested lock, by name; empty unless a quorum of nodes has responded
+     * @param name who owns this cluster's name
      * @hidden
      */
     public record Reading(
@@ -103,7 +111,8 @@ public final class ClusterBoard {
             Map<String, LockCensus> locks) {}
 
     /**
-     * A server process. Its id is as in {@link ClusterReport#servers}.
+     * A Redis server process that this cluster has reached. Its id is the start of its {@code run_id}, as in
+     * {@link ClusterReport#servers}.
      *
      * @hidden
      */
@@ -112,18 +121,19 @@ public final class ClusterBoard {
     private record Answer(Reached server, Map<String, ClusterReport> reports, Map<String, Stored> locks) {}
 
     /**
-     * Writes this cluster's report, and reads those of the others. The first call only reads.
+     * Writes this cluster's report, and reads the reports of the other clusters and the given locks. The first call
+     * only reads.
      *
-     * @param set {@linkplain NodeSet#sharedBy shared} by some clusters
-     * @param notes see {@link ClusterReport#notes}
+     * @param set a node set that is {@linkplain NodeSet#sharedBy shared} by several clusters
+     * @param notes this cluster's notes about locks, see {@link ClusterReport#notes}
      * @param locks the names of the locks to read
-     * @param replaces the identity whose name this cluster takes over; empty for none
+     * @param replaces the identity of the cluster whose name this cluster takes over; empty for none
      */
     public Reading exchange(NodeSet set, Map<String, String> notes, Set<String> locks, String replaces) {
         if (set.clusters().isEmpty()) {
             throw new IllegalArgumentException("no clusters share node set " + set.name() + "; call sharedBy");
         }
-        if (!set.nodes().equals(addresses)) { // What other nodes have shown says nothing about these.
+        if (!set.nodes().equals(addresses)) { // Results from the previous addresses do not apply to the new ones.
             addresses = set.nodes();
             claim = NameClaim.of(identity);
             servers = List.of();
@@ -132,7 +142,7 @@ public final class ClusterBoard {
         NameClaim before = claim;
         List<Optional<Answer>> outcomes = NodeCalls.onEach(
                 set,
-                Optional.empty(), // Only external nodes are shared, and they have no known addresses.
+                Optional.empty(), // No resolver: shared nodes are external, and have no known IP address.
                 (_, connection) -> Optional.of(exchange(set, connection, report, before, locks)),
                 (_, _) -> Optional.empty());
         List<Answer> answers = outcomes.stream().flatMap(Optional::stream).toList();

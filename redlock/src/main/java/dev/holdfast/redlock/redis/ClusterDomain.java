@@ -9,20 +9,24 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Makes the name of a Service absolute. For a relative name, glibc asks for each search domain and for the bare name, and
- * reports only one of their errors. So another zone could turn an outage of the cluster's DNS into "no such name", or the reverse.
+ * The DNS domain of the Kubernetes cluster, used to turn the name of a Service into a fully qualified name. For a
+ * relative name, glibc queries each search domain and the bare name, and reports only one of their errors. Another DNS
+ * zone could then make an outage of the cluster's DNS look like "no such name", or the reverse.
  *
- * @param name such as cluster.local; empty if the search list is not that of a pod
+ * @param name the domain, such as cluster.local; empty if the DNS search list is not that of a pod
  */
 record ClusterDomain(Optional<String> name) {
 
-    /** The kubelet writes these three domains in this order. */
+    /**
+     * Matches the three search domains that the kubelet writes into resolv.conf, in their order. Its first group is the
+     * cluster domain.
+     */
     private static final Pattern SEARCH =
             Pattern.compile("\\s[^.\\s]+\\.svc\\.(\\S+?)\\.?\\s+svc\\.\\1\\.?\\s+\\1\\.?(\\s|$)");
 
-    /** Blocks for a file. */
+    /** Reads the cluster domain from {@code /etc/resolv.conf}. Blocks on file I/O. */
     static ClusterDomain ofThisPod() {
-        // With its own hosts file, Java uses neither DNS nor the search list.
+        // With a custom hosts file, Java uses neither DNS nor the search list.
         if (System.getProperty("jdk.net.hosts.file") != null) {
             return parse("");
         }
@@ -43,7 +47,10 @@ record ClusterDomain(Optional<String> name) {
                 .map(search -> search.group(1)));
     }
 
-    /** Returns a host that does not end with ".svc" as it is. */
+    /**
+     * Appends the cluster domain and a final dot to a host that ends with ".svc". Returns the host unchanged if it has
+     * another ending or the domain is unknown.
+     */
     String qualify(String host) {
         return name.filter(_ -> host.endsWith(".svc"))
                 .map(it -> host + '.' + it + '.')

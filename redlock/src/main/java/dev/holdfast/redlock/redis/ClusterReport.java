@@ -10,21 +10,21 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * What the operator of one cluster tells the others, through the nodes that they share. On a node it is one line:
- * {@code <identity> <the node's time in ms> <longest lease ms> <servers> <name=note>...}. Later versions may add words
- * without {@code =}.
+ * The status report that one cluster's operator publishes for the other clusters, through the Redis nodes that they
+ * share. It is stored as one line: {@code <identity> <the node's time in ms> <longest lease ms> <servers>
+ * <name=note>...}. Later versions may add fields that contain no {@code =}.
  *
- * @param identity distinguishes the cluster from a copy with the same name
- * @param servers for each place, the server process that the cluster reaches, or {@link #NO_SERVER}
- * @param notes about locks, by their names. Neither has a space or {@code =}
- * @param age by the clock of the node that has stored it
+ * @param identity distinguishes the cluster from a clone with the same name
+ * @param servers the id of the server process that the cluster reaches, or {@link #NO_SERVER}, by node index
+ * @param notes a short note per lock, by lock name. Neither names nor notes contain a space or {@code =}
+ * @param age the time since the report was written, by the clock of the Redis node that stores it
  * @hidden
  */
 public record ClusterReport(
         String identity, Duration maxLease, List<String> servers, Map<String, String> notes, Duration age) {
 
     /**
-     * The cluster does not reach this place.
+     * The element of {@link #servers} for a Redis node that the cluster cannot reach.
      *
      * @hidden
      */
@@ -39,7 +39,11 @@ public record ClusterReport(
         notes = Map.copyOf(notes);
     }
 
-    /** @param nodeMillis the wall time of the node that stores the text */
+    /**
+     * Serializes this report.
+     *
+     * @param nodeMillis the current wall time of the Redis node that will store the text
+     */
     String text(long nodeMillis) {
         String time = Long.toString(nodeMillis - age.toMillis());
         return Stream.concat(
@@ -48,7 +52,10 @@ public record ClusterReport(
                 .collect(Collectors.joining(" "));
     }
 
-    /** Empty for any other text, because each user of the nodes can write one. */
+    /**
+     * Parses a stored report. Returns empty for malformed text instead of throwing, because any user of the Redis nodes
+     * can write the key.
+     */
     static Optional<ClusterReport> parse(String text, long nodeMillis) {
         List<String> words = List.of(text.split(" ", -1));
         if (words.size() < FIELDS

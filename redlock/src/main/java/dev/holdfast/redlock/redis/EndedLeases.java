@@ -8,7 +8,7 @@ import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Protocol.Command;
 
 /**
- * Releases leases on behalf of a holder that could not.
+ * Releases leases on behalf of a holder that has terminated without releasing them.
  *
  * @hidden
  */
@@ -18,11 +18,13 @@ public final class EndedLeases {
     private EndedLeases() {}
 
     /**
-     * Releases those of the leases that still run. Call it only if the holder and all that rely on its promises have certainly ended.
-     * Blocks for a round trip, or until a node times out. On such a node the leases expire.
+     * Releases those of the given leases that the Redis nodes still hold. Call it only if the holder, and every
+     * application that relies on its granted validity, has certainly terminated. Blocks for one round trip, or until a
+     * node times out. On such a node, the leases expire as usual.
      *
-     * @param tokens the fencing token of each slot or shard
-     * @param hasVanished whether the next holder waits for {@code lockDelay}
+     * @param tokens the fencing token of each lease, by slot or shard
+     * @param hasVanished whether the holder did not stop gracefully, so that the next holder must wait for
+     *     {@code lockDelay}
      */
     public static void release(
             NodeSet set, String lock, String holder, Map<Integer, Long> tokens, boolean hasVanished) {
@@ -30,7 +32,8 @@ public final class EndedLeases {
     }
 
     /**
-     * Like {@link #release(NodeSet, String, String, Map, boolean)}, with a resolver for the names of the nodes.
+     * Like {@link #release(NodeSet, String, String, Map, boolean)}, with a resolver for the host names of the Redis
+     * nodes.
      *
      * @hidden
      */

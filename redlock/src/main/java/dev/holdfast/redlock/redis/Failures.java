@@ -14,7 +14,10 @@ import redis.clients.jedis.exceptions.JedisAccessControlException;
 import redis.clients.jedis.exceptions.JedisDataException;
 import redis.clients.jedis.exceptions.JedisException;
 
-/** Describes failures of a connection for people, and finds their causes for programs. */
+/**
+ * Classifies the failures of a connection to a Redis node, as a message for users and a {@link FailureCause} for
+ * programs.
+ */
 final class Failures {
 
     static final String NOT_REDIS = "its answer is not from Redis; check the address and the TLS setting";
@@ -30,7 +33,7 @@ final class Failures {
 
     static final String FULL = "it is out of memory; it renews and releases leases, but grants no locks";
 
-    /** How the errors of Redis begin, and what they mean. The first that fits counts. */
+    /** The known prefixes of Redis error replies, each with its explanation. The first match wins. */
     private static final List<Map.Entry<String, String>> ERRORS = List.of(
             Map.entry("NOAUTH", "it needs a password"),
             Map.entry("WRONGPASS", "check the user and the password"),
@@ -61,7 +64,12 @@ final class Failures {
 
     private static final int LONGEST = 200;
 
-    /** @param reason for people */
+    /**
+     * A classified failure.
+     *
+     * @param reason the message for users
+     * @param cause the category for programs; empty if none applies
+     */
     record Failure(String reason, Optional<FailureCause> cause) {
         Failure(String reason) {
             this(reason, Optional.empty());
@@ -72,7 +80,7 @@ final class Failures {
         }
     }
 
-    /** A server has responded, and its settings do not let it vote. */
+    /** Thrown when a server responds, but its configuration does not allow it to vote. */
     static final class UnfitServerException extends IllegalStateException {
         private static final long serialVersionUID = 1;
 
@@ -94,7 +102,10 @@ final class Failures {
         return message(e).startsWith("OOM");
     }
 
-    /** Whether a server has refused the login, or this process its certificate. */
+    /**
+     * Whether the exception or one of its causes is a rejection, as opposed to a network failure: the server refused
+     * the login, or this process refused the server's certificate.
+     */
     static boolean isRefusal(Throwable e) {
         return e instanceof JedisDataException
                 || e instanceof CertificateException
@@ -132,24 +143,25 @@ final class Failures {
         if (root instanceof RuntimeException
                 && !(root instanceof JedisException)
                 && !(root instanceof IllegalStateException)) {
-            // A failed cast, or a wrong index or number. Such a message does not help people.
+            // A failed cast, or a bad index or number, means that a reply was malformed. Its message would not help
+            // users.
             return new Failure(NOT_REDIS);
         }
         return switch (root) {
             case UnfitServerException unfit -> unfit.failure;
             case NodeResolver.NoResponseException _ -> NO_DNS_RESPONSE;
-            // The resolver's message varies from call to call, but a node's reason must only change when its status
-            // does.
+            // Use a fixed text. The resolver's message varies from call to call, but a node's reason must change only
+            // when its status does.
             case UnknownHostException _ -> new Failure("DNS has no address for its name", FailureCause.NO_SUCH_NAME);
             case JedisDataException _ -> error(text);
             case SocketTimeoutException _ -> new Failure(text, FailureCause.TIMEOUT);
-            // Java gives the kernel's error only as the text of the C library.
+            // Java exposes the errno only as the C library's message text.
             case IOException _
             when text.startsWith("Connection refused") -> new Failure(text, FailureCause.CONNECTION_REFUSED);
             case IOException _ when text.endsWith(" timed out") -> new Failure(text, FailureCause.TIMEOUT);
             default ->
                 switch (text) {
-                    // This process closed it, because no answer came.
+                    // This process closed the socket because no response came.
                     case "Socket closed", "Socket is closed", "Attempting to read from a broken connection." ->
                         NO_ANSWER;
                     case "Unexpected end of stream." -> new Failure("it closed the connection");
@@ -159,8 +171,8 @@ final class Failures {
     }
 
     /**
-     * Repeats only words that are known here. Users choose the addresses of external nodes and read the result in a
-     * status, so they must not learn what another service in the network answers.
+     * Classifies an error reply, and echoes only a known prefix of it. Users choose the addresses of external nodes and
+     * read the result in a status, so echoing more would leak the responses of other services in the network.
      */
     private static Failure error(String line) {
         return ERRORS.stream()

@@ -19,14 +19,16 @@ import redis.clients.jedis.Protocol.Command;
 import redis.clients.jedis.Protocol.Keyword;
 
 /**
- * The scripts as functions of Redis 7 and Valkey. Each version is a separate library. Libraries are never removed,
- * because a pod keeps its sidecar for months, and calls the functions of that sidecar's version.
+ * Packages the Lua scripts as a function library for Redis 7 and Valkey. Each version of the scripts is a separate
+ * library. Libraries are never removed, because a pod can keep its sidecar for months, and that sidecar calls the
+ * functions of its own version.
  *
  * @hidden
  */
 public final class Functions {
 
-    // Version 10 of the format of Redis' own dump.rdb. The file contains only the libraries.
+    // Constants of Redis' RDB file format (dump.rdb), version 10. The file that this class writes contains only
+    // libraries.
     private static final byte[] BEGIN = "REDIS0010".getBytes(US_ASCII);
     private static final int LIBRARY = 0xF5;
     private static final int LENGTH_OF_32_BITS = 0x80;
@@ -37,16 +39,16 @@ public final class Functions {
     private static final String TEXT = Script.asLocalFunctions() + new String(Scripts.resource("functions.lua"), UTF_8);
     private static final String VERSION = new String(Scripts.sha(TEXT.getBytes(UTF_8)), US_ASCII).substring(0, 8);
 
-    /** This version's library. */
+    /** The source code of this version's function library. */
     static final String CURRENT = NAMED + "holdfast_" + VERSION + "\n" + TEXT.replace("VERSION", VERSION);
 
     private Functions() {}
 
     /**
-     * A {@code dump.rdb} with this version's functions and those of the given file. A node without an append-only file
-     * loads them from its {@code dir} when it starts.
+     * Returns the contents of a {@code dump.rdb} with this version's function library and those of the given file. A
+     * Redis node without an append-only file loads them from its {@code dir} at startup.
      *
-     * @param present what this method returned before, also in another version; empty if there is no file yet
+     * @param present an earlier result of this method, possibly from another version; empty if there is no file yet
      * @throws IllegalArgumentException if {@code present} is any other file
      */
     public static byte[] file(byte[] present) {
@@ -77,7 +79,7 @@ public final class Functions {
         return file.toByteArray();
     }
 
-    /** The libraries in a file that {@link #file} returned. */
+    /** Parses a file that {@link #file} returned, and returns the source code of its libraries. */
     static List<String> libraries(byte[] file) {
         List<String> libraries = new ArrayList<>();
         if (file.length == 0) {
@@ -105,7 +107,10 @@ public final class Functions {
         throw new IllegalArgumentException("not a file of functions that Holdfast wrote");
     }
 
-    /** Loads only libraries that a node lacks. A full node refuses each load, and an append-only file grows by it. */
+    /**
+     * Loads those of the libraries that the Redis node does not have yet. The others are skipped, because a node that
+     * is out of memory refuses every load, and each load grows the append-only file.
+     */
     static void load(NodeConnection connection, List<String> libraries) {
         for (String library : libraries) {
             String name = library.substring(NAMED.length(), library.indexOf('\n'));
@@ -131,19 +136,23 @@ public final class Functions {
         connection.expect(missing);
     }
 
-    /** This version's function for a script. */
+    /** The name of this version's function for the given script. */
     static String of(Script script) {
         return "holdfast_" + script.title() + '_' + VERSION;
     }
 
-    /** This version's function for requests on locks. */
+    /** The name of this version's function that handles lock requests in the given memory mode. */
     static String onLocks(Memory memory) {
         return memory == Memory.FREE
                 ? of(Script.LOCK)
                 : "holdfast_" + memory.name().toLowerCase(Locale.ROOT) + '_' + VERSION;
     }
 
-    /** The memory that a call may use. After each refusal, it is sent again with the next one. */
+    /**
+     * How much memory a call may use on a Redis node: the memory below {@code maxmemory}, a reserve above it, or almost
+     * none on a full node. After each out-of-memory error, the call is retried in the next mode. The names of the last
+     * two are part of function names.
+     */
     enum Memory {
         FREE,
         RESERVE,

@@ -10,7 +10,10 @@ import java.util.Optional;
 import java.util.UUID;
 import java.util.stream.Stream;
 
-/** Checks a server before its connection is used. Not thread-safe, except for {@link #objection} and {@link #runId}. */
+/**
+ * Checks that a server is fit to be a Redis node of the set, and whether it may vote, before a connection to it is
+ * used. Not thread-safe, except for {@link #objection} and {@link #runId}.
+ */
 final class Handshake {
 
     static final String UNADMITTED = "it may have lost its data and cannot vote until its quarantine is over";
@@ -32,27 +35,27 @@ final class Handshake {
         return NodeConnection.open(set.nodes().get(node), set.security(), resolver);
     }
 
-    /** Why the node has no vote, if it has none. */
+    /** The reason for which the Redis node may not vote. It is meaningful only while the node has no vote. */
     String objection() {
         return objection;
     }
 
-    /** The id of the server process that the last check reached. */
+    /** The {@code run_id} of the server process that the last check reached. */
     String runId() {
         return runId;
     }
 
-    /** Whether the node was out of memory at the last check. */
+    /** Whether the Redis node was out of memory at the last check. */
     boolean isFull() {
         return full;
     }
 
     /**
-     * Checks the server, and loads the scripts.
+     * Performs the whole handshake: checks the server, loads the scripts, and reads the node's status.
      *
-     * @return the node's marker, if it may vote
-     * @throws RuntimeException of any kind if the server cannot be a node of this set; {@link Failures} finds the
-     *     reason
+     * @return the node's admission marker; empty if it may not vote
+     * @throws RuntimeException of any kind if the server is not fit to be a node of this set. {@link Failures} extracts
+     *     the reason
      */
     Optional<Marker> perform(NodeConnection connection) {
         List<?> status = status(connection);
@@ -66,14 +69,18 @@ final class Handshake {
         };
     }
 
-    /** Checks the server, loads the scripts, and returns the answer to a status request. */
+    /** Checks the server, loads the scripts, and returns the raw reply to a status request. */
     List<?> status(NodeConnection connection) {
         check(connection);
         scripts.load(connection);
         return ask(connection, new Request.Status(UUID.randomUUID().toString()));
     }
 
-    /** @throws RuntimeException of any kind if the server cannot be a node */
+    /**
+     * Checks the server's configuration with INFO, and records its {@code run_id} and whether it is out of memory.
+     *
+     * @throws RuntimeException of any kind if the server is not fit to be a Redis node
+     */
     void check(NodeConnection connection) {
         Map<String, String> info = parse(connection.info());
         objection(info, set.durable()).ifPresent(failure -> {
@@ -89,7 +96,10 @@ final class Handshake {
         return answer instanceof List<?> list ? list : List.of(answer);
     }
 
-    /** The marker, if it belongs to this node, this server process, and a set with the same settings. */
+    /**
+     * Returns the marker if it belongs to this node index and this server process, and has the set's maximum lease
+     * duration. Otherwise it records why the node may not vote, and returns empty.
+     */
     Optional<Marker> accept(Marker marker) {
         long longest = set.maxLease().toMillis();
         if (!marker.id().equals(set.id(node)) || !marker.boot().equals(runId)) {
@@ -104,7 +114,7 @@ final class Handshake {
         return Optional.of(marker);
     }
 
-    /** The fields of a server's answer to INFO. */
+    /** Parses the reply to INFO into its fields. */
     static Map<String, String> parse(String info) {
         Map<String, String> fields = new HashMap<>();
         info.lines().forEach(line -> {
@@ -116,9 +126,9 @@ final class Handshake {
         return fields;
     }
 
-    /** Why this server must not vote; empty if it may. */
+    /** Returns why a server with these INFO fields must not vote; empty if its configuration is acceptable. */
     static Optional<Failure> objection(Map<String, String> info, boolean durable) {
-        // Redis calls it redis_mode, Valkey server_mode. The mode comes first, because a Sentinel has no role.
+        // Redis calls the field redis_mode, and Valkey server_mode. Check it first, because a Sentinel reports no role.
         String mode = info.getOrDefault("redis_mode", info.getOrDefault("server_mode", ""));
         if (mode.equals("sentinel")) {
             return Optional.of(new Failure(
@@ -159,18 +169,22 @@ final class Handshake {
     }
 
     /**
-     * The marker that an admitted node stores.
+     * The admission marker: the value that a Redis node stores while it may vote on a node set.
      *
-     * @param text as it is stored. Requests contain it, and fail unless the node has exactly this marker
-     * @param id the node set and the node
-     * @param boot the run_id of the process that was admitted
-     * @param floor no number of the node is below it
+     * @param text the marker as it is stored. Lock requests carry it, and fail unless the node has exactly this marker
+     * @param id the node set's uid and the node index
+     * @param boot the {@code run_id} of the server process that was admitted
+     * @param floor the lower limit of the fencing tokens that the node grants
+     * @param generation identifies the node's data, and changes when the node is admitted after losing it
      */
     record Marker(String text, String id, String boot, String generation, String floor, long longestLeaseMillis) {
 
         private static final int FIELDS = 6;
 
-        /** In a quarantine, the nonce of the loss guards the calls. The node deletes it when it votes again. */
+        /**
+         * Returns the stand-in marker for a quarantined node. It is the nonce that identifies the node's data loss,
+         * which guards requests in place of a real marker. The node deletes the nonce when it is admitted again.
+         */
         static Marker ofLoss(String nonce) {
             return new Marker(nonce, "", "", "", Scripts.digits(0), 0);
         }

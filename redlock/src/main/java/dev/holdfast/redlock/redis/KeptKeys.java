@@ -12,8 +12,8 @@ import redis.clients.jedis.Protocol.Command;
 import redis.clients.jedis.exceptions.JedisAccessControlException;
 
 /**
- * Copies the keys that were released with {@code keepFor} to nodes that have restarted. No process renews such a key, so nodes that
- * restart one after another would forget it.
+ * Copies the entries of keys that were released with {@code keepFor} to Redis nodes that have restarted. No process
+ * renews such an entry, so a rolling restart of the nodes would otherwise lose it.
  *
  * @hidden
  */
@@ -23,18 +23,20 @@ public final class KeptKeys {
     private KeptKeys() {}
 
     /**
-     * Copies from all other nodes to each node that has restarted, or if the states have changed. A node records that, so most calls
-     * cost one round trip. Blocks for 20 seconds at most. After a failure, the next call tries again.
+     * Copies the kept keys from all other Redis nodes to each node that has restarted, and to every node if the node
+     * states have changed. Each node records its last copy, so most calls cost one round trip. Blocks for at most 20
+     * seconds. After a failure, the next call tries again.
      *
-     * @param states of the nodes, in order. A node that begins to answer or to vote has missed the releases until then
-     * @return for each node, whether it has the keys of all others that answer
+     * @param states the state of each node, by node index. A node that has just become reachable or begun to vote has
+     *     missed the releases until then
+     * @return for each node, whether it has the keys of all other reachable nodes
      */
     public static List<Outcome<Boolean>> copy(NodeSet set, List<NodeStatus.State> states) {
         return copy(set, Optional.empty(), states);
     }
 
     /**
-     * Like {@link #copy(NodeSet, List)}, with a resolver for the names of the nodes.
+     * Like {@link #copy(NodeSet, List)}, with a resolver for the host names of the Redis nodes.
      *
      * @hidden
      */
@@ -75,7 +77,8 @@ public final class KeptKeys {
                 }
             }
         }
-        // An external user may lack the right to scan, and must not fill its log of refusals.
+        // The user of an external node may lack the permission to SCAN. Record the copy as done then, because retries
+        // would fill the server's ACL LOG.
         if (isComplete || (set.external() && !mayScan(target))) {
             target.call(command(Command.SET, set.keys().copied(), state));
         }

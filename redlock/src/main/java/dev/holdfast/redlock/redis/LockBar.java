@@ -22,30 +22,42 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * Makes the nodes refuse all slots of a lock to every client, of any version, until the bar is lifted. Calls block for
- * round trips. Only one thread at a time may call. A new object may take over at any time, and only waits again.
+ * Pauses a lock by writing a pause marker, called a <i>bar</i>, into each of its slots. The Redis nodes then refuse the
+ * lock to clients of every version, until the marker is lifted. Calls block for several round trips. Only one thread at
+ * a time may call it. A new instance may take over at any time, which only restarts the waits.
  *
  * <ol>
- *   <li>A node bars each slot that is free. No client may take a bar over, so it needs no renewal.
- *   <li>A holder should release its slot in favour of the successor, which stands first in the queue.
- *   <li>Otherwise the bar displaces the holder's record. For the holder, the node seems not to answer. So it keeps its
- *       lease for as long as it has promised. If the bar is lifted in that time, the record comes back.
- *   <li>When that record has been displaced for its whole lease, the node forgets it, as in a take-over.
+ *   <li>A node writes the marker into each free slot. No client may take a marker over, so it needs no renewal.
+ *   <li>A holder is expected to release its slot to the successor, which is placed first in the wait queue.
+ *   <li>Otherwise the marker displaces the holder's record. To the holder, the node then seems unresponsive, so the
+ *       holder keeps its lease for the validity that it has granted. If the marker is lifted within that time, the
+ *       record is restored.
+ *   <li>When the record has been displaced for its whole lease, the node discards it, as in a failover.
  * </ol>
  *
- * <p>A slot is barred when a quorum of voting nodes has come to step 1 or 4. Each lease needs one of those nodes.
+ * <p>A slot is paused when a quorum of voting nodes has reached step 1 or 4, because each lease needs one of those
+ * nodes.
  *
  * @hidden
  */
 public final class LockBar {
 
-    /** In nanoseconds. Well below the time for which other waiters stay back after a release. */
+    /**
+     * How often held slots are polled for a release. It is well below the time for which other waiters hold back after
+     * a release.
+     */
     private static final long POLL = Duration.ofMillis(25).toNanos();
 
-    /** A holder renews after a third of its lease. Its record must be displaced before waiters take it over. */
+    /**
+     * The fraction of its lease after which a holder that has not renewed is displaced. A live holder renews after a
+     * third of its lease, and the record must be displaced before waiters take it over after a whole lease.
+     */
     private static final double OVERDUE = 0.75;
 
-    /** Other locks get fewer bars, because older versions lift only those. */
+    /**
+     * The number of slots that are paused for a sharded lock. Other locks get fewer pause markers, because older
+     * versions lift only those.
+     */
     private static final int MOST_SHARDS = Long.SIZE;
 
     private final String lock;
@@ -56,12 +68,19 @@ public final class LockBar {
     private Set<Integer> heldSlots = Set.of();
     private boolean wasBarred;
 
-    /** @param successor the name in whose favour holders should release the lock */
+    /**
+     * Prepares to pause a lock without shards.
+     *
+     * @param successor the name to which holders should release the lock
+     */
     public LockBar(String lock, String successor, Environment environment) {
         this(lock, Lock.MOST_HOLDERS, successor, environment);
     }
 
-    /** The bar of all shards that a lock can have. See the constructor for the parameters. */
+    /**
+     * Prepares to pause a sharded lock, covering every shard that it could have. See the constructor for the
+     * parameters.
+     */
     public static LockBar ofShards(String lock, String successor, Environment environment) {
         return new LockBar(lock, MOST_SHARDS, successor, environment);
     }
@@ -74,43 +93,44 @@ public final class LockBar {
     }
 
     /**
-     * What the nodes have shown.
+     * The progress of the pause, as the Redis nodes report it.
      *
-     * @param isBarred whether no process holds a slot or can acquire one
-     * @param greatestToken if the lock is barred, no holder on these nodes had a greater fencing token
-     * @param leases those that may still run
-     * @param faults why nodes do not count, for people
+     * @param isBarred whether the lock is fully paused: no process holds a slot or can acquire one
+     * @param greatestToken once the lock is paused, an upper limit of the fencing tokens of all holders on these nodes
+     * @param leases the leases that may still be valid
+     * @param faults a message for users about each node that does not count
      * @hidden
      */
     public record Survey(boolean isBarred, long greatestToken, List<Remaining> leases, List<String> faults) {}
 
     /**
-     * A lease that may still run.
+     * A lease that may still be valid, and that the pause is waiting for.
      *
-     * @param token its fencing token, or rarely a greater number
-     * @param isDisplaced whether no node that answers renews it any more
+     * @param token the lease's fencing token, or in rare cases a greater number
+     * @param isDisplaced whether all responding nodes have displaced the lease, so that none renews it any more
      * @hidden
      */
     public record Remaining(int slot, String holder, long token, boolean isDisplaced) {}
 
-    /** A slot on one node, and since when this object has seen it unchanged. */
+    /** The state of a slot on one Redis node, and since when this instance has seen that state unchanged. */
     private record Watched(OpenSlot slot, Tick since) {}
 
     private record Seen(View view, Map<Integer, Watched> watched) {}
 
     /**
-     * Takes the next step on each node. Call it again until the lock is barred, and then more often than a quarantine
-     * lasts. A node that has lost its memory then has the bar again before it votes.
+     * Advances the pause by one step on each Redis node. Repeat the call until the lock is paused, and then at
+     * intervals shorter than a quarantine, so that a node that has lost its data gets the marker again before it votes.
      *
-     * @param mayDisplace by the name of a holder. A holder that has stopped renewing is displaced anyway
-     * @param watchFor how long to wait for releases, if slots are held
+     * @param mayDisplace tests by its name whether a holder may be displaced. A holder that has stopped renewing is
+     *     displaced anyway
+     * @param watchFor how long to wait for releases while slots are held
      */
     public Survey advance(NodeSet set, Predicate<String> mayDisplace, Duration watchFor) {
         return advance(set, Optional.empty(), mayDisplace, watchFor);
     }
 
     /**
-     * Like {@link #advance(NodeSet, Predicate, Duration)}, with a resolver for the names of the nodes.
+     * Like {@link #advance(NodeSet, Predicate, Duration)}, with a resolver for the host names of the Redis nodes.
      *
      * @hidden
      */
@@ -157,7 +177,7 @@ public final class LockBar {
                 slot -> Optional.ofNullable(known.get(slot))
                         .flatMap(at -> nextStep(at, sent, mayDisplace))
                         .orElse(spared.contains(slot) ? BarScript.SPARE : BarScript.BAR));
-        // Like a contender, count from the answer.
+        // Like a contender, measure how long a record is unchanged from the arrival of the response.
         Tick received = environment.now();
         Map<Integer, Watched> now = new HashMap<>();
         view.open().forEach((slot, open) -> {
@@ -182,8 +202,8 @@ public final class LockBar {
     }
 
     private Survey survey(NodeSet set, List<Outcome<Seen>> outcomes) {
-        // An external server votes only if the others record it. That check opens many connections, so it runs only
-        // before the first proof.
+        // An external server votes only if the other nodes record it as a member. That check opens many connections, so
+        // it runs only until the lock is first confirmed as paused.
         List<NodeStatus> external = set.external()
                         && !wasBarred
                         && watched.stream().filter(Map::isEmpty).count() >= NodeCalls.quorum(set)
@@ -231,17 +251,17 @@ public final class LockBar {
     }
 
     /**
-     * Lifts the bar of a lock, and wakes its waiters. Changes nothing on a node without a bar. If clusters share the
-     * set, the bar stays until each cluster that has set it has lifted it.
+     * Lifts the pause markers of a lock, and wakes its waiters. It changes nothing on a Redis node without markers. If
+     * several clusters share the set, the markers stay until each cluster that has set them has lifted them.
      *
-     * @return whether all nodes have confirmed it
+     * @return whether all nodes have confirmed the call
      */
     public static boolean lift(NodeSet set, String lock) {
         return lift(set, Optional.empty(), lock);
     }
 
     /**
-     * Like {@link #lift(NodeSet, String)}, with a resolver for the names of the nodes.
+     * Like {@link #lift(NodeSet, String)}, with a resolver for the host names of the Redis nodes.
      *
      * @hidden
      */

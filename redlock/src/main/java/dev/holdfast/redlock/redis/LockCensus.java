@@ -13,13 +13,13 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Who takes part in a lock with one holder, as the nodes show it at one moment. It is for people, and no lease depends on
- * it.
+ * A snapshot of the holder, the waiters and the pause state of a lock with one holder, as the Redis nodes report them.
+ * It is informational, and no lease depends on it.
  *
- * @param lease the one that a quorum shows. Its holder may have vanished
+ * @param lease the lease that a quorum of nodes has. Its holder may have crashed
  * @param waiters the names of the processes that could take the lock over
- * @param pausing the clusters whose bar a quorum has
- * @param bars for each node that has a bar, the clusters that have set it
+ * @param pausing the clusters whose pause marker is on a quorum of nodes
+ * @param bars for each node that has a pause marker, the clusters that have set it
  * @hidden
  */
 public record LockCensus(Optional<ShownLease> lease, Set<String> waiters, Set<String> pausing, Set<Set<String>> bars) {
@@ -29,15 +29,16 @@ public record LockCensus(Optional<ShownLease> lease, Set<String> waiters, Set<St
     private static final Pattern WAITER = Pattern.compile("(?<place>\\d{16})\\.[^@]+@(?<name>\\S{1,317})");
 
     /**
-     * A lease on the nodes.
+     * A lease as it is stored on a quorum of Redis nodes.
      *
-     * @param holder each later lease has a greater token than this one
-     * @param operation rises with each renewal
+     * @param holder the holder's name and fencing token. Each later lease has a greater token
+     * @param operation the holder's request sequence number, which increases with each renewal
+     * @param length the lease duration
      * @hidden
      */
     public record ShownLease(Holder holder, long operation, Duration length) {}
 
-    /** What one node has stored of a lock. Its texts are empty if it has none. */
+    /** The raw state of a lock on one Redis node. The entry and the collections are empty if the node stores none. */
     record Stored(String entry, List<String> queue, Set<String> pausing, long nodeMillis) {}
 
     static LockCensus of(List<Stored> nodes, int quorum) {
@@ -67,8 +68,8 @@ public record LockCensus(Optional<ShownLease> lease, Set<String> waiters, Set<St
                 .filter(entries -> entries.size() >= quorum)
                 .findAny()
                 .map(entries -> new ShownLease(
-                        // The greatest number that a quorum has reached, because each later acquisition meets that
-                        // quorum.
+                        // Use the greatest token that a quorum has reached, because every later acquisition overlaps
+                        // that quorum.
                         new Holder(
                                 entries.getFirst().group("holder"),
                                 greatestFirst(entries, "number").get(quorum - 1)),

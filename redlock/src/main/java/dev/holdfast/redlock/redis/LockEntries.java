@@ -20,8 +20,8 @@ import redis.clients.jedis.Protocol.Command;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 
 /**
- * The entries of many locks on the nodes that vote, at about one moment. Strictly for use by the operator, which compares them with what
- * pods report. No lease depends on them. Immutable.
+ * A snapshot of the entries of many locks, read from the voting Redis nodes at about the same time. It is only for the
+ * operator, which compares it with what pods report. No lease depends on it. Immutable.
  *
  * @hidden
  */
@@ -29,19 +29,19 @@ public final class LockEntries {
 
     private static final Duration TIMEOUT = Duration.ofSeconds(5);
 
-    /** A node sends this many entries in less than a millisecond. */
+    /** The number of keys per read. A Redis node sends this many entries in less than a millisecond. */
     private static final int BATCH = 500;
 
-    /** In bytes. No script writes a longer entry or marker. */
+    /** The maximum size of a value that is used. No script writes a longer lock entry or admission marker. */
     private static final int LONGEST = 1024;
 
-    /** The top of {@code lock.lua} explains these words. */
+    /** Matches a lock's entry. The comment at the top of {@code lock.lua} explains its fields. */
     private static final Pattern ENTRY =
             Pattern.compile("(?<number>\\d{16}) (?<holder>\\S+) \\d+ \\d+ \\d (?<owner>\\S+)");
 
     private final int quorum;
 
-    /** For each node, the entries by key, of each set on which the node votes. */
+    /** For each Redis node, and for the uid of each node set on which it votes, the entries by Redis key. */
     private final List<Map<String, Map<String, String>>> nodes;
 
     private LockEntries(int quorum, List<Map<String, Map<String, String>>> nodes) {
@@ -50,18 +50,19 @@ public final class LockEntries {
     }
 
     /**
-     * Reads all nodes at the same time, and changes nothing. Blocks for some round trips, and for five seconds at most. A node that
-     * fails does not count.
+     * Reads the entries from all Redis nodes in parallel, without changing anything. Blocks for a few round trips, and
+     * for at most five seconds. A node that fails is left out.
      *
-     * @param set whose user needs only {@code INFO} and {@code MGET}, and {@code GETRANGE} for other sets on the same managed nodes
-     * @param slots how many slots or shards to read, by the uid of a set on these nodes and by the name of a lock
+     * @param set the nodes to read. Its user needs only {@code INFO} and {@code MGET}, plus {@code GETRANGE} to read
+     *     other sets on the same managed nodes
+     * @param slots the number of slots or shards to read, by the uid of a set on these nodes and then by lock name
      */
     public static LockEntries read(NodeSet set, Map<String, Map<String, Integer>> slots) {
         return read(set, Optional.empty(), slots);
     }
 
     /**
-     * Like {@link #read(NodeSet, Map)}, with a resolver for the names of the nodes.
+     * Like {@link #read(NodeSet, Map)}, with a resolver for the host names of the Redis nodes.
      *
      * @hidden
      */
@@ -92,7 +93,8 @@ public final class LockEntries {
             if (set.external() || slots.keySet().equals(Set.of(set.uid()))) {
                 throw e;
             }
-            // A tenant can write values that are too large for a reply, and that must not hide the locks of the others.
+            // Retry with truncated reads. One tenant can write values that are too large for a reply, and that must not
+            // hide the locks of the other tenants.
             connection.abort();
             return NodeCalls.on(set, resolver, node, (_, another) -> read(set, node, another, slots, true));
         }
@@ -128,9 +130,9 @@ public final class LockEntries {
     }
 
     /**
-     * Returns an empty text for a key without a usable value.
+     * Reads the values of the keys in batches. A missing or oversized value is returned as an empty string.
      *
-     * @param isWary reads only the start of each value, which costs Redis several times as much
+     * @param isWary whether to read only the start of each value, which costs Redis several times as much
      */
     private static List<String> values(NodeConnection connection, List<String> keys, boolean isWary) {
         List<String> values = new ArrayList<>(keys.size());
@@ -155,12 +157,15 @@ public final class LockEntries {
         return new NodeKeys(uid).entry(NodeKeys.slot(lock, slot));
     }
 
-    /** Whether a quorum of nodes has responded, and votes on this set. Otherwise these entries show nothing. */
+    /**
+     * Whether a quorum of Redis nodes has responded and votes on this node set. Otherwise the snapshot proves nothing
+     * about the set.
+     */
     public boolean hasQuorum(String uid) {
         return nodes.stream().filter(node -> node.containsKey(uid)).count() >= quorum;
     }
 
-    /** The lease that a quorum shows. Its holder may have vanished. */
+    /** The lease of this slot that a quorum of Redis nodes has, if any. Its holder may have crashed. */
     public Optional<ShownLease> lease(String uid, String lock, int slot) {
         List<Stored> stored = texts(uid, lock, slot)
                 .map(text -> new Stored(text, List.of(), Set.of(), 0))
@@ -169,12 +174,12 @@ public final class LockEntries {
     }
 
     /**
-     * Whether a quorum shows that a lease was released, or that a greater token has followed it. A valid lease has its entry on a node
-     * of each quorum that votes, and no such entry counts here. A missing entry shows nothing, and neither does a lease that only
-     * waits to expire.
+     * Whether a quorum of Redis nodes proves that a lease was released, or was followed by a greater fencing token. It
+     * is never true for a valid lease: each voting quorum has a node with that lease's entry, and such an entry does
+     * not count as proof. Neither does a missing entry, nor a lease that is only waiting to expire.
      *
-     * @param holder the name of the process, without its cluster
-     * @param token of a lease that was acquired before the reading began
+     * @param holder the name of the holding process, without its cluster
+     * @param token the fencing token of a lease that was acquired before this snapshot was requested
      */
     public boolean hasEnded(String uid, String lock, int slot, String holder, long token) {
         List<Matcher> entries = texts(uid, lock, slot)
@@ -184,9 +189,8 @@ public final class LockEntries {
         if (entries.stream().filter(entry -> isWithout(entry, holder, token)).count() >= quorum) {
             return true;
         }
-        // The same process may hold again. A node may have given the lease itself a greater number than its token, but
-        // a
-        // quorum has given it exactly the token.
+        // The same process may have acquired the lock again. A single node may have given the original lease a number
+        // above its token, but a quorum has given it exactly the token, so require a quorum.
         return entries.stream()
                 .filter(entry -> number(entry) > token && entry.group("holder").equals(entry.group("owner")))
                 .collect(Collectors.groupingBy(entry -> entry.group("holder"), Collectors.counting()))
@@ -195,17 +199,18 @@ public final class LockEntries {
                 .anyMatch(count -> count >= quorum);
     }
 
-    /** Whether this node has come as far as the token, and certainly does not have that lease. */
+    /** Whether this entry proves that its Redis node has reached the token, and does not have that lease any more. */
     private static boolean isWithout(Matcher entry, String name, long token) {
         String holder = entry.group("holder");
         if (holder.equals("!")) {
-            // A bar has the lease that it has displaced in the place of the owner, for as long as that may be valid.
+            // A pause marker keeps a displaced lease in its owner field for as long as that lease may be valid.
             return entry.group("owner").equals("-") && number(entry) >= token;
         }
         if (holder.equals("-") || holder.startsWith("~")) {
             return number(entry) >= token;
         }
-        // A failed attempt or a restart of the node raises the number of a lease that goes on.
+        // A greater number alone proves nothing, because a failed attempt or a restart of the node can raise the number
+        // of a lease that is still valid.
         return number(entry) > token && !holder.endsWith('@' + name) && !holder.contains('@' + name + '.');
     }
 

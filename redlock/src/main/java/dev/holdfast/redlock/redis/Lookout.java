@@ -17,15 +17,19 @@ import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.exceptions.JedisDataException;
 
 /**
- * Looks at an external node and changes it, over a connection that carries no requests on locks. So a look can replace
- * the connection, and no renewal waits for that. Calls block for some seconds at most. Thread-safe.
+ * Probes an external Redis node and changes its membership records, over a dedicated connection that carries no lock
+ * requests. A probe can therefore replace the connection without delaying a renewal. Calls block for a few seconds at
+ * most. Thread-safe.
  */
 final class Lookout implements AutoCloseable {
 
-    /** In nanoseconds. Each read may take a second, so an answer that arrives byte by byte could take days. */
+    /**
+     * The timeout for a whole call. The socket's one-second timeout applies to each read, so a reply that arrives byte
+     * by byte could otherwise take days.
+     */
     private static final long PATIENCE = Duration.ofSeconds(3).toNanos();
 
-    // Answers of the script to a change.
+    // The script's replies to a membership change.
     private static final Long CHANGED = 1L;
     private static final Long IN_USE = 2L;
 
@@ -38,12 +42,12 @@ final class Lookout implements AutoCloseable {
     private volatile boolean closed;
     private volatile Optional<FailureCause> failureCause = Optional.empty();
 
-    /** The generation that voted at the last look. */
+    /** The generation of the server at the last probe; empty if it did not vote. */
     private Optional<String> voting = Optional.empty();
 
     private volatile @Nullable Former former;
 
-    /** The server that voted before the last new connection, and the connection that still leads to it. */
+    /** The server that was voting before the last reconnect, and the old connection that still leads to it. */
     private record Former(NodeConnection connection, String run, String generation) {}
 
     Lookout(NodeSet set, int node, Environment environment) {
@@ -58,7 +62,7 @@ final class Lookout implements AutoCloseable {
         this.scripts = new Scripts(set, node);
     }
 
-    /** Why the last look has failed. Does not block. */
+    /** The cause for which the last probe failed; empty if it succeeded or the cause is unknown. Does not block. */
     Optional<FailureCause> failureCause() {
         return failureCause;
     }
@@ -92,17 +96,22 @@ final class Lookout implements AutoCloseable {
         }
     }
 
-    /** Whether the change certainly had an effect. */
+    /**
+     * Applies a membership change on the server of the last probe. Returns whether the change certainly took effect.
+     */
     synchronized boolean change(Change change) {
         try {
             return call(connection, whole -> scripts.change(change, whole)).equals(CHANGED);
         } catch (RuntimeException _) {
-            disconnect(); // The next look finds the reason.
+            disconnect(); // The next probe reports the reason.
             return false;
         }
     }
 
-    /** Behind a balancer that takes turns, two processes that look in step would each always reach their own server. */
+    /**
+     * Reconnects, and returns whether the new connection reaches the same server process. This detects a round-robin
+     * load balancer, behind which two processes that probe in lockstep would each always reach their own server.
+     */
     private boolean reachesTheSameServerAgain() {
         String run = handshake.runId();
         connect();
@@ -125,8 +134,9 @@ final class Lookout implements AutoCloseable {
     }
 
     /**
-     * Ends the vote of a server that the address has left, as soon as no process uses it. Otherwise it would vote again
-     * at once if the address moved back, and a majority of such servers would be a second set.
+     * Revokes the vote of the server to which the address no longer leads, as soon as no process uses that server.
+     * Otherwise it would vote again immediately if the address moved back, and a majority of such servers would form a
+     * second node set.
      */
     private void expelFormer() {
         Former left = former;
@@ -141,7 +151,7 @@ final class Lookout implements AutoCloseable {
                 forgetFormer();
             }
         } catch (RuntimeException _) {
-            forgetFormer(); // It has probably ended, as in a restart.
+            forgetFormer(); // The server has probably exited, for example in a restart.
         }
     }
 
@@ -151,7 +161,11 @@ final class Lookout implements AutoCloseable {
         abort(left == null ? null : left.connection);
     }
 
-    /** @param command takes whether to send the script's whole text */
+    /**
+     * Runs the script, and retries with its full source after a NOSCRIPT error.
+     *
+     * @param command builds the command, given whether to send the script's source instead of its SHA-1
+     */
     private Object call(@Nullable NodeConnection on, Function<Boolean, CommandArguments> command) {
         return within(on, open -> {
             try {

@@ -9,19 +9,24 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Decides over which reports a cluster may write its own, when several clusters use one name. The name belongs to the
- * identity whose report a quorum of nodes has. Immutable.
+ * One cluster's claim to its name, for the case that several clusters use the same name. It decides which stored
+ * reports the cluster may overwrite. The name belongs to the identity whose report is on a quorum of Redis nodes.
+ * Immutable.
  *
- * @param owner the identity that had a quorum last, so that a copy also stays out while nodes are empty or silent
- * @param rival the other identity that has the name, or may have it
- * @param mayWriteOver the identities that have lost, and {@link #NOBODY} if this cluster may claim an empty node
+ * @param owner the identity that last had a quorum. It is remembered so that a clone also stays out while nodes are
+ *     empty or unresponsive
+ * @param rival another identity that owns the name, or may own it
+ * @param mayWriteOver the identities that have lost their claim, and {@link #NOBODY} if this cluster may claim a node
+ *     without a report
+ * @param identity the identity of this cluster
+ * @param isOwn whether this cluster owns the name
  */
 record NameClaim(String identity, boolean isOwn, String owner, Optional<String> rival, Set<String> mayWriteOver) {
 
-    /** The identity on a node without a report. */
+    /** The identity that stands for a Redis node without a report. */
     static final String NOBODY = "";
 
-    /** Before the first reading. */
+    /** Returns the initial claim, before any report has been read. */
     static NameClaim of(String identity) {
         return new NameClaim(identity, false, NOBODY, Optional.empty(), Set.of());
     }
@@ -31,14 +36,17 @@ record NameClaim(String identity, boolean isOwn, String owner, Optional<String> 
     }
 
     /**
-     * @param stored the identity on each node that has answered
-     * @param replaces an identity that counts as {@link #NOBODY}
+     * Returns the claim that results from a new read of the Redis nodes.
+     *
+     * @param stored the identity in the report on each node that has responded
+     * @param replaces the identity that this cluster replaces, which is treated as {@link #NOBODY}
+     * @param nodes the total number of nodes
      */
     NameClaim after(List<String> stored, int nodes, String replaces) {
         int quorum = NodeCalls.quorum(nodes);
         List<String> claimants =
                 stored.stream().filter(claimant -> counts(claimant, replaces)).toList();
-        // All claimants find the same order: the most nodes first, and then the least text.
+        // All claimants must compute the same ranking: by number of nodes, descending, and then alphabetically.
         List<String> ranking = claimants.stream()
                 .distinct()
                 .sorted(Comparator.<String>comparingInt(claimant -> -Collections.frequency(claimants, claimant))

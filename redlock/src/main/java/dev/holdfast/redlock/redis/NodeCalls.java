@@ -13,26 +13,29 @@ import java.util.stream.IntStream;
 import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Protocol.Command;
 
-/** Calls all nodes of a set at the same time, outside of the engine. Each call blocks, and returns results in the order of the nodes. */
+/**
+ * Runs blocking calls on all Redis nodes of a set in parallel, outside the lock engine. Results are ordered by node
+ * index.
+ */
 final class NodeCalls {
 
     static final Duration TIMEOUT = Duration.ofSeconds(20);
 
     private NodeCalls() {}
 
-    /** Work on one node. Any exception means that the node cannot be used now. */
+    /** An operation on one Redis node. Any exception means that the node is currently unusable. */
     @FunctionalInterface
     interface OnNode<T> {
         T on(int node, NodeConnection connection);
     }
 
-    /** Gives the result for a node that cannot be used now. The reason is for people. */
+    /** Supplies the result for a Redis node that is currently unusable. The reason is a message for users. */
     @FunctionalInterface
     interface OnFailure<T> {
         T on(int node, String reason);
     }
 
-    /** How many of so many nodes are a majority. */
+    /** The size of a majority of the given number of nodes. */
     static int quorum(int nodes) {
         return nodes / 2 + 1;
     }
@@ -41,12 +44,15 @@ final class NodeCalls {
         return quorum(set.nodes().size());
     }
 
-    /** Does the work on a new connection to each node, for {@link #TIMEOUT} at most. */
+    /** Runs the operation on a new connection to each Redis node, in parallel, for at most {@link #TIMEOUT}. */
     static <T> List<T> onEach(NodeSet set, Optional<NodeResolver> resolver, OnNode<T> work, OnFailure<T> failed) {
         return fanOut(set, TIMEOUT, node -> on(set, resolver, node, work), failed);
     }
 
-    /** Does the work on a new connection to one node. Throws what the connection or the work throws. */
+    /**
+     * Runs the operation on a new connection to one Redis node, and closes that connection. Exceptions of the
+     * connection and of the operation propagate.
+     */
     static <T> T on(NodeSet set, Optional<NodeResolver> resolver, int node, OnNode<T> work) {
         NodeConnection connection = NodeConnection.open(set.nodes().get(node), set.security(), resolver);
         try {
@@ -56,7 +62,10 @@ final class NodeCalls {
         }
     }
 
-    /** The timeout is for the whole call, because a response that arrives byte by byte never makes a read time out. */
+    /**
+     * Runs a call for each node index in parallel, each on a virtual thread. The timeout applies to the whole call,
+     * because a response that arrives byte by byte never triggers a read timeout.
+     */
     static <T> List<T> fanOut(NodeSet set, Duration timeout, IntFunction<T> call, OnFailure<T> failed) {
         List<Callable<T>> calls = IntStream.range(0, set.nodes().size())
                 .<Callable<T>>mapToObj(node -> () -> call.apply(node))

@@ -13,19 +13,26 @@ import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Protocol.Command;
 
 /**
- * The connections of a node. Redis has no limit for each user.
+ * The client connections of one Redis node. It closes surplus connections when few are free, because Redis has no
+ * connection limit per user.
  *
- * @param received how many connections the node has ever accepted, which is about the id of the newest
+ * @param received the number of connections that the node has ever accepted, which is about the id of the newest one
+ * @param node the operator's own connection to the node
+ * @param connected the number of open connections
+ * @param limit the node's {@code maxclients}
  */
 record NodeClients(NodeConnection node, long connected, long limit, long received) {
     private static final Pattern CLIENT = Pattern.compile("\\bid=(\\d+) addr=(\\S+):\\d+ .* user=(\\S+)");
 
-    /** A list of all connections would be too large for one response. */
+    /** The number of client ids per CLIENT LIST command. A list of all connections would be too large for one reply. */
     private static final int BATCH = 500;
 
     private static final int MOST_IDS = 100_000;
 
-    /** A sidecar has one connection, or two for a moment. */
+    /**
+     * The number of connections per IP address that are never closed as surplus. A sidecar has one connection, or
+     * briefly two.
+     */
     private static final int FROM_ONE_ADDRESS = 8;
 
     private record Client(String id, String address, String user) {}
@@ -34,7 +41,10 @@ record NodeClients(NodeConnection node, long connected, long limit, long receive
         return limit > 0 && connected * 10 >= limit * 9;
     }
 
-    /** Closes the newest connections that the busiest user has beyond those of sidecars, until a fifth is free. Returns that user. */
+    /**
+     * Closes surplus connections of the user that has the most, until a fifth of the limit is free. From each IP
+     * address, it closes the newest connections beyond what sidecars need. Returns that user.
+     */
     Optional<String> closeSurplus() {
         Optional<List<Client>> busiest =
                 newest().stream().collect(Collectors.groupingBy(Client::user)).values().stream()

@@ -25,17 +25,21 @@ import redis.clients.jedis.exceptions.JedisException;
 import redis.clients.jedis.util.RedisInputStream;
 
 /**
- * One RESP3 connection to one node. A TCP connection never outlives the
- * server process at its other end. So what the handshake learned about that process is true for the whole connection.
+ * One RESP3 connection to one Redis node. It never reconnects, and a TCP connection does not outlive the server process
+ * at its other end. So what the handshake has learned about that process holds for the life of the connection.
  *
- * <p>Spring Boot chooses an application's version of Jedis, so this package uses only what Jedis 6, 7 and 8 all have.
+ * <p>Spring Boot chooses an application's version of Jedis, so this package uses only APIs that Jedis 6, 7 and 8 all
+ * have.
  */
 final class NodeConnection extends Connection {
 
     private static final int CONNECT_MILLIS = 1000;
     private static final int HANDSHAKE_MILLIS = 1000;
 
-    /** Each connection writes and reads one. With PKCS12, deriving its keys would take 60 ms of processor time. */
+    /**
+     * The format of the in-memory trust store, which is written and read for each TLS connection. With PKCS12, key
+     * derivation would cost 60 ms of CPU time.
+     */
     private static final String TRUST_STORE = "JKS";
 
     private final Socket socket;
@@ -48,7 +52,7 @@ final class NodeConnection extends Connection {
         this.replies = new RedisInputStream(new BoundedReplies(socket.getInputStream()));
     }
 
-    /** Connects with the system's resolver, and logs in. */
+    /** Connects and authenticates, using the system's DNS resolver. */
     static NodeConnection open(NodeSet.Endpoint endpoint, NodeSet.Security security) {
         return open(endpoint, security, Optional.empty());
     }
@@ -57,15 +61,21 @@ final class NodeConnection extends Connection {
         return open(endpoint, security, resolver, (_, _, connection) -> connection);
     }
 
-    /** Takes a new connection with its sockets. */
+    /** Builds the result of opening a connection, from the authenticated connection and its sockets. */
     interface Opened<T> {
-        /** The socket {@code plain} is {@code socket}, or decrypts it. */
+        /**
+         * Wraps a newly opened connection.
+         *
+         * @param socket the TCP socket
+         * @param plain the socket that carries plain text: {@code socket} itself, or the TLS socket on top of it
+         */
         T take(PolledSocket socket, Socket plain, NodeConnection connection);
     }
 
     /**
-     * Tries the fallback host after any failure but a refusal, because the proxy of a mesh accepts a connection even to a stale
-     * address. Both hosts share the time to connect, so that a node that is down costs no more.
+     * Connects and authenticates. If the node has a fallback host, that is tried after any failure except a rejected
+     * login or certificate, because a service mesh's proxy accepts connections even to a stale address. The two hosts
+     * share the connect timeout, so that a node that is down costs no extra time.
      */
     static <T> T open(
             NodeSet.Endpoint node, NodeSet.Security security, Optional<NodeResolver> resolver, Opened<T> opened) {
@@ -81,7 +91,7 @@ final class NodeConnection extends Connection {
             try {
                 return open(node, node.fallbackHost().get(), CONNECT_MILLIS / 2, security, resolver, opened);
             } catch (JedisException second) {
-                // The fallback need not exist, so the failure of a connection says more than that of a lookup.
+                // The fallback host need not exist, so prefer the first failure to a failed DNS lookup of the fallback.
                 throw second.getCause() instanceof UnknownHostException ? first : second;
             }
         }
@@ -114,7 +124,7 @@ final class NodeConnection extends Connection {
             throws IOException, GeneralSecurityException {
         SSLSocket secured = (SSLSocket)
                 options.createSslContext().getSocketFactory().createSocket(socket, node.host(), node.port(), true);
-        // Not earlier, because creating the context adds the check of the host name to these parameters.
+        // Set the parameters only now, because creating the SSL context adds host name verification to them.
         secured.setSSLParameters(options.getSslParameters());
         return secured;
     }
@@ -126,13 +136,14 @@ final class NodeConnection extends Connection {
         return connection;
     }
 
-    /** The settings of a new connection, with the present password and authority. */
+    /** Builds the Jedis configuration for a new connection, with the current credentials and CA certificate. */
     private static JedisClientConfig config(NodeSet.Security security) {
         DefaultJedisClientConfig.Builder config = DefaultJedisClientConfig.builder()
                 .resp3()
                 .connectionTimeoutMillis(CONNECT_MILLIS)
                 .socketTimeoutMillis(HANDSHAKE_MILLIS)
-                // Users may not send CLIENT SETINFO, and each denial would appear in the server's ACL LOG.
+                // Holdfast's ACL users may not run CLIENT SETINFO, and each denial would appear in the server's ACL
+                // LOG.
                 .clientSetInfoConfig(ClientSetInfoConfig.DISABLED)
                 .clientName("holdfast");
         Optional<NodeSet.Credentials> credentials = security.credentials().get();
@@ -142,10 +153,10 @@ final class NodeConnection extends Connection {
     }
 
     /**
-     * Connects once.
+     * Connects, but never reconnects.
      *
-     * @throws JedisConnectionException if the connection has ended. Otherwise Jedis would reconnect with the next
-     *     command, and match that command's answer to a command of the old connection
+     * @throws JedisConnectionException if the connection has been closed. Otherwise Jedis would reconnect for the next
+     *     command, and match that command's reply to a command of the old connection
      */
     @Override
     public void connect() {
@@ -156,8 +167,8 @@ final class NodeConnection extends Connection {
     }
 
     /**
-     * Closes the connection after a malformed answer. Jedis would throw an exception that it does not catch itself, and
-     * leave the socket open.
+     * Runs Jedis' own handshake, and closes the connection after a malformed reply. Jedis would throw an exception that
+     * it does not catch itself, and leave the socket open.
      */
     @Override
     protected void initializeFromClientConfig(JedisClientConfig config) {
@@ -171,9 +182,12 @@ final class NodeConnection extends Connection {
         }
     }
 
-    /** Limits every reply. The narrower {@code protocolRead} has other parameters in each version of Jedis. */
+    /**
+     * Reads a reply through the size-limiting stream. It overrides this method because the narrower
+     * {@code protocolRead} has different parameters in each version of Jedis.
+     */
     @Override
-    @SuppressWarnings("deprecation") // Jedis 6 and 7 lack the successor of Protocol.read.
+    @SuppressWarnings("deprecation") // Jedis 6 and 7 lack the replacement of Protocol.read.
     protected Object readProtocolWithCheckingBroken() {
         if (isBroken()) {
             throw new JedisConnectionException("Attempting to read from a broken connection.");
@@ -202,7 +216,9 @@ final class NodeConnection extends Connection {
         super.flush();
     }
 
-    /** Sends a command and reads its answer. Only for the handshake, when nothing else is in flight. */
+    /**
+     * Sends a command and blocks for its reply. Use it only while no other command is in flight, as in the handshake.
+     */
     Object call(CommandArguments command) {
         return executeCommand(command);
     }
@@ -212,7 +228,7 @@ final class NodeConnection extends Connection {
         return getBulkReply();
     }
 
-    /** Reads the answers to several commands, and throws the first error among them. */
+    /** Reads the replies to the given number of pipelined commands, and throws the first error among them. */
     void expect(int answers) {
         for (Object reply : getMany(answers)) {
             if (reply instanceof RuntimeException refused) {
@@ -221,7 +237,7 @@ final class NodeConnection extends Connection {
         }
     }
 
-    /** Ends the connection, from any thread. The reader and a blocked writer notice at once. */
+    /** Closes the connection, from any thread. The reader and a blocked writer notice it immediately. */
     void abort() {
         setBroken();
         try {
@@ -232,10 +248,10 @@ final class NodeConnection extends Connection {
     }
 
     /**
-     * TLS to nodes whose certificates this authority signed.
+     * Returns TLS options that trust only the certificates that this CA has signed.
      *
-     * @param authority PEM
-     * @throws IllegalStateException if it contains no certificates. The message says what to do
+     * @param authority the CA certificates, in PEM format
+     * @throws IllegalStateException if that contains no certificate. The message says how to fix it
      */
     private static SslOptions trusting(byte[] authority) {
         char[] password = "in memory only".toCharArray();

@@ -1,9 +1,12 @@
 package dev.holdfast.redlock.redis;
 
-/** The keys of one node set on each of its nodes. The script {@code external.lua} derives a few more from {@link #marker}. */
+/**
+ * The names of the Redis keys of one node set, which are the same on each of its nodes. The script {@code external.lua}
+ * derives a few more from {@link #marker}.
+ */
 final class NodeKeys {
 
-    /** Matches what {@link #all} returns. Its first group is the uid. */
+    /** A regular expression that matches the result of {@link #all}. Its first group is the set's uid. */
     static final String ALL_REGEX = "holdfast:\\{([^{} ]+)}:\\*";
 
     private final String prefix;
@@ -12,22 +15,22 @@ final class NodeKeys {
         this.prefix = "holdfast:{" + uid + "}:";
     }
 
-    /** The Redis pattern of all keys and channels of the set. */
+    /** The Redis glob pattern that matches all keys and channels of the set. */
     String all() {
         return prefix + '*';
     }
 
-    /** Says that the server votes, and as which node. */
+    /** The key of the admission marker, which states that the server may vote, and under which node index. */
     String marker() {
         return prefix + "node";
     }
 
-    /** The greatest number that the node has stored for any lock. */
+    /** The key of the greatest fencing token that the node has stored for any lock. */
     String max() {
         return prefix + "max";
     }
 
-    /** Identifies a loss of memory during its quarantine. */
+    /** The key of the nonce that identifies a data loss while the node is in quarantine. */
     String watch() {
         return prefix + "watch";
     }
@@ -36,42 +39,48 @@ final class NodeKeys {
         return slot == 0 ? lock : lock + '#' + slot;
     }
 
-    /** The entry of a lock's slot. The channel of its changes has the same name, and scripts derive {@code vanished:} from it. */
+    /**
+     * The key of the entry of a lock's slot. The Pub/Sub channel for its changes has the same name, and scripts derive
+     * the {@code vanished:} key from it.
+     */
     String entry(String slot) {
         return prefix + "lock:" + slot;
     }
 
-    /** The waiters for a lock's slot, or a roster. */
+    /** The key of the wait queue of a lock's slot. Rosters use the same kind of key. */
     String waiters(String slot) {
         return prefix + "wait:" + slot;
     }
 
-    /** The clusters that pause a lock. */
+    /** The key that lists the clusters that are pausing a lock. */
     String pausing(String lock) {
         return prefix + "pausing:" + lock;
     }
 
-    /** See {@link ClusterReport}. */
+    /** The key of a cluster's {@link ClusterReport}. */
     String report(String cluster) {
         return prefix + "cluster:" + cluster;
     }
 
-    /** See {@link RestartTurn}. */
+    /** The key that names the cluster that may currently restart a node. See {@link RestartTurn}. */
     String restarting() {
         return prefix + "restarting";
     }
 
-    /** Keeps the set from the reserve of a full node. See {@link NodeLoad}. */
+    /**
+     * The key that marks the set as over its memory quota, which denies it the memory reserve of a full node. See
+     * {@link NodeLoad}.
+     */
     String overQuota() {
         return prefix + "over-quota";
     }
 
-    /** See {@link KeptKeys}. */
+    /** The key that records the last copy of kept keys to the node. See {@link KeptKeys}. */
     String copied() {
         return prefix + "copied";
     }
 
-    /** See {@link SharedNodes#raiseVersion}. */
+    /** The key of the version number that {@link SharedNodes#raiseVersion} stores. */
     String version() {
         return prefix + "version";
     }

@@ -15,8 +15,9 @@ import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Protocol.Command;
 
 /**
- * Finds who uses up the memory or the connections of {@link SharedNodes}, and keeps room for the others. It stays connected, because a
- * node without free connections refuses the operator too. Only one thread at a time may call {@link #check}.
+ * Monitors the memory and the connections of {@link SharedNodes}. It finds the tenants that use too much, and limits
+ * them to keep room for the others. It keeps its connections open, because a Redis node that has reached
+ * {@code maxclients} refuses the operator too. Only one thread at a time may call {@link #check}.
  *
  * @hidden
  */
@@ -24,16 +25,22 @@ public final class NodeLoad implements AutoCloseable {
     private static final byte[] USAGE = Scripts.resource("usage.lua");
     private static final String MARK = "#!lua flags=allow-oom\nreturn redis.call('SET',KEYS[1],'1','PX',ARGV[1])";
 
-    /** A mark outlasts a failover of the operator. */
+    /** The TTL of the key that marks a set as over its quota. It outlasts a failover of the operator. */
     private static final Duration MARK_LASTS = Duration.ofMinutes(1);
 
-    /** Parts of {@code maxmemory}. A set is marked long before the node is full, or it would use the reserve until the next check. */
+    /**
+     * The fraction of {@code maxmemory} from which the usage of each set is measured. A set is marked long before the
+     * node is full, because it could otherwise use the reserve until the next check.
+     */
     private static final double SUSPICIOUS = 0.5;
 
     private static final double QUOTA = 0.2;
     private static final double FULL = 0.98;
 
-    /** A little below the end of the reserve in {@code functions.lua}. */
+    /**
+     * The fraction of {@code maxmemory} at which the memory reserve counts as used up. It is slightly below the limit
+     * in {@code functions.lua}.
+     */
     private static final double EXHAUSTED = 1.09;
 
     private static final int MOST_SAMPLED = 20_000;
@@ -41,13 +48,13 @@ public final class NodeLoad implements AutoCloseable {
     private final Map<Integer, NodeConnection> connections = new ConcurrentHashMap<>();
 
     /**
-     * What one node lacks.
+     * The memory and connection pressure on one Redis node.
      *
-     * @param isFull whether the sets over their quota acquire nothing
-     * @param isExhausted whether the reserve is used up too, so that no set does
-     * @param overQuota the uids of the sets that have more than a fifth of the memory
-     * @param lacksConnections whether nine tenths of the connections are in use
-     * @param busiestUser the user with most of them; empty if enough are free
+     * @param isFull whether the node is out of memory, so that sets over their quota cannot acquire locks
+     * @param isExhausted whether the memory reserve is used up too, so that no set can acquire locks
+     * @param overQuota the uids of the sets that use more than a fifth of the memory
+     * @param lacksConnections whether at least 90% of the allowed connections are in use
+     * @param busiestUser the user with the most connections; empty unless connections are scarce
      * @hidden
      */
     public record Load(
@@ -57,13 +64,16 @@ public final class NodeLoad implements AutoCloseable {
             boolean lacksConnections,
             Optional<String> busiestUser) {}
 
-    /** Returns the load of each node that answers. Blocks for a round trip, and for 20 seconds at most. */
+    /**
+     * Measures the load of each Redis node that responds, marks the sets that are over their quota, and closes surplus
+     * connections. Usually blocks for one round trip, and for at most 20 seconds.
+     */
     public List<Load> check(NodeSet nodes) {
         return check(nodes, Optional.empty());
     }
 
     /**
-     * Like {@link #check(NodeSet)}, with a resolver for the names of the nodes.
+     * Like {@link #check(NodeSet)}, with a resolver for the host names of the Redis nodes.
      *
      * @hidden
      */
@@ -113,7 +123,10 @@ public final class NodeLoad implements AutoCloseable {
                 clients.areScarce() ? clients.closeSurplus() : Optional.empty());
     }
 
-    /** A scan returns keys in the order of their hashes, so its start is a fair sample. */
+    /**
+     * Estimates from a sample of keys which sets use at least the given memory, and returns their uids. SCAN returns
+     * keys in hash order, so its first results are an unbiased sample.
+     */
     private static Set<String> largerThan(double bytes, NodeConnection connection) {
         Map<String, Long> usage = new HashMap<>();
         long sampled = 0;

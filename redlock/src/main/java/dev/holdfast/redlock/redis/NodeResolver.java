@@ -14,13 +14,13 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Looks up the names of Redis nodes, and uses a known IP address while DNS gives no response. A client sends its password
- * before it knows its peer, and a freed address can go to anybody. So after "no such name", that address is not used
- * until the name exists again.
+ * Resolves the host names of Redis nodes, and falls back to a known IP address while DNS does not respond. A client
+ * sends its password before it can identify its peer, and a freed IP address can be given to anybody. So after a "no
+ * such name" response, the known address is not used until the name exists again.
  *
- * <p>Thread-safe. Use one for all connections of a process, because it remembers what DNS has said. It is passed beside a
- * {@link NodeSet}, because a new component of a released record would break the record patterns of applications. Without one, only
- * the system's resolver looks up names.
+ * <p>Thread-safe. Use one instance for all connections of a process, because it remembers earlier DNS responses. It is
+ * passed alongside a {@link NodeSet}, because adding a component to a released record would break the record patterns
+ * of applications. Without an instance, only the system's resolver is used.
  *
  * @hidden
  */
@@ -28,7 +28,10 @@ public final class NodeResolver {
 
     private static final Duration TIMEOUT = Duration.ofMillis(250);
 
-    /** It bounds the memory of an operator, whose node sets come and go. */
+    /**
+     * The maximum number of names whose last failure is remembered. It limits the memory of an operator, whose node
+     * sets come and go.
+     */
     private static final int MOST_FAILURES = 4096;
 
     private final Function<String, Optional<InetAddress>> knownAddress;
@@ -37,7 +40,7 @@ public final class NodeResolver {
     private final Dns dns;
     private final Duration timeout;
 
-    // All by name.
+    // Both maps are keyed by host name.
     private final Map<String, Lookup> running = new HashMap<>();
     private final LinkedHashMap<String, Failure> failures = new LinkedHashMap<>();
 
@@ -45,7 +48,7 @@ public final class NodeResolver {
         InetAddress[] lookUp(String name) throws UnknownHostException;
     }
 
-    /** DNS has said neither yes nor no. */
+    /** Thrown when DNS has not responded, so that it is unknown whether the name exists. */
     static final class NoResponseException extends UnknownHostException {
         private static final long serialVersionUID = 1;
 
@@ -55,7 +58,7 @@ public final class NodeResolver {
     }
 
     private static final class Lookup {
-        /** Empty if there is no such name, and null without a response. */
+        /** The resolved addresses: empty if there is no such name, and null if DNS has not responded. */
         final CompletableFuture<@Nullable List<InetAddress>> response = new CompletableFuture<>();
 
         final CompletableFuture<?> dueOrDone;
@@ -66,14 +69,20 @@ public final class NodeResolver {
         }
     }
 
-    /** @param denied the known address at the time of the last response, if that was "no such name" */
+    /**
+     * The last failed lookup of a name.
+     *
+     * @param denied the known address that must not be used, because DNS's last response was "no such name" while that
+     *     was the known address
+     */
     private record Failure(boolean hadNoResponse, Optional<InetAddress> denied) {}
 
     /**
-     * Looks up nothing yet.
+     * Creates a resolver. It performs no lookup yet.
      *
-     * @param knownAddress takes the {@linkplain NodeSet.Endpoint#host host} of a node, and returns an address that
-     *     is the node's for as long as its fallback host exists, or its host if it has none. Any thread calls it for a new connection, and it may block briefly
+     * @param knownAddress maps a node's {@linkplain NodeSet.Endpoint#host host} to an IP address that belongs to the
+     *     node for as long as its fallback host exists, or its host if it has no fallback. Any thread may call it for a
+     *     new connection, and it may block briefly
      */
     public NodeResolver(Function<String, Optional<InetAddress>> knownAddress) {
         this(knownAddress, InetAddress::getAllByName, TIMEOUT);
@@ -84,8 +93,9 @@ public final class NodeResolver {
     }
 
     /**
-     * Like the constructor, for nodes that all have Services of this cluster. Otherwise a node without a known address and without a
-     * fallback host counts as external, and its name is also looked up outside the cluster's zone.
+     * Creates a resolver for Redis nodes that are all Services of this Kubernetes cluster. With the constructor, a node
+     * that has neither a known address nor a fallback host counts as external, and its name is also looked up outside
+     * the cluster's DNS zone.
      *
      * @hidden
      */
@@ -106,7 +116,10 @@ public final class NodeResolver {
         this.timeout = timeout;
     }
 
-    /** Resolves the node's host or its fallback host. Without a usable address, it blocks for as long as the system's resolver does. */
+    /**
+     * Resolves {@code name}, which is the node's host or its fallback host. If no known address is usable, it blocks
+     * for as long as the system's resolver does.
+     */
     List<InetAddress> resolve(NodeSet.Endpoint node, String name) throws UnknownHostException {
         String nameOfAddress = node.fallbackHost().orElse(node.host());
         Lookup lookup = lookUp(node, name);
@@ -127,7 +140,7 @@ public final class NodeResolver {
         return addresses;
     }
 
-    /** Whether a connection to this node waits for an overdue response of DNS. */
+    /** Whether an attempt to connect to this node is blocked on an overdue DNS response. */
     synchronized boolean isWaiting(NodeSet.Endpoint node) {
         Lookup ofHost = running.get(node.host());
         Lookup ofFallback = node.fallbackHost().map(running::get).orElse(null);
@@ -139,7 +152,10 @@ public final class NodeResolver {
         return last != null && last.denied.equals(Optional.of(address));
     }
 
-    /** Joins a running lookup, because nothing can interrupt one, and it can take a minute. */
+    /**
+     * Starts a lookup of the name, or joins the one in flight. Lookups are shared because they cannot be interrupted
+     * and can take a minute.
+     */
     private synchronized Lookup lookUp(NodeSet.Endpoint node, String name) {
         return running.computeIfAbsent(name, _ -> {
             Lookup lookup = new Lookup(timeout);
@@ -151,7 +167,7 @@ public final class NodeResolver {
     private void run(Lookup lookup, NodeSet.Endpoint node, String name) {
         List<InetAddress> response = null;
         try {
-            // The name of an external node stays as its user wrote it.
+            // Qualify only the names of Services. The name of an external node is used as its user wrote it.
             boolean isService = areAllServices
                     || node.fallbackHost().isPresent()
                     || knownAddress.apply(node.host()).isPresent();
@@ -176,7 +192,11 @@ public final class NodeResolver {
         }
     }
 
-    /** Java gives only the text of EAI_AGAIN, of glibc or musl. Any other text counts as a denial, which is the safe side. */
+    /**
+     * Whether a failed lookup means that DNS did not respond. Java exposes EAI_AGAIN only as the message text of glibc
+     * or musl. Any other message counts as "no such name", which is the safe choice. A failure from Java's negative
+     * cache repeats the last result.
+     */
     private synchronized boolean hadNoResponse(String name, String query, String message) {
         Failure last = failures.get(name);
         boolean isFromJavasCache = message.equals(query);

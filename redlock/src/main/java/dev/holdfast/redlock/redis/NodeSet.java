@@ -15,21 +15,22 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Independent Redis or Valkey servers that vote together on locks. All processes that share the locks use the same set.
+ * A set of independent Redis or Valkey servers that vote on locks. All processes that share a lock must use the same
+ * set.
  *
- * @param name for people
- * @param uid part of every key, and never used for another set
- * @param nodes in order. The number of nodes never changes, but an address may change
- * @param maxLease the longest lease of the set, which never changes. A node that lost its memory has no vote for longer
- *     than this
- * @param durable whether nodes keep everything through a restart ({@code appendfsync always} on real storage)
- * @param functions whether to call functions that {@link NodeSetAdmin#loadFunctions} has loaded (Redis 7, Valkey), and
- *     not scripts by {@code EVALSHA}
- * @param external whether an address may lead to another server while the old one still runs, or to several. Then the
- *     servers record each other, and a process counts only those that it reaches over new connections too. A set
- *     starts, and recovers from the loss of most memories, only while all nodes answer, and after twice
- *     {@code maxLease}. See {@link #managed} for when it may be false
- * @param clusters see {@link #sharedBy}; empty if one cluster uses the set
+ * @param name the display name
+ * @param uid the set's unique id. It is part of every key, and must never be reused for another set
+ * @param nodes the addresses, by node index. The number of nodes never changes, but an address may
+ * @param maxLease the maximum lease duration, which never changes. A node that has lost its data is quarantined for
+ *     longer than this
+ * @param durable whether the nodes keep all data across a restart ({@code appendfsync always} on persistent storage)
+ * @param functions whether to call the functions that {@link NodeSetAdmin#loadFunctions} has loaded (Redis 7, Valkey),
+ *     instead of calling scripts with {@code EVALSHA}
+ * @param external whether an address may lead to several servers, or to a new one while the old one still runs. If so,
+ *     the servers record each other as members, and a process counts only the servers that new connections reach too.
+ *     Such a set starts, and recovers after most nodes have lost their data, only while all nodes respond, and after
+ *     twice {@code maxLease}. See {@link #managed} for when it may be false
+ * @param clusters the clusters that share the set, see {@link #sharedBy}; empty if only one cluster uses it
  */
 public record NodeSet(
         String name,
@@ -47,11 +48,13 @@ public record NodeSet(
 
     private static final String IPV6 = "(\\p{XDigit}*:){2,8}[\\p{XDigit}.]*(%[\\w.-]+)?";
 
-    /** A name, or an IP address. Names may be anything that a resolver could know, such as {@code redis_1}. */
+    /**
+     * Matches a host name or an IP address. It accepts any name that a resolver could know, such as {@code redis_1}.
+     */
     private static final Pattern HOST =
             Pattern.compile("[^\\s\\p{Cntrl}:/\\\\@?#,;=%\"'\\[\\]]+|" + IPV6 + "|\\[" + IPV6 + "]");
 
-    /** A text that cannot be a URL or contain a password. */
+    /** Matches text that is safe to quote in an error message, because it cannot be a URL or contain a password. */
     private static final Pattern HARMLESS = Pattern.compile("[\\w .-]*|[\\w.-]+:\\d{0,5}");
 
     private static final String USE_HOST_AND_PORT = ": use host:port, without a scheme, a user, a password or a path";
@@ -71,7 +74,7 @@ public record NodeSet(
         }
     }
 
-    /** A set that one cluster uses. */
+    /** Creates a set that only one cluster uses. */
     public NodeSet(
             String name,
             String uid,
@@ -84,7 +87,7 @@ public record NodeSet(
         this(name, uid, nodes, maxLease, durable, functions, security, external, List.of());
     }
 
-    /** An external set, unless it calls functions. */
+    /** Creates a set that only one cluster uses, and that is external unless {@code functions} is true. */
     public NodeSet(
             String name,
             String uid,
@@ -96,15 +99,15 @@ public record NodeSet(
         this(name, uid, nodes, maxLease, durable, functions, security, !functions);
     }
 
-    /** An external set. */
+    /** Creates an external set that only one cluster uses. */
     public NodeSet(
             String name, String uid, List<Endpoint> nodes, Duration maxLease, boolean durable, Security security) {
         this(name, uid, nodes, maxLease, durable, false, security);
     }
 
     /**
-     * A set that is not external, and whose scripts are called by {@code EVALSHA}. Use it only if nothing can run two
-     * servers for one address, or attach a replica, as with the operator's own nodes.
+     * Creates a set that is not external, and whose scripts are called with {@code EVALSHA}. Use it only if nothing can
+     * run two servers behind one address or attach a replica, as with the nodes that the operator manages.
      */
     public static NodeSet managed(
             String name, String uid, List<Endpoint> nodes, Duration maxLease, boolean durable, Security security) {
@@ -112,16 +115,18 @@ public record NodeSet(
     }
 
     /**
-     * External servers without storage, users and TLS, with leases of a minute at most.
+     * Creates an external set without persistence, authentication or TLS, and with a maximum lease of one minute.
      *
-     * @param name also part of every key. Use another name for another set on the same servers
-     * @param addresses {@code host:port} each; 1, 3, 5, 7 or 9
+     * @param name the set's name, which is also part of every key. Use a different name for another set on the same
+     *     servers
+     * @param addresses 1, 3, 5, 7 or 9 addresses of the form {@code host:port}
      * @throws IllegalArgumentException if an address has another form, such as a URL. For a password or TLS, pass a
      *     {@link Security} to a constructor
      */
     public static NodeSet of(String name, String... addresses) {
         List<Endpoint> nodes = Stream.of(addresses).map(Endpoint::parse).toList();
-        // Endpoint.parse lets such a host pass, because running pods must outlast one bad address in their set.
+        // Validate the hosts here. Endpoint.parse accepts a malformed host, because running pods must survive one bad
+        // address in their set.
         for (int node = 0; node < nodes.size(); node++) {
             if (!HOST.matcher(nodes.get(node).host()).matches()) {
                 throw new IllegalArgumentException(
@@ -132,16 +137,17 @@ public record NodeSet(
         return new NodeSet(name, name, nodes, MAX_LEASE, false, Security.none());
     }
 
-    /** Returns a wrong text for a message, or nothing if it might contain a password. */
+    /** Quotes invalid input for an error message. Returns an empty string if the input might contain a password. */
     private static String quoted(String text) {
         return HARMLESS.matcher(text).matches() ? " \"" + text + "\"" : "";
     }
 
     /**
-     * This set, as several clusters share it. Each must use the same uid. A holder's name on the nodes is then
-     * {@code <holder>.<cluster>}. A new set starts only when each cluster has reached the same servers.
+     * Returns a copy of this set that several clusters share. Each cluster must use the same uid. A holder's name on
+     * the Redis nodes is then {@code <holder>.<cluster>}. A new set starts only when every cluster has reached the same
+     * servers.
      *
-     * @param all names without dots and commas, beginning with the cluster of this process
+     * @param all the names of the clusters, without dots and commas, starting with that of this process
      * @throws IllegalArgumentException if the set is not external
      */
     public NodeSet sharedBy(List<String> all) {
@@ -149,21 +155,24 @@ public record NodeSet(
     }
 
     /**
-     * Opens the set. Returns at once, and connects in the background.
+     * Opens and starts a lock client for this set. Returns immediately, and connects in the background.
      *
-     * @param holder this process's name, as others see it; without spaces and @
+     * @param holder this process's holder name, under which other processes see it; without spaces and @
      */
     public Redlock open(String holder) {
         return open(holder, new SystemEnvironment(), RedlockObserver.NONE).start();
     }
 
-    /** Opens the set with another environment and an observer. Call {@link Redlock#start} on the result. */
+    /**
+     * Opens a lock client with a custom environment and an observer, but does not start it. Call {@link Redlock#start}
+     * on the result.
+     */
     public Redlock open(String holder, Environment environment, RedlockObserver observer) {
         return open(Optional.empty(), holder, environment, observer);
     }
 
     /**
-     * Like {@link #open(String, Environment, RedlockObserver)}, with a resolver for the names of the nodes.
+     * Like {@link #open(String, Environment, RedlockObserver)}, with a resolver for the host names of the Redis nodes.
      *
      * @hidden
      */
@@ -197,18 +206,19 @@ public record NodeSet(
     }
 
     /**
-     * A node's address.
+     * The address of a Redis node.
      *
-     * @param fallbackHost another name of the same server, for when {@code host} cannot be reached. TLS still checks {@code host}
+     * @param fallbackHost another name of the same server, which is tried if {@code host} is unreachable. TLS still
+     *     verifies {@code host}
      */
     public record Endpoint(String host, int port, Optional<String> fallbackHost) {
 
-        /** An address without a fallback. */
+        /** Creates an address without a fallback host. */
         public Endpoint(String host, int port) {
             this(host, port, Optional.empty());
         }
 
-        /** The same address, with the fallback that the function returns for its host. */
+        /** Returns a copy of this address with the fallback host that the function returns for its host. */
         public Endpoint withFallback(Function<String, Optional<String>> ofHost) {
             return new Endpoint(host, port, ofHost.apply(host));
         }
@@ -239,22 +249,22 @@ public record NodeSet(
     }
 
     /**
-     * How connections to nodes are secured.
+     * The authentication and TLS settings for connections to the Redis nodes.
      *
-     * @param credentials read for each connection, so that the next one uses a rotated password
-     * @param certificateAuthority PEM of the authorities that sign the nodes' certificates; read for each connection.
-     *     TLS also checks host names. If absent, connections use plain text
+     * @param credentials supplies the login for each new connection, so that a rotated password takes effect
+     * @param certificateAuthority supplies, for each new connection, the CA certificates in PEM format that sign the
+     *     nodes' certificates. TLS also verifies host names. If empty, connections use plain text
      */
     public record Security(
             Supplier<Optional<Credentials>> credentials, Optional<Supplier<byte[]>> certificateAuthority) {
 
-        /** Plain text, no user. */
+        /** Returns settings without authentication or TLS. */
         public static Security none() {
             return new Security(Optional::empty, Optional.empty());
         }
     }
 
-    /** An ACL user. */
+    /** The name and password of a Redis ACL user. */
     public record Credentials(String user, String password) {
         @Override
         public String toString() {

@@ -19,12 +19,15 @@ import java.util.Optional;
 import java.util.UUID;
 import java.util.stream.IntStream;
 
-/** Creates node sets, loads their functions, and reads their status. Each call blocks for some round trips. */
+/** Creates node sets, loads their functions, and reads their status. Each call blocks for a few round trips. */
 public final class NodeSetAdmin {
 
     private static final Duration INSPECTION_TIMEOUT = Duration.ofSeconds(5);
 
-    /** An inspection opens so many connections to an external node, unless they take longer than this. */
+    /**
+     * The number of probes, each on a new connection, that an inspection sends to an external node. It stops early
+     * after {@link #PROBING}.
+     */
     private static final int PROBES = 8;
 
     private static final Duration PROBING = Duration.ofMillis(1500);
@@ -32,19 +35,20 @@ public final class NodeSetAdmin {
     private NodeSetAdmin() {}
 
     /**
-     * Creates a node set from servers that have never been nodes. Admits all of them at once, without a quarantine.
-     * Only the creator of the set may call this, only once, and before any other process knows the addresses. The set's
-     * uid must be new and random.
+     * Creates a node set from servers that have never been Redis nodes of a set, and admits all of them immediately,
+     * without a quarantine. Only the set's creator may call this, only once, and before any other process knows the
+     * addresses. The set's uid must be new and random.
      *
-     * @throws UnusableNodeException if a server is unreachable, cannot be a node, or has been a node before. Then
-     *     discard the uid, or wait until the processes that use the set have admitted each node after its quarantine
+     * @throws UnusableNodeException if a server is unreachable, is not fit to be a node, or has been a node before.
+     *     Then discard the uid, or wait until the processes that use the set have admitted each node after its
+     *     quarantine
      */
     public static void create(NodeSet set) throws UnusableNodeException {
         create(set, Optional.empty());
     }
 
     /**
-     * Like {@link #create(NodeSet)}, with a resolver for the names of the nodes.
+     * Like {@link #create(NodeSet)}, with a resolver for the host names of the Redis nodes.
      *
      * @hidden
      */
@@ -68,7 +72,7 @@ public final class NodeSetAdmin {
                 }
             }
         } catch (RuntimeException e) {
-            // A server may answer anything. So any exception means that it cannot be a node.
+            // A server can reply with anything, so any exception means that it is not fit to be a node.
             throw new UnusableNodeException("Redis node " + node + " of the new set " + set.name() + " at "
                     + set.nodes().get(node) + ": " + Failures.describe(e));
         } finally {
@@ -108,13 +112,17 @@ public final class NodeSetAdmin {
         }
     }
 
-    /** Reads the status of all nodes without taking part in the set. Takes up to five seconds if one is silent. */
+    /**
+     * Reads the status of all Redis nodes, without admitting any or acquiring locks. Takes up to five seconds if a node
+     * is unresponsive.
+     */
     public static List<NodeStatus> inspect(NodeSet set) {
         return inspect(set, Optional.empty()).stream().map(Finding::status).toList();
     }
 
     /**
-     * Like {@link #inspect(NodeSet)}, with a resolver for the names of the nodes, and with the causes.
+     * Like {@link #inspect(NodeSet)}, with a resolver for the host names of the Redis nodes. It also returns the cause
+     * of each failure.
      *
      * @hidden
      */
@@ -150,7 +158,7 @@ public final class NodeSetAdmin {
 
     private record Probe(Sight sight, Optional<FailureCause> cause) {}
 
-    /** Looks at an external node over several connections, because each may reach another server. */
+    /** Probes an external node over several connections, because each connection may reach a different server. */
     private static Probe probe(NodeSet set, Optional<NodeResolver> resolver, int node) {
         List<String> nobody = Collections.nCopies(set.nodes().size(), Look.NOBODY);
         Look look = new Look(UUID.randomUUID().toString(), true, nobody, 0, "", List.of());
@@ -193,13 +201,13 @@ public final class NodeSetAdmin {
     }
 
     /**
-     * The status of a node, with the cause for programs.
+     * The result of inspecting one Redis node: its status, and the machine-readable cause of a failure.
      *
      * @hidden
      */
     public record Finding(NodeStatus status, Optional<FailureCause> cause) {}
 
-    /** A server cannot be a node of the set. The message names the server and the reason. */
+    /** Thrown when a server cannot be used as a Redis node of the set. The message names the server and the reason. */
     public static final class UnusableNodeException extends Exception {
         private static final long serialVersionUID = 1;
 

@@ -13,25 +13,25 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * A user of Redis nodes.
+ * An ACL user on the Redis nodes.
  *
- * @param uid the node set whose keys and channels the user may access; empty for {@link Rights#EVERYTHING}
- * @param passwordHashes from {@link #hash}; two while one password replaces the other
+ * @param uid the uid of the node set whose keys and channels the user may access; empty for {@link Rights#EVERYTHING}
+ * @param passwordHashes the results of {@link #hash}. There are two during a password rotation
  * @hidden
  */
 public record NodeUser(String name, Rights rights, String uid, List<String> passwordHashes) {
 
     /**
-     * What a user may do.
+     * The permissions of a user.
      *
      * @hidden
      */
     public enum Rights {
-        /** The operator's own user. */
+        /** All commands on all keys. This is for the operator's own user. */
         EVERYTHING(""),
-        /** Use locks through the {@link Functions} on the nodes. */
+        /** The user may use locks by calling the {@link Functions} that are loaded on the Redis nodes. */
         FUNCTIONS(" +fcall"),
-        /** Use locks through scripts that the user sends. */
+        /** The user may use locks by sending Lua scripts. */
         SCRIPTS(" +eval +evalsha +script|load");
 
         private final String calls;
@@ -41,13 +41,16 @@ public record NodeUser(String name, Rights rights, String uid, List<String> pass
         }
     }
 
-    /** Functions and scripts run with the caller's rights, so the user also needs the commands inside them. */
+    /**
+     * The ACL rules for the plain commands that a lock user needs. Functions and scripts run with the caller's
+     * permissions, so this includes the commands that they call.
+     */
     private static final String COMMANDS = " +info +client|setname +get +mget +set +del +pexpire +time"
             + " +publish +subscribe +unsubscribe +zadd +zrem +zrange +zremrangebyscore";
 
     /**
-     * The user {@code default} keeps its rights. Redis replays the append-only file as this user, and drops commands
-     * that the user may not run.
+     * The ACL line that disables the login of the user {@code default}, but keeps its permissions. Redis replays the
+     * append-only file as this user, and drops the commands that the user may not run.
      */
     private static final String DEFAULT_OFF = "user default off resetpass ~* &* +@all";
 
@@ -69,7 +72,7 @@ public record NodeUser(String name, Rights rights, String uid, List<String> pass
         }
     }
 
-    /** A password as Redis stores it. */
+    /** Returns the SHA-256 hash of a password in hexadecimal, as Redis stores it. */
     public static String hash(String password) {
         try {
             return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(password.getBytes(UTF_8)));
@@ -78,7 +81,7 @@ public record NodeUser(String name, Rights rights, String uid, List<String> pass
         }
     }
 
-    /** The {@code aclfile} with these users. No other user can log in. */
+    /** Returns the contents of an {@code aclfile} with these users. No other user can log in. */
     public static String file(Collection<NodeUser> users) {
         return Stream.concat(
                         Stream.of(DEFAULT_OFF), users.stream().map(user -> "user " + user.name + " " + user.rules()))
@@ -86,7 +89,7 @@ public record NodeUser(String name, Rights rights, String uid, List<String> pass
     }
 
     /**
-     * The users in an {@code aclfile} that {@link #file} returned, also in another version.
+     * Parses the users of an {@code aclfile} that {@link #file} returned, in this or another version.
      *
      * @throws IllegalArgumentException if a line does not describe such a user
      */
@@ -114,7 +117,7 @@ public record NodeUser(String name, Rights rights, String uid, List<String> pass
         return new NodeUser(words[1], rights, keys.group(1), hashes);
     }
 
-    /** The rules for {@code ACL SETUSER}, for a user that has none yet. */
+    /** The rules for {@code ACL SETUSER}. They assume that the user is new or has been reset. */
     String rules() {
         String passwords = passwordHashes.stream().map(hash -> " #" + hash).collect(Collectors.joining());
         String keys = new NodeKeys(uid).all();

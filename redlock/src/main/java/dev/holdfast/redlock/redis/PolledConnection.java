@@ -7,12 +7,15 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import redis.clients.jedis.exceptions.JedisConnectionException;
 
-/** A connection that blocks only during its handshake. Afterwards a {@link ReplyReader} reads it, while a task writes. */
+/**
+ * A connection to a Redis node that uses blocking I/O only during its handshake. Afterwards it is non-blocking: the
+ * thread of {@link ReplyReader} reads from it, while the node's tasks write to it.
+ */
 final class PolledConnection {
 
     private final PolledSocket socket;
 
-    /** The same socket, or TLS on it. */
+    /** The socket that carries plain text: {@link #socket} itself, or the TLS socket on top of it. */
     private final Socket plain;
 
     private final NodeConnection commands;
@@ -26,7 +29,7 @@ final class PolledConnection {
         this.reader = reader;
     }
 
-    /** Connects and logs in. */
+    /** Connects and authenticates. The connection stays in blocking mode until {@link #listen} is called. */
     static PolledConnection open(
             NodeSet.Endpoint node, NodeSet.Security security, Optional<NodeResolver> resolver, ReplyReader reader) {
         return NodeConnection.open(
@@ -36,15 +39,16 @@ final class PolledConnection {
                 (socket, plain, commands) -> new PolledConnection(socket, plain, commands, reader));
     }
 
-    /** For the handshake, and afterwards only for writes. */
+    /** The Jedis connection for sending commands. After the handshake, use it only to write. */
     NodeConnection commands() {
         return commands;
     }
 
     /**
-     * Ends the handshake. The reader's thread calls the consumers from now on.
+     * Ends the handshake and switches to non-blocking mode. From now on, the reader's thread calls the consumers.
      *
-     * @param onFailure receives why the connection has ended. A node may send anything, so this is any exception
+     * @param onFailure receives the reason for which the connection has failed. A node can send anything, so this can
+     *     be any exception
      */
     void listen(Consumer<Object> onAnswer, Consumer<List<?>> onNotification, Consumer<Throwable> onFailure) {
         try {
@@ -59,7 +63,7 @@ final class PolledConnection {
                     socket.beginTurn();
                     replies.receive();
                 } catch (IOException | RuntimeException | Error e) {
-                    onFailure.accept(e); // First, or a write might fail with a less useful reason.
+                    onFailure.accept(e); // Report first, or a write might fail with a less useful reason.
                     abort();
                 } finally {
                     isReading = false;
@@ -70,7 +74,7 @@ final class PolledConnection {
         }
     }
 
-    /** Whether bytes have arrived that the reader has not passed on yet. Any thread may call this. */
+    /** Whether bytes have arrived that the reader has not dispatched yet. Any thread may call this. */
     boolean hasUnread() {
         try {
             return socket.getChannel().socket().getInputStream().available() > 0 || isReading;
@@ -79,7 +83,7 @@ final class PolledConnection {
         }
     }
 
-    /** Ends the connection, from any thread. */
+    /** Closes the connection, from any thread. */
     void abort() {
         try {
             socket.close();

@@ -17,17 +17,25 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A socket for Jedis and TLS whose streams also work after its channel has stopped blocking. The streams of the channel's
- * own socket refuse that. It has only the methods that Jedis and TLS call.
+ * Adapts a {@link SocketChannel} to the {@link Socket} that Jedis and TLS need. Its streams keep working after the
+ * channel is switched to non-blocking mode, which those of the channel's own socket do not. It implements only the
+ * methods that Jedis and TLS call.
  *
- * <p>A read that finds nothing then times out at once. TLS keeps an unfinished record after a timeout.
+ * <p>In non-blocking mode, a read that finds no data throws a timeout immediately. TLS keeps a partial record after a
+ * timeout.
  */
 final class PolledSocket extends Socket {
 
-    /** In bytes. More than is ever in flight on one connection, so a write neither blocks nor finds the buffer full. */
+    /**
+     * The size of the socket's send buffer. It exceeds what is ever in flight on one connection, so a write neither
+     * blocks nor finds the buffer full.
+     */
     static final int SEND_BUFFER = 256 * 1024;
 
-    /** In bytes. TLS reads until a record has data, so without a limit a node could keep the reader from the others. */
+    /**
+     * The maximum number of bytes that are read per readiness event. TLS keeps reading until a record has data, so
+     * without a limit one Redis node could keep the shared reader thread from serving the others.
+     */
     private static final int MOST_IN_A_TURN = 32 * 1024;
 
     private final SocketChannel channel;
@@ -39,7 +47,10 @@ final class PolledSocket extends Socket {
         this.blocking = channel.socket();
     }
 
-    /** Tries the addresses of the name in a random order, as Jedis does. The socket blocks at first. */
+    /**
+     * Connects to one of the addresses of the name, trying them in random order as Jedis does. The socket starts in
+     * blocking mode.
+     */
     static PolledSocket open(
             NodeSet.Endpoint node, Optional<NodeResolver> resolver, String name, int connectMillis, int readMillis)
             throws IOException {
@@ -52,7 +63,7 @@ final class PolledSocket extends Socket {
                 Socket socket = channel.socket();
                 socket.setKeepAlive(true);
                 socket.setTcpNoDelay(true);
-                socket.setSoLinger(true, 0); // Closing drops the requests that have not left yet.
+                socket.setSoLinger(true, 0); // Discard unsent requests on close.
                 socket.setSendBufferSize(SEND_BUFFER);
                 socket.setSoTimeout(readMillis);
                 socket.connect(new InetSocketAddress(addresses.removeLast(), node.port()), connectMillis);
@@ -66,7 +77,7 @@ final class PolledSocket extends Socket {
         }
     }
 
-    /** Call it when the channel is readable, before the reads that follow. */
+    /** Resets the read budget. Call it each time the channel becomes readable, before reading. */
     void beginTurn() {
         leftInTurn = MOST_IN_A_TURN;
     }

@@ -10,7 +10,10 @@ import java.util.Optional;
 import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
-/** One external node on Redis. Requests on locks have one connection, and looks have another. Thread-safe. */
+/**
+ * The Redis implementation of {@link ExternalNode}. It uses one connection for lock requests, and another for probes
+ * and membership changes. Thread-safe.
+ */
 final class RedisExternalNode implements ExternalNode {
 
     private final RedisLockNode locks;
@@ -30,7 +33,8 @@ final class RedisExternalNode implements ExternalNode {
                 locks.follow(sight.run());
             }
             if (sight.status() instanceof Reply.Admitted) {
-                // Gives the other connection the present marker, and notices if a network has dropped it silently.
+                // Also send a status request on the lock connection. It updates that connection's admission marker, and
+                // detects if the network has silently dropped the connection.
                 locks.send(new Request.Status(look.nonce()), _ -> onSight.accept(sight));
                 locks.flush();
             } else {
@@ -64,7 +68,7 @@ final class RedisExternalNode implements ExternalNode {
         return locks.hasSentSince(time);
     }
 
-    /** The status of an external node comes from looks. */
+    /** Returns the cause of the last probe's failure, because the status of an external node comes from probes. */
     @Override
     public Optional<FailureCause> failureCause() {
         return lookout.failureCause();

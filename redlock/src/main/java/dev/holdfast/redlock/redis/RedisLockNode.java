@@ -24,25 +24,36 @@ import redis.clients.jedis.Protocol.Command;
 import redis.clients.jedis.exceptions.JedisDataException;
 
 /**
- * One node on Redis. A single connection carries requests, replies and notifications. Thread-safe.
+ * The Redis implementation of {@link LockNode}: the client for one Redis node. A single pipelined connection carries
+ * requests, replies and notifications. Thread-safe.
  *
- * <p>While few answers are outstanding, a request is sent at once, on its caller's thread. Otherwise it waits for an
- * answer, and then leaves together with all other queued requests. So a single caller needs no switch between threads,
- * and many callers share round trips. Renewals leave first.
+ * <p>While few calls are in flight, a request is sent immediately, on its caller's thread. Otherwise it is queued until
+ * a reply arrives, and is then sent in one batch with the other queued requests. So a single caller needs no thread
+ * switch, and many callers share round trips. Renewals are sent first.
  *
- * <p>Answers are matched to calls by their order. If a request is not answered in time, only that request fails. If the
- * node stays silent, a second connection replaces the first one, unless that responds sooner. So an overloaded node gets
- * no subscriptions again, and its late responses show how slow it is. {@link Timeouts} has the times.
+ * <p>Replies are matched to calls by their order. If a request times out, only that request fails. If the node stays
+ * unresponsive, a second connection is opened, and replaces the first one unless that responds in the meantime. So an
+ * overloaded node is spared a new round of subscriptions, and its late replies show how slow it is. {@link Timeouts}
+ * defines the limits.
  */
 final class RedisLockNode implements LockNode {
 
-    /** A request leaves at once while fewer calls are in flight. The slowest node may still owe one reply. */
+    /**
+     * A queued request is sent immediately while fewer calls than this are in flight. It is more than one, because the
+     * slowest node may still owe the reply to the previous request.
+     */
     private static final int FEW = 2;
 
-    /** This many requests, of up to 1.2 KB each, fit into the connection's send buffer, so a write does not fail. */
+    /**
+     * The maximum number of requests in one call, and of calls in flight. This many requests, of up to 1.2 KB each, fit
+     * into the connection's send buffer, so a write does not fail.
+     */
     private static final int MOST = 64;
 
-    /** In nanoseconds. Pauses between reconnects grow, and are random, because many processes lose a node at once. */
+    /**
+     * The first reconnect backoff. It grows exponentially, and has jitter because many processes lose a node at the
+     * same time.
+     */
     private static final long FIRST_PAUSE = 20_000_000;
 
     private static final long LONGEST_PAUSE = 1_000_000_000;
@@ -54,39 +65,47 @@ final class RedisLockNode implements LockNode {
     private final Scripts scripts;
     private final ReplyReader reader;
     private final Serial tasks;
-    /** Replies and notifications, in the order in which the node sent them. */
+    /** Runs the callbacks for replies and notifications, in the order in which the Redis node sent them. */
     private final Serial deliveries;
 
-    /** Those that the reader has passed on, and that wait for a task. */
+    /** The number of replies that the reader thread has dispatched, but that no task has handled yet. */
     private final AtomicInteger unhandledAnswers = new AtomicInteger();
 
+    /**
+     * The most recently opened connection, even during its handshake, so that {@link #close} can abort it from any
+     * thread.
+     */
     private volatile @Nullable PolledConnection opened;
+
     private volatile boolean closed;
     private volatile @Nullable Tick sentAt;
     private volatile Optional<FailureCause> failureCause = Optional.empty();
     private volatile Runnable changed = () -> {};
 
-    // Only tasks use these fields.
+    // Only code that runs on the serial executor, tasks, uses the following fields.
     private final ArrayDeque<Pending> renewals = new ArrayDeque<>();
-    /** All other requests. */
+    /** The queued requests other than renewals. */
     private final ArrayDeque<Pending> queued = new ArrayDeque<>();
-    /** Calls that leave before all queued requests. These are subscriptions, and calls that are sent again. */
+    /** The calls that are sent before any queued request: subscription commands and retries. */
     private final ArrayDeque<NodeCall> urgent = new ArrayDeque<>(1);
 
     private final ArrayDeque<NodeCall> inFlight = new ArrayDeque<>();
     private final Subscriptions subscriptions = new Subscriptions(this::subscribe, this::deliver);
     private @Nullable PolledConnection connection;
-    /** Of the present connection, or else of the last one. */
+    /** The handshake of the current connection, or of the last one while there is none. */
     private Handshake handshake;
 
     private @Nullable Marker marker;
-    /** Why requests fail at once. Null while there is a connection or one is being made. */
+    /**
+     * The failure with which new requests are rejected immediately. Null while there is a connection or one is being
+     * opened.
+     */
     private @Nullable Failure downReason;
 
-    /** In nanoseconds. The pause before the next attempt to connect. */
+    /** The backoff before the next attempt to connect. */
     private long pause = FIRST_PAUSE;
 
-    /** Whether an attempt to connect runs, or the pause before one. */
+    /** Whether an attempt to connect, or the backoff before one, is in progress. */
     private boolean isConnecting;
 
     private boolean started;
@@ -120,13 +139,19 @@ final class RedisLockNode implements LockNode {
         vote(request, (answer, _) -> reply.accept(answer));
     }
 
-    /** See {@link dev.holdfast.redlock.ExternalNode#vote}. */
+    /**
+     * Queues a request, whose reply comes with the identity of the voting server if the node is external. See
+     * {@link dev.holdfast.redlock.ExternalNode#vote}.
+     */
     void vote(Request request, BiConsumer<Reply, Optional<Voter>> reply) {
         Pending pending = new Pending(request, reply, environment.now());
         tasks.add(() -> queue(pending));
     }
 
-    /** The address leads to the server process with this id now. Connects again if the connection leads elsewhere. */
+    /**
+     * Reports that the node's address now leads to the server process with this {@code run_id}. Reconnects if the
+     * current connection leads to another one.
+     */
     void follow(String run) {
         tasks.run(() -> {
             if (connection != null && !handshake.runId().equals(run)) {
@@ -182,8 +207,8 @@ final class RedisLockNode implements LockNode {
     }
 
     /**
-     * One attempt to connect, on a thread of its own, because DNS and the handshake block. A node may send anything, so
-     * any exception means that the node is unreachable.
+     * Makes one attempt to connect and perform the handshake. It runs on its own thread, because both DNS and the
+     * handshake block. A node can send anything, so any exception means that it is unreachable.
      */
     private void open() {
         PolledConnection fresh = null;
@@ -200,7 +225,7 @@ final class RedisLockNode implements LockNode {
         }
     }
 
-    // Everything below runs in tasks.
+    // Everything below runs on the serial executor, tasks.
 
     private void onConnectFailure(Throwable e) {
         isConnecting = false;
@@ -243,10 +268,13 @@ final class RedisLockNode implements LockNode {
         write();
     }
 
-    /** Fails all requests that wait for this node. Observers poll the node when it is back. */
+    /**
+     * Closes the connection, fails all pending requests and schedules a reconnect. Subscribers poll the node when it is
+     * back.
+     */
     private void disconnect(Failure failure) {
         if (connection == null && downReason != null) {
-            return; // It has ended already, with a better reason.
+            return; // Already disconnected. Keep the first reason, which is more useful.
         }
         downReason = failure;
         endConnection(failure);
@@ -259,7 +287,10 @@ final class RedisLockNode implements LockNode {
         }
     }
 
-    /** Fails the requests that have been sent. */
+    /**
+     * Closes the current connection, and fails the calls that are in flight or waiting for a retry. Queued requests
+     * stay queued.
+     */
     private void endConnection(Failure failure) {
         PolledConnection ended = connection;
         connection = null;
@@ -340,7 +371,7 @@ final class RedisLockNode implements LockNode {
             try {
                 Thread.ofPlatform().daemon().name("holdfast-connect-" + node).start(this::open);
             } catch (OutOfMemoryError noThread) {
-                onConnectFailure(noThread); // Otherwise no further attempt would follow.
+                onConnectFailure(noThread); // Schedule a retry, or no further attempt would follow.
             }
         }
     }
@@ -369,7 +400,7 @@ final class RedisLockNode implements LockNode {
             to.write(command);
             to.flush();
         } catch (RuntimeException | Error e) {
-            // A call that was sent in part must not be matched to the next answer.
+            // Take the call out of flight, because a partly sent call must not be matched to the next reply.
             inFlight.remove(call);
             urgent.add(call);
             fail(e);
@@ -386,7 +417,10 @@ final class RedisLockNode implements LockNode {
         queued.forEach(action);
     }
 
-    /** As many queued requests as one call can carry; null if the node has no vote on them. */
+    /**
+     * Takes as many queued requests as one call can carry. Returns null if all of them were refused because the node
+     * may not vote.
+     */
     private @Nullable NodeCall nextCall() {
         List<Pending> requests = new ArrayList<>(Math.min(renewals.size() + queued.size(), MOST));
         Pending first = nextQueue().remove();
@@ -404,7 +438,10 @@ final class RedisLockNode implements LockNode {
         return requests.isEmpty() ? null : new NodeCall(requests, marker);
     }
 
-    /** Leaves only those requests in the list that an empty node stores. */
+    /**
+     * Refuses the requests that a node without a vote cannot handle, and removes them from the list. Only those that a
+     * quarantined node stores remain.
+     */
     private void refuseWithoutVote(List<Pending> requests) {
         for (Pending pending : requests) {
             if (marker == null || !((Request.OnLock) pending.request).isStoredInQuarantine()) {
@@ -414,10 +451,13 @@ final class RedisLockNode implements LockNode {
         requests.removeIf(pending -> pending.answered);
     }
 
-    /** Handles something that the node sent. An exception counts as the node's fault. */
+    /**
+     * Handles an event from a connection, unless that connection has been replaced. An exception counts as a failure of
+     * the Redis node.
+     */
     private void take(PolledConnection from, Runnable received) {
         if (from != connection) {
-            return; // That connection has ended.
+            return; // The event is from a connection that has been closed.
         }
         timeouts.restartSilence(environment.now());
         try {
@@ -429,15 +469,14 @@ final class RedisLockNode implements LockNode {
     }
 
     private void onAnswer(Object answer) {
-        pause = FIRST_PAUSE; // Not earlier, because a node may accept connections and answer nothing.
+        pause = FIRST_PAUSE; // Reset only now: a node may accept connections but never reply.
         failureCause = Optional.empty();
         NodeCall call = inFlight.peek();
         if (call == null) {
             throw new IllegalStateException(Failures.UNREQUESTED);
         }
         if (answer instanceof JedisDataException e && Failures.isNoScript(e) && !call.whole) {
-            // The node forgot the scripts. Send the call again with the script's whole text, which the node then
-            // remembers.
+            // The node has lost its script cache. Retry with the script's full source, which the node then caches.
             call.whole = true;
             urgent.add(call);
         } else if (answer instanceof JedisDataException e
@@ -446,7 +485,7 @@ final class RedisLockNode implements LockNode {
                 && !call.marker.isOfLoss()
                 && call.memory != Functions.Memory.FULL
                 && scripts.serveFullNodes()) {
-            // The node has carried out nothing of the call.
+            // The node is out of memory, and has executed nothing of the call. Retry in the next memory mode.
             if (call.memory == Functions.Memory.FREE) {
                 call.memory = Functions.Memory.RESERVE;
                 urgent.add(call);
@@ -457,7 +496,7 @@ final class RedisLockNode implements LockNode {
             onReplies(call, answer);
         } else if (!(answer instanceof JedisDataException)) {
             throw new IllegalStateException("unexpected answer to a subscription: " + answer);
-        } // Otherwise the user may not subscribe. Waiters still poll from time to time.
+        } // Otherwise the user lacks the permission to subscribe. Waiters still poll periodically.
         inFlight.remove();
     }
 
@@ -467,7 +506,8 @@ final class RedisLockNode implements LockNode {
         Object answers = answer;
         Optional<Voter> voter = Optional.empty();
         if (set.external() && call.isOnLocks() && call.marker != null && answer instanceof List<?> vote) {
-            // Requests on locks take effect only if the server has the marker that they carry.
+            // The vote belongs to the call's marker, because lock requests take effect only if the server has the
+            // marker that they carry.
             Members members = Replies.members(Replies.text(vote, 0), set.nodes().size());
             voter = Optional.of(new Voter(node, call.marker.generation(), members));
             answers = (List<?>) vote.get(1);
@@ -476,12 +516,14 @@ final class RedisLockNode implements LockNode {
         }
         List<Request> requests = new ArrayList<>(call.requests.size());
         call.requests.forEach(pending -> requests.add(pending.request));
-        // Parses the whole answer first, because a call with a malformed answer counts as unanswered.
+        // Parse the whole reply before completing any request, because a call with a malformed reply counts as
+        // unanswered.
         boolean isInQuarantine = call.isOnLocks() && call.marker != null && call.marker.isOfLoss();
         List<Reply> replies = Replies.ofCall(requests, answers, isInQuarantine ? Reply.NoVote::new : this::adopt);
         for (int i = 0; i < replies.size(); i++) {
             Reply reply = replies.get(i);
-            // Only without a marker, because a renewal raises the largest number, which would hide a restored disk.
+            // Send renewals to a quarantined node only if it has no marker at all. A renewal raises the node's greatest
+            // token, which would hide that its disk was restored from an older state.
             if (reply instanceof Reply.Forgotten loss && loss.generation().isEmpty() && !set.external()) {
                 marker = Marker.ofLoss(loss.nonce());
             }
@@ -492,7 +534,10 @@ final class RedisLockNode implements LockNode {
         }
     }
 
-    /** Sends the requests again that a full node still carries out, in a separate call. The others get no vote. */
+    /**
+     * Retries, in a separate call, those of the refused requests that a node can still execute while it is out of
+     * memory. The others get no vote.
+     */
     private void askFullNode(List<Pending> refused, Marker of) {
         List<Pending> possible = new ArrayList<>(refused.size());
         for (Pending pending : refused) {
@@ -511,7 +556,10 @@ final class RedisLockNode implements LockNode {
         }
     }
 
-    /** Adopts the marker that the node has now, if it belongs to this node and to this server process. */
+    /**
+     * Adopts the admission marker that the node has reported, if it belongs to this node and this server process.
+     * Returns the reply for requests that carried an outdated marker.
+     */
     private Reply adopt(String text) {
         marker = text.isEmpty() ? null : handshake.accept(Marker.parse(text)).orElse(null);
         return new Reply.NoVote(marker == null ? Handshake.UNADMITTED : "it can vote again; retry");
@@ -543,7 +591,10 @@ final class RedisLockNode implements LockNode {
         }
     }
 
-    /** Looks in the order in which a response travels, so that it cannot slip past. */
+    /**
+     * Whether a response has arrived but has not been handled yet. It checks the stages in the order in which a
+     * response passes them, so that it cannot miss one that is moving on.
+     */
     private boolean hasResponded(PolledConnection open) {
         return open.hasUnread() || unhandledAnswers.get() > 0;
     }
@@ -596,7 +647,7 @@ final class RedisLockNode implements LockNode {
         subscriptions.onMessage(kind, name, message);
     }
 
-    /** One request, until it is answered. */
+    /** A request that is waiting for its reply. */
     private static final class Pending {
         private Request request;
         private final BiConsumer<Reply, Optional<Voter>> reply;
@@ -611,8 +662,8 @@ final class RedisLockNode implements LockNode {
     }
 
     /**
-     * One command with one answer. Carries several requests on locks, one request on the node itself, or a
-     * subscription.
+     * One Redis command, which gets one reply. It carries a batch of lock requests, one request about the node itself,
+     * or a subscription change.
      */
     private static final class NodeCall {
         private final List<Pending> requests;

@@ -21,30 +21,32 @@ import java.util.stream.Stream;
 import redis.clients.jedis.exceptions.JedisDataException;
 
 /**
- * Parses the answers of the scripts. An exception of any kind means that no script answers like that. The engine relies
- * on this check, and never gets a reply that belongs to another kind of request.
+ * Parses and validates the replies of the Lua scripts. An exception of any kind means that no script gives such a
+ * reply. The engine relies on this validation, and never gets a reply that belongs to another kind of request.
  */
 final class Replies {
 
-    /** In bytes. The longest is a refusal that names two node sets. */
+    /** The maximum length of a string in a reply. The longest real one is a refusal that names two node sets. */
     private static final int LONGEST_TEXT = 1000;
 
     /**
-     * The scripts refuse numbers from 2^52 on. One faulty node must not make this process propose such a number to the
-     * other nodes, so there must be another one above each number of a node.
+     * The exclusive upper limit of the numbers in a reply. The scripts refuse fencing tokens from 2^52 on, and this
+     * process proposes a token above those that it has seen. The limit keeps one faulty node from making it propose a
+     * token that all other nodes refuse.
      */
     private static final long FIRST_ABSURD_NUMBER = (1L << 52) - 1;
 
     private Replies() {}
 
     /**
-     * The reply to each request of one call.
+     * Parses the reply to one call into one reply per request.
      *
-     * @param onMarker receives the node's marker if the answer shows it, and returns the reply to a request with another one
+     * @param onMarker receives the node's admission marker if the reply contains it, and returns the reply for a
+     *     request that carried a different marker
      */
     static List<Reply> ofCall(List<Request> requests, Object answer, Function<String, Reply> onMarker) {
-        // There is one answer for each request, or one for all of them. The latter is an error, another marker, or the
-        // answer to a request about the node itself.
+        // The script returns one result per request, or a single result for all of them. The latter is an error, a
+        // marker mismatch, or the reply to a request about the node itself.
         List<?> answers = answer instanceof List<?> each && (each.isEmpty() || !(each.getFirst() instanceof byte[]))
                 ? each
                 : Collections.nCopies(requests.size(), answer);
@@ -76,7 +78,10 @@ final class Replies {
         };
     }
 
-    /** The short answer. For an acquisition, the node assigned the hint, and the last holder did not vanish. */
+    /**
+     * Interprets the script's short success reply, an integer. For an acquisition, it means that the node has granted
+     * the proposed token, and that the last holder released the lock gracefully.
+     */
     static Reply done(Request request) {
         return switch (request) {
             case Request.Acquire acquire -> new Reply.Granted(acquire.hint(), false);
@@ -126,7 +131,7 @@ final class Replies {
         return new Reply.Listed(entries);
     }
 
-    /** The answers of the scripts to a request, apart from the short one. */
+    /** The kinds of replies that the scripts can give to this request, apart from the short success reply. */
     private static List<String> kindsOf(Request request) {
         return switch (request) {
             case Request.Acquire _ -> List.of("GRANTED", "HELD", "STALE", "REFUSED");
@@ -141,7 +146,7 @@ final class Replies {
         };
     }
 
-    /** The answer to a look at an external node of a set with this many nodes. */
+    /** Parses the reply to a probe of an external node, in a set with the given number of nodes. */
     static Sight sight(String run, List<?> answer, int nodes) {
         Reply status = parse(new Request.Status(""), (List<?>) answer.getFirst());
         if (status instanceof Reply.NoVote) {
@@ -152,7 +157,7 @@ final class Replies {
         return new Sight(run, status, members(text(answer, 1), nodes), inUse, signed);
     }
 
-    /** What an external node records. The text is empty before the first look at it. */
+    /** Parses the members that an external node has recorded. The text is empty until the node is first probed. */
     static Members members(String text, int nodes) {
         List<Member> members = text.isEmpty()
                 ? Collections.nCopies(nodes, Member.UNRECORDED)
@@ -171,7 +176,10 @@ final class Replies {
         return text.isEmpty() ? Stream.empty() : Stream.of(text.split(",", -1));
     }
 
-    /** The lock's entry in a notification. Absent for any other text, because every client can publish any text. */
+    /**
+     * Parses the lock entry in a Pub/Sub notification. Returns empty for malformed text, because any client can publish
+     * anything.
+     */
     static Optional<Reply.Observed> change(List<?> message) {
         try {
             String[] fields = text(message, 2).split(" ", -1);

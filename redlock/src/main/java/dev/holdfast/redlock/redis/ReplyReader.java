@@ -8,17 +8,18 @@ import java.nio.channels.SocketChannel;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One thread that waits for the replies of all nodes of a set. They answer at about the same time, so it wakes up less
- * often than a thread for each node would. It runs only while there is a connection. Thread-safe.
+ * A selector thread that reads the replies of all Redis nodes of a set. The nodes reply at about the same time, so one
+ * thread wakes up less often than one per node would. The thread runs only while there is a connection. Thread-safe.
  */
 final class ReplyReader {
 
     private @Nullable Selector selector;
 
     /**
-     * Watches a channel until it is closed.
+     * Registers a channel for reading until it is closed, and starts the thread if necessary.
      *
-     * @param onReadable must neither block nor throw, and must read only a little, because the other nodes wait for it
+     * @param onReadable must neither block nor throw, and must read only a limited amount, because the other nodes wait
+     *     for it
      */
     synchronized void watch(SocketChannel channel, Runnable onReadable) throws IOException {
         if (selector == null) {
@@ -30,7 +31,10 @@ final class ReplyReader {
         selector.wakeup();
     }
 
-    /** Call it after closing a channel, whose socket stays open until the selector has noticed that. */
+    /**
+     * Wakes up the selector. Call it after closing a channel, because the socket stays open until the selector has
+     * noticed that.
+     */
     synchronized void onClosed() {
         if (selector != null) {
             selector.wakeup();
@@ -40,17 +44,20 @@ final class ReplyReader {
     private void run(Selector own) {
         try (own) {
             while (isNeeded(own)) {
-                Thread.interrupted(); // A callback may have set it, and the selector would never wait again.
+                Thread.interrupted(); // Clear an interrupt from a callback, or select would never block again.
                 own.select(key -> ((Runnable) key.attachment()).run());
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         } finally {
-            giveUp(own); // After a failure the connections time out, and new ones start another thread.
+            giveUp(own); // After a failure, the connections time out, and new ones start a new thread.
         }
     }
 
-    /** A closed channel keeps its key until the next selection, which would then wait for nothing. */
+    /**
+     * Whether any channel is still open. If not, it detaches the selector, so that the thread can exit. It checks each
+     * key, because a closed channel keeps its key until the next selection, which would then block forever.
+     */
     private synchronized boolean isNeeded(Selector own) {
         for (SelectionKey key : own.keys()) {
             if (key.isValid()) {

@@ -7,15 +7,18 @@ import java.util.Optional;
 import redis.clients.jedis.Protocol.Command;
 
 /**
- * The right to restart a node of a shared set, which one cluster has at a time. It is a key with an expiry on a quorum
- * of nodes. It protects availability only: no vote depends on it. It needs no engine, so a cluster that must not sign
- * can take it too. Calls block for round trips.
+ * A lease on the right to restart a Redis node of a shared set, which only one cluster holds at a time. It is a key
+ * with a TTL on a quorum of nodes. It protects only availability, and no vote depends on it. It needs no lock engine,
+ * so even a cluster that must not store its signature on the nodes can take it. Calls block for a few round trips.
  *
  * @hidden
  */
 public final class RestartTurn {
 
-    /** Nobody gives the turn back. So all sidecars have time to find the restarted node before the next one stops. */
+    /**
+     * The duration of the restart lease. It is never released early, so that all sidecars have time to find the
+     * restarted node before the next one stops.
+     */
     public static final Duration LENGTH = Duration.ofSeconds(30);
 
     private static final String IS_OWN = "redis.call('GET', KEYS[1]) == ARGV[1]";
@@ -28,32 +31,40 @@ public final class RestartTurn {
     private final NodeSet set;
     private final String cluster;
 
-    /** @param cluster the name of this cluster */
+    /**
+     * Creates a handle to the restart lease of a node set, without contacting the nodes.
+     *
+     * @param cluster the name of this cluster
+     */
     public RestartTurn(NodeSet set, String cluster) {
         this.set = set;
         this.cluster = cluster;
     }
 
-    /** Whether this cluster has the turn now, for {@link #LENGTH} from the beginning of the call. */
+    /**
+     * Tries to acquire or renew the restart lease. Returns whether this cluster now holds it, for {@link #LENGTH} from
+     * the start of the call.
+     */
     public boolean take() {
         if (run(TAKE) >= NodeCalls.quorum(set)) {
             return true;
         }
-        // Otherwise clusters that have a minority each would all wait for the expiry.
+        // Withdraw from a minority of nodes. Otherwise clusters that each have a minority would all wait for the
+        // expiry.
         run(WITHDRAW);
         return false;
     }
 
-    /** Keeps the turn for another {@link #LENGTH}. Does nothing if this cluster does not have it. */
+    /** Extends the restart lease to {@link #LENGTH} from now. Does nothing if this cluster does not hold it. */
     public void extend() {
         run(EXTEND);
     }
 
-    /** @return on how many nodes the script has changed the key */
+    /** Runs a script on each Redis node, and returns the number of nodes on which it has changed the key. */
     private long run(String script) {
         return NodeCalls.onEach(
                         set,
-                        Optional.empty(), // Only external nodes are shared, and they have no known addresses.
+                        Optional.empty(), // No resolver: shared nodes are external, and have no known IP address.
                         (_, connection) -> connection.call(command(
                                 Command.EVAL,
                                 script,

@@ -23,7 +23,10 @@ import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Protocol.Command;
 import redis.clients.jedis.Protocol.Keyword;
 
-/** Turns requests into calls of the scripts on one node, by {@code EVALSHA}, or by {@code FCALL} as functions. */
+/**
+ * Encodes requests as Redis commands that call the Lua scripts on one node, with {@code EVALSHA}, or with {@code FCALL}
+ * if they are loaded as functions.
+ */
 final class Scripts {
 
     private static final byte[] ONE = {'1'};
@@ -32,7 +35,7 @@ final class Scripts {
     private static final String ZEROS = "0000000000000000";
     private static final long LARGEST = 9_999_999_999_999_999L;
 
-    // The kinds of requests, by their names in lock.lua.
+    // The codes of the request kinds. The constants have the same names in lock.lua.
     private static final String ACQUIRE = "A";
     private static final String ACQUIRE_AFTER_WAIT = "B";
     private static final String RENEW = "R";
@@ -62,7 +65,10 @@ final class Scripts {
         this.watch = layout.watch().getBytes(UTF_8);
     }
 
-    /** Loads the scripts, so that the node knows them by their SHA-1. Functions are loaded already. */
+    /**
+     * Loads the scripts into the node's script cache, so that they can be called by their SHA-1. Does nothing for a set
+     * that uses functions, which are already loaded.
+     */
     void load(NodeConnection connection) {
         if (set.external()) {
             connection.call(
@@ -76,7 +82,11 @@ final class Scripts {
         }
     }
 
-    /** @param whole sends the script's text, for a node that has forgotten it */
+    /**
+     * Starts the command that calls a script.
+     *
+     * @param whole whether to send the script's source instead of its SHA-1, for a node that has lost its script cache
+     */
     private CommandArguments call(Script script, boolean whole, int keys) {
         if (set.functions()) {
             return new CommandArguments(Command.FCALL).add(Functions.of(script)).add(keys);
@@ -92,7 +102,7 @@ final class Scripts {
         return set.external() ? command.add(script.title()) : command;
     }
 
-    /** A request about the node itself and its vote. */
+    /** Encodes a request about the node itself: a status request, an admission or a readmission. */
     CommandArguments onNode(Request request, boolean whole) {
         return switch (request) {
             case Request.Status(var nonce) ->
@@ -112,11 +122,11 @@ final class Scripts {
                 .add(admit.nonce())
                 .add(digits(admit.floor()))
                 .add(admit.longestLeaseMillis())
-                // The node's lost marker cannot tell whether the node is durable, but the set's settings can.
+                // A node that has lost its marker cannot report that it is durable, so also use the set's setting.
                 .add(admit.durable() || set.durable() ? ONE : ZERO);
     }
 
-    /** A look at an external node. */
+    /** Encodes a probe of an external node. */
     CommandArguments look(Look look, boolean whole) {
         return onNode(Script.STATUS, whole)
                 .add(look.nonce())
@@ -127,7 +137,7 @@ final class Scripts {
                 .add("look");
     }
 
-    /** A change of an external node. */
+    /** Encodes a membership change on an external node. */
     CommandArguments change(Change change, boolean whole) {
         return switch (change) {
             case Change.Enter(var place, var expected, var member) ->
@@ -155,12 +165,18 @@ final class Scripts {
         return call(script, whole, 3).add(node).add(max).add(watch).add(id);
     }
 
-    /** Whether a full node still carries out what {@link #onFullNode(Request)} gives. */
+    /**
+     * Whether a node that is out of memory still executes the requests that {@link #onFullNode(Request)} returns. Only
+     * functions can run on such a node.
+     */
     boolean serveFullNodes() {
         return set.functions();
     }
 
-    /** The request in the form that a full node carries out. Empty if it may need memory. */
+    /**
+     * Reduces a request to the form that a node can execute while it is out of memory. Returns empty if the request may
+     * need memory.
+     */
     static Optional<Request> onFullNode(Request request) {
         return switch (request) {
             case Request.Renew _, Request.Commit _, Request.Keep _ -> Optional.of(request);
@@ -176,9 +192,9 @@ final class Scripts {
     }
 
     /**
-     * Several requests in one call.
+     * Encodes a batch of lock requests as one command.
      *
-     * @param memory with {@code FULL}, all requests must be from {@link #onFullNode(Request)}
+     * @param memory the memory mode. With {@code FULL}, all requests must come from {@link #onFullNode(Request)}
      */
     CommandArguments onLocks(List<Request.OnLock> requests, Marker marker, boolean whole, Functions.Memory memory) {
         int keys = 2;
@@ -282,7 +298,10 @@ final class Scripts {
         }
     }
 
-    /** The entry's mark for a last holder that vanished; {@code -} keeps the present mark. */
+    /**
+     * Encodes a departure as the entry's dirty flag, which says whether the last holder vanished. A dash keeps the
+     * current flag.
+     */
     private static byte[] mark(Departure departure) {
         return switch (departure) {
             case IN_ORDER -> ZERO;
@@ -291,7 +310,10 @@ final class Scripts {
         };
     }
 
-    /** The lock's new entry, if the hint is large enough and the last holder released in order. */
+    /**
+     * Builds the entry that the node stores for an acquisition, provided that the proposed token is large enough and
+     * that the last holder released the lock gracefully.
+     */
     private static String entry(Request.Acquire acquire) {
         return digits(acquire.hint())
                 + ' '
@@ -309,8 +331,8 @@ final class Scripts {
     }
 
     /**
-     * Scripts compare numbers as text, so all have 16 digits. A larger number becomes the largest one, which scripts
-     * refuse as a hint, like every number from 2^52 on.
+     * Formats a fencing token with 16 digits, because the scripts compare tokens as text. A larger number is capped at
+     * the largest one with 16 digits, which the scripts refuse as a proposal, like every number from 2^52 on.
      */
     static String digits(long number) {
         String digits = Long.toString(Math.min(number, LARGEST));
@@ -326,7 +348,10 @@ final class Scripts {
         }
     }
 
-    /** The scripts by name. Only Jedis gets the arrays, and it does not change them. */
+    /**
+     * The engine's Lua scripts. Each constant's name, in lower case, is also its file name. The byte arrays are passed
+     * only to Jedis, which does not modify them.
+     */
     @SuppressWarnings("ImmutableEnumChecker")
     enum Script {
         LOCK,
@@ -341,7 +366,9 @@ final class Scripts {
             return name().toLowerCase(Locale.ROOT);
         }
 
-        /** All scripts as Lua functions, for a text that calls them. */
+        /**
+         * Returns the source of all scripts, each wrapped in a local Lua function, for a larger script that calls them.
+         */
         static String asLocalFunctions() {
             StringBuilder all = new StringBuilder();
             for (Script script : values()) {
@@ -352,7 +379,9 @@ final class Scripts {
         }
     }
 
-    /** On external nodes, one script contains all others. Its last argument names the step. */
+    /**
+     * The single script for external nodes, which contains all other scripts. Its last argument names the step to run.
+     */
     private static final class External {
         static final byte[] TEXT =
                 (Script.asLocalFunctions() + new String(resource("external.lua"), UTF_8)).getBytes(UTF_8);
@@ -360,8 +389,8 @@ final class Scripts {
     }
 
     /**
-     * A script without its indentation and its lines of comment, because one Secret keeps the scripts of all versions.
-     * The lines keep their numbers, which Redis reports with an error.
+     * Loads a script from the jar, and strips its indentation and comment lines, because one Secret has to hold the
+     * scripts of all versions. Line numbers are preserved, because Redis reports them in errors.
      */
     static byte[] resource(String name) {
         try (InputStream in = Scripts.class.getResourceAsStream("lua/" + name)) {

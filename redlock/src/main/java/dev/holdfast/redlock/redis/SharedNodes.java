@@ -22,39 +22,53 @@ import redis.clients.jedis.Protocol.Command;
 import redis.clients.jedis.resps.AccessControlUser;
 
 /**
- * The operator's work on Redis nodes that many node sets share. Each set has its own uid and its own user. A call
- * connects to all nodes at the same time, and blocks for 20 seconds at most. Most calls return
- * an {@link Outcome} for each node, in the order of the nodes. Every call but {@link #admit} may be repeated.
+ * The operator's administration of Redis nodes that many node sets share. Each set has its own uid and its own ACL
+ * user. A call connects to all nodes in parallel, and blocks for at most 20 seconds. Most calls return one
+ * {@link Outcome} per node, by node index. Every call except {@link #admit} is safe to repeat.
  *
  * @hidden
  */
 public final class SharedNodes {
 
     /**
-     * Lines for the nodes' {@code redis.conf}. A server buffers an incoming command in memory before it checks
-     * {@code maxmemory}. Without these limits, one connection can make it reserve 512 MB.
+     * Lines for the nodes' {@code redis.conf} that limit the size of commands. A server buffers an incoming command in
+     * memory before it checks {@code maxmemory}, so without these limits one connection can make it allocate 512 MB.
      */
     public static final List<String> SETTINGS = List.of("proto-max-bulk-len 1mb", "client-query-buffer-limit 1mb");
 
-    /** A node sends this many markers, or scans this many keys, in less than a millisecond. */
+    /**
+     * The number of keys per batch. A Redis node sends this many markers, or scans this many keys, in less than a
+     * millisecond.
+     */
     private static final int BATCH = 500;
 
-    /** No marker is longer. A set's own user can write a larger one than a reply may have, so only so much is read. */
+    /**
+     * The end offset for reading an admission marker with GETRANGE. No real marker is longer. The read is limited
+     * because a set's own user can write a value that exceeds the maximum reply size.
+     */
     private static final String END_OF_MARKER = "1023";
 
-    /** A process connects again within this time. Nine nodes take turns within the timeout of a call. */
+    /**
+     * The delay between two Redis nodes' removal of a password. A client reconnects within this time, and the delays of
+     * nine nodes fit into the timeout of a call.
+     */
     private static final Duration RECONNECT = Duration.ofMillis(1500);
 
     private final NodeSet nodes;
     private final Optional<NodeResolver> resolver;
 
-    /** @param nodes with the operator's credentials. All sets on them use their {@code maxLease} and {@code durable} */
+    /**
+     * Creates an instance for the given nodes, without connecting to them.
+     *
+     * @param nodes the Redis nodes, with the operator's credentials. All sets on them use the same {@code maxLease} and
+     *     {@code durable}
+     */
     public SharedNodes(NodeSet nodes) {
         this(nodes, Optional.empty());
     }
 
     /**
-     * Like {@link #SharedNodes(NodeSet)}, with a resolver for the names of the nodes.
+     * Like {@link #SharedNodes(NodeSet)}, with a resolver for the host names of the Redis nodes.
      *
      * @hidden
      */
@@ -64,7 +78,7 @@ public final class SharedNodes {
     }
 
     /**
-     * Pass it on together with each {@link #set}.
+     * The resolver for the host names of the Redis nodes. Pass it along with each result of {@link #set}.
      *
      * @hidden
      */
@@ -72,7 +86,7 @@ public final class SharedNodes {
         return resolver;
     }
 
-    /** The set with this uid on these nodes, with the operator's credentials. */
+    /** Returns the node set with this uid on these Redis nodes, with the operator's credentials. */
     public NodeSet set(String uid) {
         return new NodeSet(
                 nodes.name(),
@@ -100,7 +114,8 @@ public final class SharedNodes {
         record Done<T>(T value) implements Outcome<T> {}
 
         /**
-         * The node is unreachable, or refused the call. The reason is for people. Earlier changes remain.
+         * The node was unreachable, or refused the call. The reason is a message for users. Changes that the call made
+         * before it failed are not rolled back.
          *
          * @hidden
          */
@@ -116,8 +131,8 @@ public final class SharedNodes {
     }
 
     /**
-     * Creates new node sets, and lets nodes vote on them at once, without a quarantine. The uids must be new and
-     * random, and no other process may know them yet. The nodes must already have the functions. A node that is
+     * Creates new node sets, and admits the Redis nodes to them immediately, without a quarantine. The uids must be new
+     * and random, and no other process may know them yet. The nodes must already have the functions. A node that is
      * unreachable joins the sets later, after its quarantine.
      *
      * @return the uids on which a quorum of nodes votes. Discard the others
@@ -151,14 +166,14 @@ public final class SharedNodes {
     }
 
     /**
-     * Configures the functions, the users and the maximum number of connections of the nodes. Never removes functions.
-     * Removes all users that are not given. Ends the connections of removed users, and of users that lose a password.
-     * The nodes remove a password 1.5 s after each other, so that its user keeps a quorum.
+     * Configures the functions, the ACL users and the connection limit of the Redis nodes. It never removes functions,
+     * but removes all users that are not given. It closes the connections of removed users, and of users that lose a
+     * password. The nodes remove a password 1.5 s apart, so that its user keeps a quorum.
      *
-     * @param functions of {@link Functions#file}; empty for none
-     * @param users all users, 3,000 at most, including the one that this object logs in as. The user {@code default} is
-     *     switched off
-     * @return how many users were removed
+     * @param functions a result of {@link Functions#file}; empty for none
+     * @param users all users, at most 3,000, including the one that this instance logs in as. The user {@code default}
+     *     is disabled
+     * @return for each node, the number of users that were removed
      */
     public List<Outcome<Integer>> configure(byte[] functions, Collection<NodeUser> users, int maxClients) {
         List<String> libraries = Functions.libraries(functions);
@@ -170,14 +185,15 @@ public final class SharedNodes {
         return outcomes(nodes, resolver, (node, connection) -> {
             connection.call(command(Command.CONFIG, "SET", "maxclients", Integer.toString(maxClients)));
             int removed = configure(users, node, connection);
-            Functions.load(connection, libraries); // Last, because a full node loads no new ones.
+            Functions.load(connection, libraries); // Last, because this fails on a node that is out of memory.
             return removed;
         });
     }
 
     /**
-     * Sets every user, even if nothing has changed. For 3,000 users that keeps Redis 7.0 busy for up to a second, in
-     * short pieces. One command that lists them all would block it for as long.
+     * Replaces the ACL users of one node, and returns how many were removed. It sets every user, even an unchanged one.
+     * For 3,000 users, that keeps Redis 7.0 busy for up to a second, but in short commands. Listing all users to
+     * compare them would block it for as long in a single command.
      */
     private static int configure(Collection<NodeUser> wanted, int node, NodeConnection connection) {
         Set<String> losing = losingPassword(wanted, connection);
@@ -194,7 +210,8 @@ public final class SharedNodes {
             List.of(user.rules().split(" ", -1)).forEach(command::add);
             connection.write(command);
             if (losing.contains(user.name())) {
-                // Redis keeps the connections that were made with the old password.
+                // Close the user's connections, because Redis keeps those that were authenticated with the old
+                // password.
                 connection.write(command(Command.CLIENT, "KILL", "USER", user.name()));
             }
         }
@@ -214,7 +231,7 @@ public final class SharedNodes {
         }
     }
 
-    /** The users of which the node accepts a password that it should refuse. */
+    /** Returns the users for which the node still accepts a password that is to be removed. */
     private static Set<String> losingPassword(Collection<NodeUser> wanted, NodeConnection connection) {
         wanted.forEach(user -> connection.write(command(Command.ACL, "GETUSER", user.name())));
         Set<String> losing = new HashSet<>();
@@ -227,7 +244,10 @@ public final class SharedNodes {
         return losing;
     }
 
-    /** On which of these node sets each node votes now. It may have forgotten the others, or never voted on them. */
+    /**
+     * Returns, for each Redis node, the uids of those given sets on which it currently votes. It may have lost the data
+     * of the other sets, or never have voted on them.
+     */
     public List<Outcome<Set<String>>> voting(Collection<String> uids) {
         List<String> all = List.copyOf(uids);
         return outcomes(nodes, resolver, (node, connection) -> {
@@ -249,7 +269,10 @@ public final class SharedNodes {
         });
     }
 
-    /** The set's own user can write any text as a marker, and that must not harm the other sets. */
+    /**
+     * Whether the marker admits this server process under this node id. A malformed marker counts as false, because a
+     * set's own user can write any text there, and that must not affect other sets.
+     */
     private static boolean votes(String marker, String id, String runId) {
         try {
             Marker parsed = Marker.parse(marker);
@@ -259,7 +282,10 @@ public final class SharedNodes {
         }
     }
 
-    /** Each node's wall clock minus the given one. It is off by half a round trip at most. */
+    /**
+     * Returns the offset of each Redis node's wall clock from the given one; positive if the node is ahead. The error
+     * is at most half a round trip.
+     */
     public List<Outcome<Duration>> clockOffsets(Supplier<Instant> wallClock) {
         return outcomes(nodes, resolver, (_, connection) -> {
             Instant sent = wallClock.get();
@@ -270,7 +296,10 @@ public final class SharedNodes {
         });
     }
 
-    /** Stores a version number, which never falls, and returns the stored one. The operator notices a restored API server by it. */
+    /**
+     * Raises a version number on each Redis node to at least the given value, and returns the stored number, which
+     * never decreases. The operator uses it to detect that the API server was restored from a backup.
+     */
     public List<Outcome<Long>> raiseVersion(long version) {
         String key = nodes.keys().version();
         return outcomes(nodes, resolver, (_, connection) -> {
@@ -279,7 +308,7 @@ public final class SharedNodes {
         });
     }
 
-    /** How many connections each node has. */
+    /** Returns the number of client connections of each Redis node. */
     public List<Outcome<Integer>> connections() {
         return outcomes(
                 nodes,
@@ -289,9 +318,10 @@ public final class SharedNodes {
     }
 
     /**
-     * Deletes all keys of a set. First remove its user, and wait until every lease on it has expired.
+     * Deletes all keys of a node set. Before the call, remove the set's user, and wait until all its leases have
+     * expired.
      *
-     * @return how many keys there were
+     * @return for each node, the number of keys that were deleted
      */
     public List<Outcome<Long>> delete(String uid) {
         return outcomes(nodes, resolver, (_, connection) -> {

@@ -25,18 +25,21 @@ import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.exceptions.JedisDataException;
 
 /**
- * Lets nodes vote again after a loss of memory, on node sets that no other process uses now. Each set has its own
- * engine, as in every process that uses the set. But all engines share one connection to each node, so there may be
- * thousands of sets. Thread-safe.
+ * Ends the quarantine of Redis nodes that have lost their data, on node sets that no other process is currently using.
+ * It runs one lock engine per set, which readmits nodes as in any process that uses the set. All engines share one
+ * connection to each node, so there can be thousands of sets. Thread-safe.
  *
  * @hidden
  */
 public final class SharedQuarantine implements AutoCloseable {
 
-    /** In nanoseconds. Everything ends after this time without a call of {@link #watch}. */
+    /** How long after the last call of {@link #watch} all engines and connections are closed. */
     private static final long LINGER = Duration.ofMinutes(2).toNanos();
 
-    /** In nanoseconds. A failed node gets no new connection for this long. Otherwise each set would wait for one. */
+    /**
+     * How long no new connection to a Redis node is attempted after a failed one. Otherwise each set would wait for its
+     * own attempt.
+     */
     private static final long PAUSE = Duration.ofSeconds(1).toNanos();
 
     private final NodeSet nodes;
@@ -45,20 +48,28 @@ public final class SharedQuarantine implements AutoCloseable {
     private final List<Server> servers;
     private final Map<String, Redlock> engines = new HashMap<>();
     private final IntConsumer onClockRecoveries;
-    /** The clock recoveries of the open engines that have been reported. */
+    /** The number of the open engines' clock recoveries that have already been reported. */
     private int reportedRecoveries;
 
     private Environment.Timer end = () -> {};
-    /** Also false while engines close, because their last requests must not connect again. */
+    /**
+     * Whether sets are being watched. It is already false while the engines close, so that their last requests do not
+     * reconnect.
+     */
     private volatile boolean watching;
 
-    /** @param nodes with the operator's credentials. All sets on them use their {@code maxLease} and {@code durable} */
+    /**
+     * Creates an idle instance for the given nodes.
+     *
+     * @param nodes the Redis nodes, with the operator's credentials. All sets on them use the same {@code maxLease} and
+     *     {@code durable}
+     */
     public SharedQuarantine(NodeSet nodes) {
         this(nodes, Optional.empty());
     }
 
     /**
-     * Like {@link #SharedQuarantine(NodeSet)}, with a resolver for the names of the nodes.
+     * Like {@link #SharedQuarantine(NodeSet)}, with a resolver for the host names of the Redis nodes.
      *
      * @hidden
      */
@@ -67,9 +78,10 @@ public final class SharedQuarantine implements AutoCloseable {
     }
 
     /**
-     * Like {@link #SharedQuarantine(NodeSet, Optional)}, and reports {@link NodeStatus#recoveredByClock}.
+     * Like {@link #SharedQuarantine(NodeSet, Optional)}, and also reports {@link NodeStatus#recoveredByClock}.
      *
-     * @param onClockRecoveries gets the number of new recoveries on all sets, in {@link #watch} and {@link #close}
+     * @param onClockRecoveries receives the number of new recoveries on all sets, during {@link #watch} and
+     *     {@link #close}
      * @hidden
      */
     public SharedQuarantine(NodeSet nodes, Optional<NodeResolver> resolver, IntConsumer onClockRecoveries) {
@@ -80,16 +92,19 @@ public final class SharedQuarantine implements AutoCloseable {
                 IntStream.range(0, nodes.nodes().size()).mapToObj(Server::new).toList();
     }
 
-    /** Watches the sets with these uids, and no others. Returns at once. Ends two minutes after the last call. */
+    /**
+     * Watches exactly the sets with these uids, and stops watching all others. Returns immediately. All watching stops
+     * two minutes after the last call.
+     */
     public void watch(Set<String> uids) {
         watch(uids, _ -> Optional.empty());
     }
 
     /**
-     * Like {@link #watch(Set)}.
+     * Like {@link #watch(Set)}, with the option of shorter quarantines, and with their expected ends as a result.
      *
-     * @param early by the uid of a set that is not watched yet
-     * @return by uid, each set's {@link Redlock#quorumExpectedAt} if it has one
+     * @param early supplies the early admission for the uid of a set that is not watched yet
+     * @return each set's {@link Redlock#quorumExpectedAt}, if it has one, by uid
      */
     public synchronized Map<String, Instant> watch(Set<String> uids, Function<String, Optional<EarlyAdmission>> early) {
         end.cancel();
@@ -105,7 +120,10 @@ public final class SharedQuarantine implements AutoCloseable {
         return expected;
     }
 
-    /** Also reports the new clock recoveries of all engines, because a closed engine's count is lost. */
+    /**
+     * Closes the engines of all other sets. It also reports the new clock recoveries of all engines, because the count
+     * of a closed engine is lost.
+     */
     private void closeEnginesExcept(Set<String> uids) {
         int total = 0;
         int ofOpenEngines = 0;
@@ -125,14 +143,17 @@ public final class SharedQuarantine implements AutoCloseable {
         reportedRecoveries = ofOpenEngines;
     }
 
-    /** Whether nothing is watched. */
+    /**
+     * Whether this instance is inactive: {@link #watch} has not been called yet, or not since it was closed or timed
+     * out.
+     */
     public boolean isIdle() {
         return !watching;
     }
 
     private Redlock open(String uid, Optional<EarlyAdmission> early) {
         NodeSet set = shared.set(uid);
-        if (set.external()) { // Looks at external nodes need connections of their own.
+        if (set.external()) { // Probes of external nodes need their own connections.
             return set.open(shared.resolver(), "operator", environment, RedlockObserver.NONE)
                     .start();
         }
@@ -152,7 +173,10 @@ public final class SharedQuarantine implements AutoCloseable {
         servers.forEach(Server::disconnect);
     }
 
-    /** One node, as the engine of one set sees it. That engine acquires no locks. */
+    /**
+     * The {@link LockNode} through which one set's engine uses the shared connection to a Redis node. It supports no
+     * lock requests, because that engine acquires no locks.
+     */
     private record Member(Server server, Scripts scripts) implements LockNode {
 
         @Override
@@ -180,7 +204,7 @@ public final class SharedQuarantine implements AutoCloseable {
         public void close() {}
     }
 
-    /** The connection to one node. It carries one request at a time. */
+    /** The connection to one Redis node, which the engines of all sets share. It carries one request at a time. */
     private final class Server {
 
         private final int node;
@@ -207,13 +231,13 @@ public final class SharedQuarantine implements AutoCloseable {
                 answer = open.call(scripts.onNode(request, false));
             } catch (JedisDataException e) {
                 if (Failures.isNoScript(e)) {
-                    disconnect(); // The next connection loads them.
+                    disconnect(); // The handshake of the next connection reloads the scripts.
                 }
                 return new Reply.Unreachable(Failures.describe(e));
             } catch (RuntimeException e) {
                 disconnect();
-                // A set's own values can make a reply too large. Only the next connection shows whether the node
-                // failed.
+                // Back off only if connecting has failed. One set's values can make a reply too large, so only the next
+                // connection shows whether the node itself is down.
                 if (!isConnected) {
                     failure = Failures.describe(e);
                     failedAt = environment.now();
@@ -223,8 +247,8 @@ public final class SharedQuarantine implements AutoCloseable {
             try {
                 return answer instanceof List<?> list ? Replies.parse(request, list) : Replies.done(request);
             } catch (RuntimeException e) {
-                // Users of a set can write anything into it. The node is not at fault, and other sets must keep
-                // working.
+                // Keep the connection. A set's users can write anything into its keys, so a malformed reply is not the
+                // node's fault, and other sets must keep working.
                 return new Reply.Unreachable(Failures.describe(e));
             }
         }

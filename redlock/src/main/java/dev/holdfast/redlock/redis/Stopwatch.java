@@ -2,7 +2,10 @@ package dev.holdfast.redlock.redis;
 
 import dev.holdfast.redlock.Tick;
 
-/** Measures the time for a timeout, without the time in which this process could not run. No validity may depend on it. */
+/**
+ * Measures elapsed time for a timeout, excluding periods in which this process was stalled. It can therefore read less
+ * than the real time, so no lease validity may depend on it.
+ */
 final class Stopwatch {
     private Tick began;
     private long skipped;
@@ -16,12 +19,12 @@ final class Stopwatch {
         skipped = 0;
     }
 
-    /** Leaves out the last nanoseconds before now. */
+    /** Excludes the given number of nanoseconds, which have just passed, from the elapsed time. */
     void skip(long nanos, Tick now) {
         skipped += Math.min(nanos, elapsed(now));
     }
 
-    /** In nanoseconds. */
+    /** The elapsed time in nanoseconds, without the excluded periods. */
     long elapsed(Tick now) {
         return now.mostSince(began) - skipped;
     }

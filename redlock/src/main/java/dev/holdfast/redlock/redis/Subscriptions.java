@@ -11,14 +11,17 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import redis.clients.jedis.Protocol.Command;
 
-/** The channels that this process follows on one node, and their observers. Only tasks of that node use it. */
+/**
+ * The Pub/Sub channels to which this process subscribes on one Redis node, and their observers. Only that node's serial
+ * tasks use it.
+ */
 final class Subscriptions {
 
     private final Map<String, Channel> channels = new HashMap<>();
     private final BiConsumer<Command, String> send;
     private final Consumer<Runnable> deliver;
 
-    /** See {@link LockNode#subscribe}. */
+    /** The callbacks of one subscriber. See {@link LockNode#subscribe}. */
     record Observer(Runnable missed, Consumer<Reply.Observed> onChange) {}
 
     private static final class Channel {
@@ -27,8 +30,10 @@ final class Subscriptions {
     }
 
     /**
-     * @param send sends a command for a channel, if there is a connection
-     * @param deliver calls an observer after the present task
+     * Creates an empty set of subscriptions.
+     *
+     * @param send sends SUBSCRIBE or UNSUBSCRIBE for a channel, if there is a connection
+     * @param deliver runs an observer's callback after the current task
      */
     Subscriptions(BiConsumer<Command, String> send, Consumer<Runnable> deliver) {
         this.send = send;
@@ -70,7 +75,8 @@ final class Subscriptions {
         }
         boolean begins = kind.equals("subscribe");
         channel.active |= begins;
-        // A message is a hint. If it cannot be read, the observers only know that something changed, and poll.
+        // A message is only a hint. If it cannot be parsed, the observers learn only that something has changed, and
+        // poll.
         Optional<Reply.Observed> change = begins ? Optional.empty() : Replies.change(message);
         for (Observer observer : channel.observers) {
             deliver.accept(change.<Runnable>map(seen -> () -> observer.onChange.accept(seen))

@@ -4,30 +4,39 @@ import dev.holdfast.redlock.Request;
 import dev.holdfast.redlock.Tick;
 
 /**
- * The timeouts of one Redis node and of its requests, in nanoseconds. They must not add to an overload, so time in which
- * this process cannot run does not count, and they grow while the node is slow. Not thread-safe.
+ * Computes the timeouts of one Redis node and of its requests, in nanoseconds. Timeouts must not make an overload
+ * worse, so they exclude the time in which this process was stalled, and they grow while the node is slow. Not
+ * thread-safe.
  */
 final class Timeouts {
 
-    /** How often unanswered requests are usually checked. A timeout may be noticed this much later. */
+    /**
+     * The base interval at which pending requests are checked for timeouts. A timeout may be noticed this much later.
+     */
     private static final long CHECK_EVERY = 50_000_000;
 
-    /** A second connection is tried when a node that owes responses has been silent for this long. */
+    /** A second connection is attempted when a node that owes replies has sent nothing for this long. */
     private static final long SILENCE = 500_000_000;
 
-    /** The connection ends after this silence, even if no other one responds. */
+    /**
+     * The connection is closed when the node has sent nothing for this long, even if no second connection has
+     * succeeded.
+     */
     private static final long LONGEST_SILENCE = 5_000_000_000L;
 
     /**
-     * Slow responses raise all other timeouts, up to this factor. A node that is only overloaded would otherwise do all
-     * its work in vain, and get the retries too.
+     * The maximum factor by which slow replies stretch the other timeouts. Without stretching, a node that is merely
+     * overloaded would do all its work in vain, and get the retries on top.
      */
     private static final int GREATEST_BACKOFF = 8;
 
-    /** This long after the last such response, the timeouts are as at first. */
+    /** The timeouts return to their base values this long after the last slow reply. */
     private static final long BACKOFF_LASTS = 20_000_000_000L;
 
-    /** A reader that is later than this may have failed, and a new connection starts another. */
+    /**
+     * The maximum time for which timeouts are deferred while a reply waits for the reader thread. A reader that takes
+     * longer may have failed, and a new connection starts another one.
+     */
     private static final long LONGEST_READ_DELAY = 3_000_000_000L;
 
     private final Stopwatch silence;
@@ -39,21 +48,28 @@ final class Timeouts {
         this.backedOffAt = now;
     }
 
-    /** The node has sent something, or begins to owe a response. */
+    /**
+     * Restarts the measurement of how long the node has been unresponsive. Call it when the node has sent something, or
+     * begins to owe a reply.
+     */
     void restartSilence(Tick now) {
         silence.restart(now);
     }
 
-    /** The checks of a slow node would otherwise take a good part of a small CPU share. */
+    /**
+     * The delay until the next timeout check. It grows with the timeouts, because the checks of a slow node would
+     * otherwise use much of a small CPU quota.
+     */
     long untilCheck() {
         return backoff * CHECK_EVERY;
     }
 
     /**
-     * Call it first in each check.
+     * Detects whether this process was stalled since the check was scheduled, and resets the timeout factor when that
+     * is due. Call it first in each check.
      *
-     * @param delay for which the timer was set
-     * @return how long this process was frozen or lacked CPU since the timer was set, which is not the node's fault
+     * @param delay the delay with which the check was scheduled
+     * @return how long this process was frozen or starved of CPU, which must not count against the node
      */
     long onCheck(Tick setAt, long delay, Tick now) {
         if (now.leastSince(backedOffAt) >= BACKOFF_LASTS) {
@@ -65,13 +81,19 @@ final class Timeouts {
         return stalled;
     }
 
-    /** Whether nothing times out while a response waits to be read. The reader may get no CPU while the timers do. */
+    /**
+     * Whether to defer timeouts if a reply is waiting to be read. The reader thread may be starved of CPU while the
+     * timers still run.
+     */
     boolean mayWaitForReader(Tick now) {
         long silent = silence.elapsed(now);
         return silent > CHECK_EVERY && silent < LONGEST_READ_DELAY;
     }
 
-    /** It does not grow without a connection, because a node that has gone must not delay its callers. */
+    /**
+     * The timeout of a request. It is not stretched while there is no connection, because a node that is down must not
+     * delay its callers.
+     */
     long of(Request request, boolean isConnected) {
         return (isConnected ? backoff : 1) * request.timeout().toNanos();
     }
@@ -84,7 +106,10 @@ final class Timeouts {
         return silence.elapsed(now) >= LONGEST_SILENCE;
     }
 
-    /** A response has come this many nanoseconds after its request. The next one may take twice as long. */
+    /**
+     * Records the latency of a reply, in nanoseconds, and stretches the timeouts so that the next reply may take twice
+     * as long.
+     */
     void onResponse(long took, Tick now) {
         int needed = (int) Math.min(Math.ceilDiv(2 * took, SILENCE), GREATEST_BACKOFF);
         if (needed >= backoff) {

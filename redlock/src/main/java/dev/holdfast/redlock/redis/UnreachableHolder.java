@@ -8,7 +8,8 @@ import redis.clients.jedis.CommandArguments;
 import redis.clients.jedis.Protocol.Command;
 
 /**
- * Writes the roster that a process reads with {@link Redlock#unreachable}. No lease depends on it.
+ * Notifies a pod through Redis that Kubernetes cannot reach it, by writing the roster that it reads with
+ * {@link Redlock#unreachable}. No lease depends on that roster.
  *
  * @hidden
  */
@@ -18,9 +19,10 @@ public final class UnreachableHolder {
     private UnreachableHolder() {}
 
     /**
-     * Tells a process that it should leave a lock to others. Blocks for a round trip, or until a node times out.
+     * Marks a holder as unreachable for a lock, which asks it to leave that lock to other pods. Blocks for one round
+     * trip, or until a Redis node times out.
      *
-     * @param stays how long the nodes keep the entry; zero removes it
+     * @param stays the TTL of the mark; zero removes it
      */
     public static void mark(NodeSet set, Optional<NodeResolver> resolver, String lock, String holder, Duration stays) {
         String roster = Roster.nameOfUnreachable(holder);

@@ -1,6 +1,8 @@
-// The scripts on the nodes are in src/main/resources/dev/holdfast/redlock/redis/lua.
+// The Lua scripts that run on the Redis nodes are in src/main/resources/dev/holdfast/redlock/redis/lua.
 
-/** Lock nodes on Redis and Valkey, with Jedis. Begin with {@link dev.holdfast.redlock.redis.NodeSet}. */
+/**
+ * Implements the lock nodes on Redis and Valkey, using Jedis. Start with {@link dev.holdfast.redlock.redis.NodeSet}.
+ */
 @NullMarked
 package dev.holdfast.redlock.redis;
 
