@@ -5,9 +5,9 @@
  *
  * Shards has one election for each shard. Read its parts in this order:
  *
- * 1. {@code Plan} computes who should own each shard, from the RosterEntry that each pod publishes.
- * 2. {@code ShardMoves} carries out this pod's part of the plan on those elections.
- * 3. {@code ShardKeeper} reads and writes the roster while {@code Presence} says that the application wants shards.
+ * 1. ShardPlan computes who should own each shard, from the RosterEntry that each pod publishes.
+ * 2. ShardPlanExecutor carries out this pod's part of the plan on those elections.
+ * 3. ShardMembership reads and writes the roster while ShardDemand says that the application wants shards.
  */
 
 /**
