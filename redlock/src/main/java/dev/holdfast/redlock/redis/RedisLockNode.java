@@ -82,7 +82,7 @@ final class RedisLockNode implements LockNode {
     private volatile Optional<FailureCause> failureCause = Optional.empty();
     private volatile Runnable changed = () -> {};
 
-    // Only code that runs on the serial executor, tasks, uses the following fields.
+    // The following fields are confined to the serial executor in the field "tasks".
     private final ArrayDeque<Pending> renewals = new ArrayDeque<>();
     /** The queued requests other than renewals. */
     private final ArrayDeque<Pending> queued = new ArrayDeque<>();
@@ -225,7 +225,7 @@ final class RedisLockNode implements LockNode {
         }
     }
 
-    // Everything below runs on the serial executor, tasks.
+    // Everything below runs on the serial executor in the field "tasks".
 
     private void onConnectFailure(Throwable e) {
         isConnecting = false;
