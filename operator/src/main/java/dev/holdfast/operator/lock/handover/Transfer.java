@@ -44,7 +44,7 @@ record Transfer(Hold hold, RankedPod successor, HandoverCause cause, Optional<Ra
             PodFailure failure = PodFailure.next(PodFailure.of(lock, pod), hold.token(), now, successor.isCordoned());
             patches.add(new Patch(pod, Map.of(PodFailure.annotation(lock), failure.text())));
         });
-        if (cause != HandoverCause.ROLLOUT && !successor.has(hold)) {
+        if (HandoverPolicy.of(cause).tracksNominations() && !successor.has(hold)) {
             Nomination named = Nomination.next(Nomination.of(lock, successor.pod()), hold.token(), now);
             patches.add(new Patch(successor.pod(), Map.of(Nomination.annotation(lock), named.text())));
         }

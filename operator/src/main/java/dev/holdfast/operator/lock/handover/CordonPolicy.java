@@ -1,0 +1,38 @@
+package dev.holdfast.operator.lock.handover;
+
+import dev.holdfast.operator.lock.pods.LockHolders.Hold;
+import java.time.Instant;
+import java.util.stream.Stream;
+
+/** The rules of {@link HandoverCause#CORDON}: moves a lock off a cordoned Kubernetes node, before a drain evicts the holder. */
+final class CordonPolicy implements HandoverPolicy {
+
+    @Override
+    public boolean isBetter(Succession succession, RankedPod pod, RankedPod holder) {
+        return holder.isCordoned() && !pod.isCordoned();
+    }
+
+    @Override
+    public Stream<Instant> delayEnds(Succession succession, Hold hold, RankedPod pod) {
+        return cordonSettleTimes(succession);
+    }
+
+    /** For each pod of the lock, the time at which the last cordon or uncordon of its Kubernetes node has settled. */
+    static Stream<Instant> cordonSettleTimes(Succession succession) {
+        return succession.ranked().stream().map(pod -> pod.cordon().settled());
+    }
+
+    @Override
+    public boolean needsRevisions(Succession succession, RankedPod holder) {
+        return holder.isCordoned();
+    }
+
+    /**
+     * A drain must finish, so it ignores a failed pod's backoff. The exception is a pod from which the lock went to a cordoned
+     * Kubernetes node, because the lock would otherwise move back and forth.
+     */
+    @Override
+    public boolean waitsForBackoff(PodFailure failure) {
+        return failure.isDespiteCordon();
+    }
+}

@@ -1,0 +1,35 @@
+package dev.holdfast.operator.lock.handover;
+
+import static dev.holdfast.operator.lock.handover.Succession.SETTLING;
+
+import dev.holdfast.operator.lock.pods.LockHolders.Hold;
+import java.time.Instant;
+import java.util.stream.Stream;
+
+/**
+ * The rules of {@link HandoverCause#PREFERENCE}: moves a lock to a pod with a better rank in {@code spec.prefer}. {@link
+ * PreferredCondition} explains the outcome in the lock's status.
+ */
+final class PreferencePolicy implements HandoverPolicy {
+
+    /** An outdated or cordoned pod is never better, because a rollout or a drain would move the lock away from it again. */
+    @Override
+    public boolean isBetter(Succession succession, RankedPod pod, RankedPod holder) {
+        return pod.rank() < holder.rank() && !pod.isOutdated() && !pod.isCordoned();
+    }
+
+    /** Waits until cordons have settled, and until the pod's readiness and the holder's term have both been stable. */
+    @Override
+    public Stream<Instant> delayEnds(Succession succession, Hold hold, RankedPod pod) {
+        return Stream.concat(
+                CordonPolicy.cordonSettleTimes(succession),
+                Stream.of(
+                        pod.readySince().plus(SETTLING),
+                        succession.heldSince(hold).plus(SETTLING)));
+    }
+
+    @Override
+    public boolean needsRevisions(Succession succession, RankedPod holder) {
+        return succession.ranked().stream().anyMatch(pod -> pod.rank() < holder.rank());
+    }
+}

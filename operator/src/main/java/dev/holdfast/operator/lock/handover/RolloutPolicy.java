@@ -1,0 +1,101 @@
+package dev.holdfast.operator.lock.handover;
+
+import static dev.holdfast.operator.lock.handover.HandoverCause.ROLLOUT;
+import static dev.holdfast.operator.lock.handover.HandoverCause.UNREADY;
+
+import dev.holdfast.contract.ConditionMessage.Flag;
+import dev.holdfast.contract.ResignRequest;
+import dev.holdfast.crds.DistributedLockSpec.Exposure;
+import dev.holdfast.crds.DistributedLockSpec.ReadinessGate;
+import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.LockHolders.Hold;
+import java.time.Instant;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * The rules of {@link HandoverCause#ROLLOUT}: moves a lock from a pod of an old revision to a pod of the newest revision of the
+ * same workload. {@link IgnoredHandovers} evicts a holder with {@code WhenHeld} that ignores the request.
+ */
+final class RolloutPolicy implements HandoverPolicy {
+
+    @Override
+    public boolean isBetter(Succession succession, RankedPod pod, RankedPod holder) {
+        return needsEarlyHandover(succession, pod)
+                && !shouldWaitForWorker(succession, pod, holder)
+                && holder.isOutdated()
+                && !pod.isOutdated()
+                && pod.workload().equals(holder.workload())
+                && (holder.isCordoned() || !pod.isCordoned());
+    }
+
+    /**
+     * Whether a new pod should get the lock before the old holder terminates. With a readiness gate, the rollout could not
+     * complete otherwise. With a Service, the lock then moves only once, and while both pods run. Under holdfast-run, only a term
+     * shows whether the new program starts.
+     */
+    private static boolean needsEarlyHandover(Succession succession, RankedPod pod) {
+        Exposure exposure = succession.spec().exposure();
+        return LockHolders.isSupervised(succession.pods().lock(), pod.pod())
+                || exposure.readinessGate() != ReadinessGate.Off
+                || exposure.service() != null;
+    }
+
+    /**
+     * Whether the hand-over should wait because the holder has a worker and the new pod has none yet, so the new pod may be
+     * hanging. A rollout with a readiness gate does not wait, because it needs the hand-over to complete.
+     */
+    private static boolean shouldWaitForWorker(Succession succession, RankedPod pod, RankedPod holder) {
+        String lock = succession.pods().lock();
+        return succession.spec().exposure().readinessGate() == ReadinessGate.Off
+                && LockHolders.message(lock, holder.pod()).has(Flag.ASKING)
+                && LockHolders.message(lock, pod.pod()).has(Flag.NEVER_ASKED);
+    }
+
+    @Override
+    public Stream<Instant> delayEnds(Succession succession, Hold hold, RankedPod pod) {
+        return Stream.empty();
+    }
+
+    @Override
+    public boolean needsRevisions(Succession succession, RankedPod holder) {
+        return succession.ranked().stream().anyMatch(pod -> needsEarlyHandover(succession, pod));
+    }
+
+    /**
+     * Excludes a pod that a rollout has already named for an earlier term. Otherwise two pods of the old revision could pass the
+     * lock back and forth while that pod fails to take it.
+     *
+     * <p>Requests for other causes do not count, because the pods that carry them keep running, and a StatefulSet's next pod has
+     * the same name. Nor do requests from before a term that the pod lost for being unready. Such a pod only waits for its {@link
+     * Succession#backOff}, so that the rollout can finish.
+     */
+    @Override
+    public boolean isExcluded(Succession succession, Hold hold, RankedPod pod) {
+        String lock = succession.pods().lock();
+        long unreadyTermToken = HandoverCause.lastRequest(lock, pod.pod())
+                .map(ResignRequest::token)
+                .filter(token -> HandoverCause.noted(lock, pod.pod(), token).equals(Optional.of(UNREADY)))
+                .orElse(0L);
+        return succession.pods().living().stream()
+                .anyMatch(other -> HandoverCause.lastRequest(lock, other)
+                        .filter(request -> request.successor().equals(pod.name()) && request.token() != hold.token())
+                        .filter(request -> request.token() >= unreadyTermToken)
+                        .filter(request -> HandoverCause.noted(lock, other, request.token())
+                                        .orElse(ROLLOUT)
+                                == ROLLOUT)
+                        .isPresent());
+    }
+
+    /** The rollout could not finish if the holder kept the lock. */
+    @Override
+    public boolean isMandatory() {
+        return true;
+    }
+
+    /** Instead of a backoff, {@link #isExcluded} limits the attempts of a rollout. */
+    @Override
+    public boolean tracksNominations() {
+        return false;
+    }
+}

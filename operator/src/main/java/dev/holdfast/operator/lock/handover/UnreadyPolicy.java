@@ -1,0 +1,137 @@
+package dev.holdfast.operator.lock.handover;
+
+import static dev.holdfast.operator.lock.handover.HandoverCause.UNREADY;
+
+import dev.holdfast.contract.LockFile.IdleUntil;
+import dev.holdfast.operator.lock.pods.LockHolders;
+import dev.holdfast.operator.lock.pods.LockHolders.Hold;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Stream;
+
+/**
+ * The rules of {@link HandoverCause#UNREADY}: moves a lock with {@code exposure} from a holder whose containers are not ready to
+ * a pod whose containers are.
+ */
+final class UnreadyPolicy implements HandoverPolicy {
+
+    /**
+     * How long a holder may be unready, so that a quick restart keeps its fencing token. The successor must have been ready for
+     * as long, so that the lock stays when all pods start or recover together.
+     */
+    private static final Duration UNREADY_GRACE_PERIOD = Duration.ofSeconds(15);
+
+    /** A holder that turns unready within this time of the start of its term may be warming up, unless it is crash-looping. */
+    private static final Duration WARM_UP_START_WINDOW = Duration.ofMinutes(1);
+
+    /** How long a holder that may be warming up keeps the lock after it has turned unready. */
+    private static final Duration WARM_UP_TIMEOUT = Duration.ofMinutes(10);
+
+    @Override
+    public boolean isBetter(Succession succession, RankedPod pod, RankedPod holder) {
+        return holder.unreadySince().isPresent()
+                && whyReadinessIsIgnored(succession, holder).isEmpty()
+                && !pod.runsOnlyAsHolder(succession.pods().lock());
+    }
+
+    /** Why the holder keeps the lock regardless of its readiness, as the end of a sentence. Empty if readiness counts. */
+    private static Optional<String> whyReadinessIsIgnored(Succession succession, RankedPod holder) {
+        Optional<IdleUntil> idleUntil = succession.spec().idleUntil();
+        if (!idleUntil.equals(Optional.of(IdleUntil.Ready))) {
+            return Optional.of(idleUntil.isEmpty() ? "the lock has spec.keepIdleHolder" : "the lock has no exposure");
+        }
+        return holder.runsOnlyAsHolder(succession.pods().lock())
+                ? Optional.of("readiness moves no lock of a pod with WhenHeld or holdfast-run")
+                : holder.bond();
+    }
+
+    @Override
+    public Stream<Instant> delayEnds(Succession succession, Hold hold, RankedPod pod) {
+        // If a readiness probe passes only in the holder, a former holder still looks ready for a while after its term.
+        Optional<Instant> staleReadinessEnd =
+                succession.terms().endIfReadyAsHolder(pod).map(end -> end.plus(Succession.SETTLING));
+        return Stream.of(
+                        Optional.of(gracePeriodEnd(succession, hold, pod)),
+                        warmUpEnd(succession, hold),
+                        staleReadinessEnd)
+                .flatMap(Optional::stream);
+    }
+
+    /**
+     * When the holder has been unready, and the successor ready, for the whole grace period.
+     *
+     * <p>A standby's sidecar does not read its pod, so it may take a free lock long after the pod has turned unready. That time
+     * counts towards the grace period. A pod that was never ready may need the lock to become ready, so its grace period starts
+     * with its term.
+     */
+    private static Instant gracePeriodEnd(Succession succession, Hold hold, RankedPod successor) {
+        Instant unreadySince = succession
+                .holder(hold)
+                .unreadySince()
+                .filter(_ -> !LockHolders.wasNeverReady(hold.pod()))
+                .or(() -> turnedUnreadyInTermAt(succession, hold))
+                .orElseGet(() -> termStart(succession, hold));
+        return Collections.max(List.of(unreadySince, successor.readySince())).plus(UNREADY_GRACE_PERIOD);
+    }
+
+    /** Until when an unready holder may be warming up. Empty if it did not turn unready early in its term, or is crash-looping. */
+    private static Optional<Instant> warmUpEnd(Succession succession, Hold hold) {
+        return turnedUnreadyInTermAt(succession, hold)
+                .filter(termStart(succession, hold).plus(WARM_UP_START_WINDOW)::isAfter)
+                .filter(_ -> !succession.holder(hold).isCrashLooping())
+                .map(since -> since.plus(WARM_UP_TIMEOUT));
+    }
+
+    /** When the holder turned unready. Empty if it is ready, or has been unready since before its term. */
+    private static Optional<Instant> turnedUnreadyInTermAt(Succession succession, Hold hold) {
+        return succession.holder(hold).unreadySince().filter(since -> !since.isBefore(termStart(succession, hold)));
+    }
+
+    /** When the term started. That is earlier than {@link Succession#heldSince} if a restarted sidecar has resumed the lease. */
+    private static Instant termStart(Succession succession, Hold hold) {
+        Instant reported = succession.heldSince(hold);
+        return succession.terms().start(hold).filter(reported::isAfter).orElse(reported);
+    }
+
+    @Override
+    public boolean needsRevisions(Succession succession, RankedPod holder) {
+        return false;
+    }
+
+    /** A holder that was already unready before its term did not fail because of the lock, so it gets no backoff. */
+    @Override
+    public boolean countsAsHolderFailure(Succession succession, Hold hold) {
+        return turnedUnreadyInTermAt(succession, hold).isPresent();
+    }
+
+    /** Implements {@link Succession#whyUnreadyHolderStays}. */
+    static Optional<String> whyHolderStays(Succession succession, Hold hold) {
+        RankedPod holder = succession.holder(hold);
+        if (holder.unreadySince().isEmpty() || !succession.movable().contains(hold)) {
+            return Optional.empty();
+        }
+        Optional<String> exemption = whyReadinessIsIgnored(succession, holder);
+        if (exemption.isPresent() || succession.request(hold).isPresent()) {
+            return exemption;
+        }
+        Optional<RankedPod> next = succession
+                .candidates(hold, UNREADY)
+                .min(Comparator.comparing(pod -> succession.due(hold, pod, UNREADY)));
+        if (next.isEmpty()) {
+            return Optional.of("no other pod is ready to take over");
+        }
+        Instant due = succession.due(hold, next.get(), UNREADY);
+        if (!due.isAfter(succession.now()) || due.equals(gracePeriodEnd(succession, hold, next.get()))) {
+            return Optional.empty();
+        }
+        if (warmUpEnd(succession, hold).equals(Optional.of(due))) {
+            return Optional.of("it may be warming up, so it keeps the lock until " + due);
+        }
+        return Optional.of(next.get().name()
+                + " is ready, but has held the lock or failed to take it lately, so the lock stays until " + due);
+    }
+}
