@@ -3,42 +3,51 @@ package dev.holdfast.sidecar.workers;
 import dev.holdfast.redlock.election.ActiveTerm;
 
 /**
- * Who works under one term. Only {@link Workers} changes it, and all times are readings of its clock.
+ * The state of one term with respect to its worker. Only {@link Workers} and its {@link AssignmentPolicy} change it.
+ * All times are nanoseconds on the clock of {@link WorkerHost#now}. The phase changes as follows:
  *
  * <pre>
- * from               event                                                       to
- * (none)             a term begins                                               VACANT
- * (none)             a term is resumed with its worker, or without one           ASSIGNED, or UNKNOWN
- * VACANT             a worker that wants a term polls                            ASSIGNED
- * UNKNOWN            a worker polls with the term's token                        ASSIGNED
- * UNKNOWN            the validity ends, and the pod has had a worker, or none    EXPIRED, or VACANT
- * ASSIGNED           the validity ends                                           SILENT
- * SILENT             a lease has passed since the last poll, or the work ends    EXPIRED
- * ASSIGNED, EXPIRED  the first worker that appears after a first crash polls     ASSIGNED
- * SILENT, EXPIRED    with WhenHeld: the worker polls, or later another one       ASSIGNED
- * EXPIRED            another worker or pod waits; for a shard, at once           ENDED
- * VACANT             all workers have gone, and another pod waits                ENDED
- * any                the worker resigns                                          ENDED
+ * from                   event                                                to
+ * (none)                 a term begins                                        UNASSIGNED
+ * (none)                 a term is resumed with a saved worker                ASSIGNED
+ * (none)                 a term is resumed without a saved worker             WORKER_UNKNOWN
+ * UNASSIGNED             a worker that wants a term polls                     ASSIGNED
+ * WORKER_UNKNOWN         a worker polls with the term's token                 ASSIGNED
+ * WORKER_UNKNOWN         the validity ends, and the pod has had a worker      EXPIRED
+ * WORKER_UNKNOWN         the validity ends, and the pod has had no worker     UNASSIGNED
+ * ASSIGNED               the validity ends                                    UNRESPONSIVE
+ * UNRESPONSIVE           a lease has passed since the last poll, or work ends EXPIRED
+ * ASSIGNED, EXPIRED      a worker that appeared after a first crash polls     ASSIGNED
+ * UNRESPONSIVE, EXPIRED  WhenHeld: the worker polls, or later another one     ASSIGNED
+ * EXPIRED                another worker or pod waits; for a shard, at once    ENDED
+ * UNASSIGNED             all workers have gone, and another pod waits         ENDED
+ * any                    the worker resigns                                   ENDED
  * </pre>
  */
 final class Assignment {
 
+    /** Marks a time or a sequence number as not set. It is greater than every real value. */
     static final long NEVER = Long.MAX_VALUE;
 
-    /** For {@link #closedAfter}: no later worker continues the term. */
+    /** The value of {@link #closedAfter} in a crash loop, where no new worker may continue the term. */
     static final long ALL = NEVER - 1;
 
     enum Phase {
-        /** No worker has had the term. */
+        /** The term has not been assigned to any worker yet. */
         VACANT,
-        /** An earlier sidecar has given out validity, and has saved no worker. */
+        /**
+         * The term was resumed from a previous sidecar process, which may have granted validity but saved no worker id.
+         */
         UNKNOWN,
+        /** A worker has the term, and its validity has not ended. */
         ASSIGNED,
-        /** The worker's validity has ended, but a step that blocks it may still run. */
+        /**
+         * The worker's validity has ended, but the term stays reserved because the worker may be in a blocking step.
+         */
         SILENT,
-        /** The worker has lost the term, which lasts until another worker or pod wants the lock. */
+        /** The worker has lost the term. The pod keeps the term until another worker or pod wants the lock. */
         EXPIRED,
-        /** The release is under way. */
+        /** The term is being handed over or released, and no worker can get it. */
         ENDED
     }
 
@@ -46,23 +55,28 @@ final class Assignment {
     Phase phase = Phase.VACANT;
     long validUntil;
 
-    /** A lease after the worker's last poll, or when it has stopped. */
+    /** When the term's reservation for its worker ends: one lease after its last poll, or when its work stopped. */
     long keptUntil;
 
     long assignedAt;
 
-    /** From then on, the worker is overdue. */
+    /** When the worker's next poll is due. After that, the worker is overdue. */
     long dueAt = NEVER;
 
-    /** How many workers had appeared when this one closed its connection. */
+    /**
+     * The newest worker's sequence number at the time when this term's worker disconnected; {@link #NEVER} if it has
+     * not. Only a worker with a higher number may continue the term as its replacement.
+     */
     long closedAfter = NEVER;
 
-    /** When the hand-over would end if it did not wait for the worker. */
+    /**
+     * When the hand-over would end if it were not extended for a stopping worker; {@link #NEVER} before a hand-over.
+     */
     long handOverEnd = NEVER;
 
     long nextStandbyCheck;
 
-    /** Whether nobody works, and no other pod could take over at the last check. */
+    /** Whether the term has no worker, and the last check found no other pod that could take over. */
     boolean hasNoStandby;
 
     Assignment(ActiveTerm term) {
@@ -73,7 +87,7 @@ final class Assignment {
         return term.worker().equals(worker);
     }
 
-    /** Whether a worker that may be alive has the term, and need not give it up. */
+    /** Whether the term has a worker that has not disconnected, and no hand-over has begun. */
     boolean isKept() {
         return hasWorker() && closedAfter == NEVER && !term.isHandingOver();
     }
@@ -91,7 +105,7 @@ final class Assignment {
         term.stopKeeping();
     }
 
-    /** Whether a worker may rely on it. */
+    /** Whether a worker may still have validity for this term. */
     boolean isValid() {
         return phase == Phase.ASSIGNED || phase == Phase.UNKNOWN;
     }

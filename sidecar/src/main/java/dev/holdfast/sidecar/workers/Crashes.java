@@ -2,10 +2,10 @@ package dev.holdfast.sidecar.workers;
 
 import java.time.Duration;
 
-/** Notices that the workers of one lock crash again and again. Times are in nanoseconds. */
+/** Detects that the workers of one lock crash repeatedly. Times are in nanoseconds. */
 final class Crashes {
 
-    /** As long as a kubelet remembers the crash of a container. */
+    /** Two crashes within this time are a crash loop. The kubelet remembers a container's crash for as long. */
     private static final long MEMORY = Duration.ofMinutes(10).toNanos();
 
     private Last last = new Last("", 0, false);
@@ -13,21 +13,21 @@ final class Crashes {
 
     private record Last(String worker, long forgottenAt, boolean isRepeated) {}
 
-    /** Returns whether this crash follows another one. */
+    /** Records a crash. Returns whether it follows another one within {@link #MEMORY}. */
     boolean add(String worker, long now) {
         before = last;
         last = new Last(worker, now + MEMORY, now < before.forgottenAt);
         return last.isRepeated;
     }
 
-    /** This worker lives, so it had only closed its connection. */
+    /** Undoes the last crash if it was this worker's. The worker has reconnected, so it had not crashed. */
     void retract(String worker) {
         if (last.worker.equals(worker)) {
             last = before;
         }
     }
 
-    /** Until when the pod counts as being in a crash loop; 0 if it is in none. */
+    /** The time until which the pod counts as being in a crash loop; 0 if the last crash was not a repeated one. */
     long loopEnd() {
         return last.isRepeated ? last.forgottenAt : 0;
     }

@@ -7,26 +7,36 @@ import java.util.Map;
 import java.util.stream.Stream;
 
 /**
- * Keeps shards away from a pod that does not work on them, which is what a low priority does for a Leader lock. A pod in a
- * crash loop stays in the roster, and one without workers leaves it. So if only such pods are left, the one with workers gets the shards.
+ * Keeps shards away from a pod that cannot work on them, as a low priority does for a Leader lock. A pod in a crash
+ * loop stays in the roster, whereas a pod without workers leaves it. So if only such pods remain, the one with workers
+ * gets the shards. Times are in nanoseconds.
  */
 final class ShardBackOff {
 
-    /** In nanoseconds, like all times here. */
+    /**
+     * The length of the first backoff. It is also how long a shard failure counts as recent, and how long a shard must
+     * run before its next failure no longer counts as a repeat.
+     */
     private static final long SHORTEST = Duration.ofMinutes(1).toNanos();
 
     private static final long LONGEST = Duration.ofMinutes(10).toNanos();
 
-    /** Within this time, the worker of another pod that had failed earlier polls, and takes shards again. */
+    /**
+     * How long this pod lets other pods go first after a repeated failure. It is long enough for the worker of another
+     * pod that failed earlier to poll and accept shards again.
+     */
     private static final long OTHERS_TRY = Duration.ofSeconds(5).toNanos();
 
-    /** A pod that has joined less than this time before a failure may have missed the outage, so it says nothing about it. */
+    /**
+     * How long before a failure another pod must have joined for its health to rule out a shared outage. A newer pod
+     * may simply have missed the outage.
+     */
     private static final long TIME_TO_FAIL = Duration.ofSeconds(10).toNanos();
 
-    /** The longest time for which a client delays the work of a shard that keeps failing. */
+    /** The longest backoff of the client libraries for a shard that keeps failing. */
     private static final long MAX_CLIENT_BACKOFF = Duration.ofSeconds(30).toNanos();
 
-    /** A client that stops in order says so within this time after it has released its first shard. */
+    /** A client that stops gracefully announces its stop within this time after releasing its first shard. */
     private static final long STOP_FOLLOWS = Duration.ofSeconds(2).toNanos();
 
     private final WorkerHost host;
@@ -35,13 +45,20 @@ final class ShardBackOff {
     private final Map<Integer, Failure> lastFailures = new HashMap<>();
     private final Map<Integer, Failure> earlierFailures = new HashMap<>();
 
-    /** Until when this pod counts as failing, because the work of most of its shards has failed; 0 if it does not. */
+    /** Until when this pod reports itself as failing, because most of its shards have failed; 0 if it does not. */
     private long failingUntil;
 
-    /** @param repeats how many failures of the same shard have directly preceded this one */
+    /**
+     * A failure of the work on one shard.
+     *
+     * @param repeats the number of consecutive failures of the same shard before this one
+     */
     private record Failure(String worker, long at, int repeats) {
 
-        /** When the client would run the shard's work again. It waits for a second, and twice as long with each repeat. */
+        /**
+         * When the client would retry the shard. Its backoff starts at one second and doubles with each repeat. The
+         * result is at least {@link #OTHERS_TRY} after the failure.
+         */
         long retryAt() {
             return at
                     + Math.clamp(
@@ -49,12 +66,12 @@ final class ShardBackOff {
         }
     }
 
-    /** Doubles each time, unless the last one is long past. */
+    /** An exponential backoff. It resets to the minimum if the previous one ended more than {@link #LONGEST} ago. */
     private final class Period {
         long length;
         long end;
 
-        /** Goes on with the present one, if any. */
+        /** Starts the next backoff unless one is still running, and returns the remaining time. */
         Duration begin() {
             long now = host.now();
             if (now >= end) {
@@ -77,16 +94,19 @@ final class ShardBackOff {
         afterCrashes.begin();
     }
 
-    /** Whether this pod hands all shards over after a crash loop, and takes none. */
+    /**
+     * Whether this pod should hand over all shards and accept none, because it is backing off after a crash loop and
+     * another pod accepts shards.
+     */
     boolean givesWay() {
         return afterCrashes.lasts() && host.hasOtherMember(true);
     }
 
     /**
-     * The work of a shard has failed. The plan would bring it back from a healthy pod at once, again and again, so a
-     * repeated failure keeps further shards away; see {@link #takesShards}.
+     * Records that the work on a shard has failed. The shard plan would keep moving the shard straight back from a
+     * healthy pod, so after a repeated failure this pod stops accepting shards; see {@link #takesShards}.
      *
-     * @param since when the worker got the shard
+     * @param since when the shard was assigned to the worker
      */
     void onFailure(String worker, int shard, long since) {
         long now = host.now();
@@ -94,8 +114,8 @@ final class ShardBackOff {
         int repeats = before != null && now - before.at < LONGEST && now - since < SHORTEST ? before.repeats + 1 : 0;
         earlierFailures.compute(shard, (_, _) -> before);
         lastFailures.put(shard, new Failure(worker, now, repeats));
-        // An occasional error or a poison message is no outage, and must not bring shards to another pod that is
-        // broken.
+        // Report this pod as failing only if most of its shards fail. An occasional error or a poison message is not an
+        // outage, and must not cause shards to move to another pod that is broken.
         long failed = recentFailures().count();
         if (failed > 1 && 2 * failed > host.terms().size()) {
             failingUntil = now + SHORTEST;
@@ -103,7 +123,10 @@ final class ShardBackOff {
         }
     }
 
-    /** A client stops its shards and says that it wants no more at the same time, so a release that came first was no failure. */
+    /**
+     * Undoes the failures that were recorded for this worker just before it announced its stop. A stopping client
+     * releases its shards and announces the stop concurrently, so a release that arrived first was not a failure.
+     */
     void onStop(String worker) {
         for (int shard : List.copyOf(lastFailures.keySet())) {
             lastFailures.computeIfPresent(
@@ -115,12 +138,12 @@ final class ShardBackOff {
     }
 
     /**
-     * Whether this pod takes further shards. After a repeated failure, it takes none for a minute, with two exceptions.
+     * Whether this pod accepts more shards. After a repeated failure it accepts none for a minute, with two exceptions.
      *
      * <ul>
-     *   <li>If no other pod takes shards, the pods try in turn, so that the first one that has recovered gets them.
-     *   <li>If all pods are failing, the cause is probably an outage of something that they share, such as their database.
-     *       This pod then waits only until its client would retry, because one pod should not have the whole backlog.
+     *   <li>If no other pod accepts shards, the pods take turns trying, so that the first to recover gets them.
+     *   <li>If all pods are failing, the cause is probably an outage of a shared dependency, such as their database.
+     *       This pod then waits only until its client would retry, so that no single pod gets the whole backlog.
      * </ul>
      */
     boolean takesShards() {
@@ -144,7 +167,10 @@ final class ShardBackOff {
         return lastFailures.values().stream().filter(failure -> host.now() - failure.at < SHORTEST);
     }
 
-    /** A request without an id has brought a shard that no worker takes. Returns whether this pod has left the roster. */
+    /**
+     * Leaves the roster for a backoff period, unless this pod is its only member. Called when a request without a
+     * worker id has made the pod acquire a shard that no worker takes. Returns whether the pod has left.
+     */
     boolean leave() {
         boolean leaves = host.hasOtherMember(false);
         if (leaves) {
@@ -154,8 +180,8 @@ final class ShardBackOff {
     }
 
     /**
-     * Withdraws an outdated report that this pod is failing, and lets the pod join again as soon as it has a worker or is the
-     * last one. Returns whether it still stands down.
+     * Withdraws an expired report that this pod is failing, and lets the pod rejoin the roster as soon as it has a
+     * worker or no other pod is left. Returns whether the pod is still backing off for lack of a worker.
      */
     boolean update(boolean hasWorker) {
         if (failingUntil != 0 && host.now() >= failingUntil) {

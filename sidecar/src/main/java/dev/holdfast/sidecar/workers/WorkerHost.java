@@ -5,11 +5,15 @@ import java.time.Duration;
 import java.util.List;
 import java.util.function.Consumer;
 
-/** The lock and the sidecar around {@link Workers}. No method calls back before it returns. */
+/**
+ * The interface through which {@link Workers} uses its lock, the clock and the rest of the sidecar. No method may call
+ * back into {@link Workers} before it returns.
+ */
 public interface WorkerHost {
     /** A monotonic clock in nanoseconds, which is never negative. */
     long now();
 
+    /** The terms that this pod holds now: at most one for a Leader lock, and one for each owned shard. */
     List<ActiveTerm> terms();
 
     Duration leaseDuration();
@@ -22,26 +26,34 @@ public interface WorkerHost {
     /** Tells all connected workers to poll. */
     void wakeWorkers();
 
-    /** Finds out whether a pod waits that could work. */
+    /** Checks asynchronously whether another pod that is able to work is waiting for the lock. */
     void checkForStandby(Consumer<Boolean> result);
 
-    /** For shards: whether another pod is in the roster, and perhaps also wants more shards. */
+    /**
+     * Whether another pod is in the shard roster. Only for a Shards lock.
+     *
+     * @param thatTakes whether to count only pods that accept more shards
+     */
     boolean hasOtherMember(boolean thatTakes);
 
     /**
-     * For shards: whether another pod wants more shards, and does not {@linkplain #reportFailing report that it is failing}.
+     * Whether another pod accepts more shards and does not {@linkplain #reportFailing report that it is failing}. Only
+     * for a Shards lock.
      *
-     * @param minAge only a pod that has joined at least this long ago counts
+     * @param minAge how long a pod must have been in the roster to count
      */
     boolean hasHealthyMember(Duration minAge);
 
-    /** For shards: tells the other pods whether the work of most of this pod's shards has recently failed. */
+    /** Reports to the other pods whether most of this pod's shards have recently failed. Only for a Shards lock. */
     void reportFailing(boolean isFailing);
 
-    /** For shards: hands all over, and lets no request join for this long. It replaces an earlier time. */
+    /**
+     * Hands over all shards and leaves the roster. No request makes the pod rejoin for the given time, which replaces
+     * the time of any earlier call. Only for a Shards lock.
+     */
     void standDown(Duration time);
 
-    /** The last holdfast-run with {@code --once} has ended. This may be called many times. */
+    /** Notifies the election that the last holdfast-run with {@code --once} has exited. May be called repeatedly. */
     void endSupervision();
 
     void onReport(WorkerReport report);

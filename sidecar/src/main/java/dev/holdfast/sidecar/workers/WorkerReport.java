@@ -1,37 +1,48 @@
 package dev.holdfast.sidecar.workers;
 
-/** What the rest of the sidecar needs to know of the {@link Workers} of one lock. */
+/**
+ * A snapshot of one lock's workers, which {@link Workers} reports to the rest of the sidecar.
+ *
+ * @param isCrashLooping whether two workers have recently crashed within ten minutes of each other
+ * @param hasFailedToStart whether the program under holdfast-run failed at its last start
+ */
 public record WorkerReport(
         Status status, History history, boolean isCrashLooping, boolean hasFailedToStart, Demand demand) {
 
-    /** The state of a new pod. {@link Workers} reports each change from here. */
+    /** The state of a new pod. {@link Workers} starts from this state, and reports only changes. */
     public static final WorkerReport FIRST = new WorkerReport(Status.UNUSED, History.NONE, false, false, Demand.NONE);
 
-    /** How the application asks for a Leader lock, with or without workers. */
+    /** How persistently the application requests a Leader lock, with or without workers. */
     public enum Demand {
-        /** It has never asked for this lock. */
+        /** The application has never requested this lock. */
         NONE,
+        /** The application has requested this lock, but is not known to be waiting for it now. */
         OCCASIONAL,
-        /** It has a worker, or has kept asking without an id for ten seconds. */
+        /** The application has a worker, or has kept sending requests without a worker id for ten seconds. */
         STEADY
     }
 
     /** Whether this pod has a worker for the lock. */
     public enum Status {
-        /** It has no {@link History} of workers, so the sidecar leads for the whole pod. */
+        /** The pod has no {@link History} of workers, so the sidecar holds the lock on behalf of the whole pod. */
         UNUSED,
+        /** A worker has a term, or could take one. */
         PRESENT,
-        /** All have gone, and this pod looks for a standby that can take its term. */
+        /** All workers have exited or are unresponsive, and this pod is looking for a standby to take over its term. */
         LEAVING,
-        /** All have gone. If this pod holds the lock, no other one can take over. */
+        /** All workers have exited or are unresponsive. If this pod holds the lock, no other pod can take over. */
         ABSENT
     }
 
-    /** Which workers this pod has had. It outlasts a restart of the sidecar. */
+    /** The kind of workers that this pod has had for the lock. It is saved across sidecar restarts. */
     public enum History {
         NONE,
-        /** Each was a holdfast-run with {@code --once}. After them, a request without an id counts as in a new pod. */
+        /**
+         * All workers were holdfast-run with {@code --once}. After they have exited, a request without a worker id
+         * resets the history to {@link #NONE}.
+         */
         ONCE,
+        /** At least one worker was not holdfast-run with {@code --once}, so this history is never reset. */
         LASTING
     }
 

@@ -17,26 +17,63 @@ import java.util.Set;
 import java.util.function.Predicate;
 
 /**
- * Gives each term of one lock to one worker, and gives up the terms under which nobody works. It is a state machine without
- * a thread, so use it on only one. Exclusion between pods does not depend on it, because it ends terms only by a hand-over,
- * which waits for all validity.
+ * Assigns each term of one lock to one worker in this pod, and hands over the terms that have no worker.
  *
- * <p>The class is not final, because its test overrides single rules to show that it would notice their faults.
+ * <p><b>Problem.</b> The Redis nodes grant a lock to a pod, but a pod may run several processes, and each can crash or
+ * freeze while the sidecar keeps renewing the lease. Only one of them may work under a term, and a pod in which nobody
+ * works should not keep the lock from other pods.
+ *
+ * <p><b>Model.</b> A worker is one call of a client's {@code lead} or {@code runShards}. It sends its id with each
+ * poll, and keeps one connection open. Only polls prove that it is alive, because a frozen process keeps its
+ * connections. When the worker's side closes the connection, its work has ended. Each term (one per shard in a Shards
+ * lock) has an {@link Assignment}, which lists the phases and their transitions. {@link AssignmentPolicy} has the rules
+ * that differ between the {@linkplain Kind kinds of lock}. A request without a worker id is called anonymous, and is
+ * never assigned a term.
+ *
+ * <p><b>Life of a term.</b>
+ *
+ * <ol>
+ *   <li>A term begins, and the connected workers are told to poll. The first that wants a term gets it.
+ *   <li>Each of its polls extends its validity, and reserves the term for it for one lease duration, because a step of
+ *       its work may block for longer than the validity.
+ *   <li>If the worker crashes, a worker that appears afterwards may continue with the same fencing token. After a
+ *       second crash within ten minutes it may not, except with {@code WhenHeld}.
+ *   <li>If the worker stops polling, the term expires once both validity and reservation have run out. The policy then
+ *       hands it over, or lets a worker of this pod continue it.
+ *   <li>If the worker resigns, the caller of {@link #resign} releases the term.
+ * </ol>
+ *
+ * <p><b>Invariants.</b> At most one worker works under a term, because the term passes to another worker only after the
+ * previous one has closed its connection or has expired. A worker gets validity only in the response to its own poll,
+ * so a frozen worker cannot block the lock for another lease. Exclusion between pods does not depend on this class: it
+ * ends terms only by a hand-over, which waits for all granted validity.
+ *
+ * <p><b>Threading.</b> This is a state machine without threads or I/O, and is not thread-safe. The sidecar calls it
+ * only on the event loop. All {@code long} times are nanoseconds on the clock of {@link WorkerHost#now}.
+ *
+ * <p><b>Not guaranteed.</b> Nothing here stops a worker that keeps working after its validity has ended. Anonymous
+ * callers are not excluded from each other or from the workers.
+ *
+ * <p>The class is not final, because its simulation overrides single rules to show that it would detect bugs in them.
  */
 public class Workers {
 
-    /** This many workers may be known at once. It bounds the memory for callers that send a new id each time. */
+    /** The maximum number of workers per lock. It limits the memory used for callers that send a new id each time. */
     public static final int MOST = 1000;
 
-    /** In nanoseconds, like all times here. */
+    /** The longest delay that a worker is told to wait before its next poll. */
     private static final long LONGEST_POLL = Duration.ofMillis(3400).toNanos();
 
-    /** A worker that is this late is silent. */
+    /**
+     * How long a worker's poll may be overdue before the worker counts as unresponsive. A shard worker gets the same
+     * time to stop the round of a lost shard, and to start that of a new one.
+     */
     static final long GRACE = Duration.ofSeconds(2).toNanos();
 
+    /** How often a pod without workers checks whether other pods could take its terms. */
     private static final long STANDBY_CHECK_PERIOD = Duration.ofSeconds(1).toNanos();
 
-    /** A process that exits this soon after it got a term has done no work, however orderly its exit is. */
+    /** A process that exits sooner than this after it got a term counts as crashed, even if its exit is graceful. */
     private static final long AT_ONCE = Duration.ofSeconds(1).toNanos();
 
     private final AssignmentPolicy policy;
@@ -46,51 +83,73 @@ public class Workers {
     private final Crashes crashes = new Crashes();
     private final CallersWithoutId callers = new CallersWithoutId();
     private final ShardBackOff backOff;
+
+    /** The sequence number of the newest worker. */
     private long appeared;
+
     private History history;
+
+    /** Whether holdfast-run has reported that its program failed at its last start. */
     private boolean hasFailedToStart;
+
     private WorkerReport report = WorkerReport.FIRST;
 
-    /** What becomes of a term whose worker has gone. */
+    /** The kind of lock, which selects the {@link AssignmentPolicy}. */
     public enum Kind {
-        /** It ends as soon as another worker or pod wants the lock. */
+        /** A Leader lock. A term that has lost its worker ends as soon as another worker or pod wants the lock. */
         LEADER,
-        /** Another worker of this pod continues it, because the pod's containers would run on without the lock. */
+        /**
+         * A Leader lock in a {@code WhenHeld} pod. A term that has lost its worker is continued by another worker of
+         * this pod, because the pod's containers would keep running without the lock.
+         */
         WHEN_HELD,
-        /** It ends at once. */
+        /** A Shards lock. A term that has lost its worker ends at once. */
         SHARDS
     }
 
-    /** How a dedicated connection has ended. */
+    /** Why a worker's dedicated connection was closed. */
     public enum Close {
-        /** That says nothing about the worker. */
+        /** The sidecar closed the connection, so the worker may still be working. */
         BY_SIDECAR,
-        /** The worker's work has ended. If it had not resigned, it has crashed. */
+        /** The worker's side closed the connection, so its work has ended. If it had not resigned, it has crashed. */
         BY_WORKER,
-        /** The worker's process has said that it exits in order. */
+        /** The worker's process announced a graceful exit before the connection closed. */
         BY_EXIT
     }
 
     /**
-     * One poll.
+     * A worker's poll request.
      *
-     * @param tokens of the terms under which the worker still works, even if it is stopping
-     * @param wantsMore whether it would begin another term
-     * @param runsOnce whether it is a holdfast-run with {@code --once}
+     * @param worker the worker's id
+     * @param tokens the fencing tokens of the terms under which the worker still works, even if it is stopping
+     * @param wantsMore whether the worker would start another term
+     * @param runsOnce whether the worker is holdfast-run with {@code --once}
      */
     public record Poll(String worker, Set<Long> tokens, boolean wantsMore, boolean runsOnce) {}
 
-    /** The validity of each term of the worker, and when it polls again. */
+    /**
+     * The response to a poll.
+     *
+     * @param validity the granted validity of each term that the worker has
+     * @param pollAfter the delay until the worker's next poll
+     */
     public record Response(Map<ActiveTerm, Duration> validity, Duration pollAfter) {}
 
+    /** The state of a worker that is connected or has polled recently. */
     private static final class Worker {
+        /** The order in which this worker first appeared, counted from 1. */
         final long number;
+
         int connections;
         long presentUntil;
         boolean wantsMore;
+
+        /** Whether the worker has announced that it stops working on shards. */
         boolean hasLeft;
 
-        /** Since when its polls name a term that this pod no longer has. */
+        /**
+         * Since when the worker's polls have listed a term that this pod no longer holds; {@code NEVER} if they do not.
+         */
         long overrunsSince = NEVER;
 
         Worker(long number) {
@@ -99,9 +158,9 @@ public class Workers {
     }
 
     /**
-     * Takes over the terms that the sidecar has resumed. Call {@link #update} next.
+     * Creates the state for one lock, including the terms that the sidecar has resumed. Call {@link #update} next.
      *
-     * @param saved by an earlier sidecar of this pod
+     * @param saved the worker history that the previous sidecar process of this pod has saved
      */
     public Workers(Kind kind, WorkerHost host, History saved) {
         this.host = host;
@@ -126,14 +185,17 @@ public class Workers {
         }
     }
 
-    /** Whether a request of this worker stays within {@link #MOST}. */
+    /** Whether a request with this worker id can be accepted without exceeding {@link #MOST}. */
     public boolean admits(String id) {
         return workers.size() < MOST
                 || workers.containsKey(id)
                 || assignments.values().stream().anyMatch(each -> each.belongsTo(id));
     }
 
-    /** Only a poll gives validity, so a frozen worker gets no term. */
+    /**
+     * Handles a worker's poll: assigns it the terms that it may have, and grants or extends their validity. Workers get
+     * validity in no other way, so a frozen worker gets no term.
+     */
     public Response poll(Poll poll) {
         for (Assignment each : assignments.values()) {
             if (each.phase == Phase.SILENT && each.belongsTo(poll.worker()) && !isNamed(each, poll)) {
@@ -166,24 +228,31 @@ public class Workers {
         return new Response(validity, Duration.ofNanos(pollAfter));
     }
 
+    /** Whether the poll lists the term's fencing token, which means that the worker is working under that term. */
     static boolean isNamed(Assignment it, Poll poll) {
         return poll.tokens().contains(it.term.fencingToken());
     }
 
-    /** A little more than the time between two renewals. So even with a short lease, a frozen standby is noticed in time. */
+    /**
+     * The default poll interval in nanoseconds, which is slightly longer than the lease's renewal interval. It scales
+     * with the lease, so that a frozen standby is noticed in time even if the lease is short.
+     */
     private long pollPeriod() {
         return Math.min(LONGEST_POLL, host.leaseDuration().toNanos() / 100 * 34);
     }
 
+    /** The delay in nanoseconds until a term's worker should poll again, normally just after the next renewal. */
     private long untilNextPoll(Assignment it, Duration validFor) {
         long lease = host.leaseDuration().toNanos();
         long margin = lease / 50;
-        // The margin lets the renewal finish. The lower bound is for late renewals, and for many shards.
+        // The margin gives the renewal time to finish. The minimum delay limits the poll rate when a renewal is
+        // overdue, or when the worker has many shards.
         long afterRenewal = Math.max(it.dueAt - host.now() + margin, lease / 10);
-        // A renewal may still succeed in the last moment.
+        // Poll again before the validity ends, because a renewal may still succeed at the last moment.
         return Math.min(afterRenewal, Math.max(validFor.toNanos() / 2, margin));
     }
 
+    /** Whether the polling worker may be granted validity for this term. */
     boolean mayHave(Assignment it, Poll poll, long workerNumber) {
         boolean takes = policy.acceptsNewTerm(this, poll);
         boolean isOwn = it.belongsTo(poll.worker());
@@ -207,10 +276,12 @@ public class Workers {
         return host.now() - GRACE > worker.overrunsSince;
     }
 
+    /** The nanoseconds until {@code lockDelay} has passed since the assignment expired; negative after that. */
     long untilDelayIsOver(Assignment it) {
         return it.expiresAt() + host.lockDelay().toNanos() - host.now();
     }
 
+    /** Assigns the term to the polling worker and returns its validity. Returns zero if the term has none left. */
     Duration grant(Assignment it, Poll poll) {
         boolean isStopping = it.handOverEnd != NEVER && isNamed(it, poll);
         Duration validFor = isStopping ? it.term.prolong() : it.term.promise();
@@ -227,17 +298,25 @@ public class Workers {
         return validFor;
     }
 
+    /** Reserves the term for its worker for one lease duration from now. */
     void keep(Assignment it) {
         it.term.keep();
         it.keptUntil = after(it.term.keptFor());
     }
 
-    /** Each request of holdfast-run says whether its program has failed at its last start. The next update reports that. */
+    /**
+     * Records whether the program under holdfast-run failed at its last start, which each request of holdfast-run
+     * states. The next {@link #update} reports it.
+     */
     public void onSupervisor(boolean hasFailed) {
         hasFailedToStart = hasFailed;
     }
 
-    /** A request without an id asks for a Leader lock. Run the result when the request ends. */
+    /**
+     * Records the start of a request for a Leader lock that has no worker id.
+     *
+     * @return the callback to run when the request ends
+     */
     public Runnable onClaim() {
         callers.onBegin(host.now());
         if (isDone()) {
@@ -251,7 +330,10 @@ public class Workers {
         };
     }
 
-    /** Most requests change nothing, so they skip the update. */
+    /**
+     * Runs {@link #update} if anonymous requests have changed the demand, or else schedules it for the next change.
+     * Most requests change nothing, and so avoid the cost of an update.
+     */
     private void followCallers() {
         long now = host.now();
         if (demand(report.status()) != report.demand()) {
@@ -261,7 +343,10 @@ public class Workers {
         }
     }
 
-    /** In a pod that has had workers, a request without an id may be a health check. */
+    /**
+     * The application's demand for the lock. Anonymous requests count only if the pod has no history of workers,
+     * because otherwise they may be health checks.
+     */
     private Demand demand(Status status) {
         return switch (status) {
             case UNUSED -> callers.demand(host.now());
@@ -270,6 +355,7 @@ public class Workers {
         };
     }
 
+    /** Whether all workers of this pod were holdfast-run with {@code --once}, have exited, and have no term. */
     boolean isDone() {
         return history == History.ONCE
                 && workers.isEmpty()
@@ -277,14 +363,18 @@ public class Workers {
     }
 
     /**
-     * False while this pod leaves further shards to others, because its work crashes, fails or hangs. A client starts no round
-     * beside an old one of the same shard, so a shard that came back to a round that hangs would get no work.
+     * Whether this pod accepts more shards. It leaves them to other pods while its work crashes, fails or hangs. A
+     * client starts no round while an old round of the same shard still runs, so a shard that returned to a hung round
+     * would not be worked on.
      */
     public boolean takesShards() {
         return backOff.takesShards() && !(isAnyPresent(this::hasHungRound) && host.hasOtherMember(true));
     }
 
-    /** Call it before {@link #resign}. A worker that gives up a shard unasked, and wants others, has failed at it. */
+    /**
+     * Records a shard failure if the worker resigns a shard without being asked to, and still wants other shards. Call
+     * it before {@link #resign}.
+     */
     public void onShardResigning(String id, int shard, ActiveTerm term) {
         Assignment it = assignments.get(term);
         if (it != null && it.belongsTo(id) && it.isValid() && !term.isHandingOver() && worker(id).wantsMore) {
@@ -292,12 +382,12 @@ public class Workers {
         }
     }
 
-    /** Whether this pod has given its shards back, because no worker has taken them. */
+    /** Whether this pod has left the shard roster for a backoff period, because no worker took its shards. */
     public boolean standsDown() {
         return backOff.standsDown();
     }
 
-    /** What is left of a worker's validity for each of its terms. */
+    /** Returns the remaining validity of each term of this worker, without extending it. */
     public Map<ActiveTerm, Duration> validityOf(String id) {
         Map<ActiveTerm, Duration> validity = new HashMap<>();
         for (Assignment each : assignments.values()) {
@@ -311,8 +401,8 @@ public class Workers {
     }
 
     /**
-     * The most validity for a request without an id; empty for no limit. Otherwise a health check could keep the lock for a
-     * frozen worker.
+     * Returns the maximum validity that a request without a worker id may be granted; empty for no limit. Without this
+     * limit, a health check could keep the lock on behalf of a frozen worker.
      */
     public Optional<Duration> limitWithoutId(ActiveTerm term) {
         Assignment it = assignments.get(term);
@@ -326,27 +416,27 @@ public class Workers {
     }
 
     /**
-     * A worker has stopped its work under a term.
+     * Records that a worker has stopped working under a term.
      *
-     * @param term empty if this pod does not have it any more
-     * @return whether the term was the worker's. Then the caller must release it
+     * @param term the resigned term; empty if this pod no longer holds it
+     * @return whether the term was assigned to this worker. If so, the caller must release it
      */
     public boolean resign(String id, Optional<ActiveTerm> term) {
         followTerms();
         worker(id).wantsMore |= policy.wantsNewTermAfterResigning();
-        // The token alone is not enough, because an older sidecar has given it to all workers of the pod.
+        // Knowing the token does not prove ownership, because an older sidecar gave it to all workers of the pod.
         Optional<Assignment> own = term.map(assignments::get).filter(it -> it.belongsTo(id));
         own.ifPresent(it -> it.phase = Phase.ENDED);
         update();
         return own.isPresent();
     }
 
-    /** A worker wants no shards any more. Returns whether it was the last one of this pod. */
+    /** Records that a worker wants no more shards. Returns whether it was this pod's last worker. */
     public boolean leave(String id) {
         setWantsMore(id, false);
         worker(id).hasLeft = true;
         update();
-        // After a restart of the sidecar, a worker has its shards before it has polled.
+        // Check the assignments too: after a sidecar restart, a worker can own shards before its first poll.
         return !isAnyPresent(other -> !other.hasLeft)
                 && assignments.values().stream().noneMatch(it -> it.isKept() && !it.belongsTo(id));
     }
@@ -358,19 +448,26 @@ public class Workers {
         worker(id).wantsMore = wantsMore;
     }
 
-    /** Whether another worker of this pod would begin a term. */
+    /** Whether a responsive worker other than this one wants a term. */
     public boolean isWantedByOthers(String id) {
         Worker own = workers.get(id);
         return isAnyPresent(other -> other != own && other.wantsMore);
     }
 
-    /** A worker has opened its dedicated connection. That is no presence, because it stays open when the worker freezes. */
+    /**
+     * Records that a worker has opened its dedicated connection. That does not make the worker count as responsive,
+     * because the connection stays open when the worker freezes.
+     */
     public void onConnected(String id) {
         worker(id).connections++;
         crashes.retract(id);
         termsOf(id).forEach(each -> each.closedAfter = NEVER);
     }
 
+    /**
+     * Records that a worker's connection has closed. If it was the last one, and the sidecar did not close it, the
+     * worker is forgotten and a new worker may continue its terms, except in a crash loop.
+     */
     public void onDisconnected(String id, Close close) {
         if (--worker(id).connections == 0 && close != Close.BY_SIDECAR) {
             workers.remove(id);
@@ -398,7 +495,10 @@ public class Workers {
         return assignments.values().stream().filter(each -> each.belongsTo(id)).toList();
     }
 
-    /** Call it when a term has begun, is handed over or has ended, and when {@link WorkerHost#updateWithin} asks for it. */
+    /**
+     * Applies timeouts and changes of the terms, schedules the next update, and reports the state if it has changed.
+     * Call it when a term begins, starts a hand-over or ends, and when {@link WorkerHost#updateWithin} requests it.
+     */
     public void update() {
         long now = host.now();
         followTerms();
@@ -441,6 +541,7 @@ public class Workers {
         return !isAbsent ? Status.PRESENT : mayMove ? Status.LEAVING : Status.ABSENT;
     }
 
+    /** Adds and removes assignments to match the terms that the pod holds, and applies their timeouts. */
     private void followTerms() {
         List<ActiveTerm> terms = host.terms();
         if (assignments.keySet().retainAll(Set.copyOf(terms))) {
@@ -473,7 +574,10 @@ public class Workers {
         requestPolls();
     }
 
-    /** A term waits for a worker, so those that do not respond are silent before their next poll is due. */
+    /**
+     * Tells the connected workers to poll now, because a term needs a worker. Those that do not poll within
+     * {@link #GRACE} count as unresponsive, even if their regular poll is not due yet.
+     */
     private void requestPolls() {
         for (Worker each : workers.values()) {
             each.presentUntil = Math.min(each.presentUntil, each.connections > 0 ? host.now() + GRACE : NEVER);
@@ -481,6 +585,7 @@ public class Workers {
         host.wakeWorkers();
     }
 
+    /** Offers a term without a worker to other pods, at most once per {@link #STANDBY_CHECK_PERIOD}. */
     void offer(Assignment it) {
         if (host.now() >= it.nextStandbyCheck) {
             it.nextStandbyCheck = host.now() + STANDBY_CHECK_PERIOD;
@@ -498,17 +603,24 @@ public class Workers {
         }
     }
 
+    /** Starts the hand-over of a term. If its worker expired and may still work, {@code lockDelay} applies. */
     void end(Assignment it) {
         it.term.handOver(it.phase == Phase.EXPIRED);
         it.phase = Phase.ENDED;
     }
 
-    /** A standby in this pod goes first, because the pod that waits may have no worker yet. */
+    /**
+     * Whether the term has no worker, and no worker in this pod could take it. A standby worker in this pod is
+     * preferred over another pod, because that pod may have no worker yet.
+     */
     private boolean isIdle(Assignment it) {
         return (it.phase == Phase.EXPIRED || it.phase == Phase.VACANT) && isAbsent();
     }
 
-    /** A leader whose work outlasts its term cannot begin another one, so it does not count. */
+    /**
+     * Whether this pod has had workers, but now has none that has a term or could take one. A Leader lock's worker that
+     * is still working after its term has ended cannot start another term, so it does not count.
+     */
     boolean isAbsent() {
         return history != History.NONE
                 && assignments.values().stream().noneMatch(Assignment::hasWorker)

@@ -1,6 +1,6 @@
 /**
- * Which process of this pod works under each term. A worker is one call of a client's {@code lead} or {@code runShards}.
- * Nothing here has a thread or knows HTTP.
+ * Decides which process of this pod works under each term. A worker is one call of a client's {@code lead} or
+ * {@code runShards}. Nothing in this package owns a thread or depends on HTTP.
  */
 @NullMarked
 package dev.holdfast.sidecar.workers;
