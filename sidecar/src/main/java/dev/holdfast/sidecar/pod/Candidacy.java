@@ -15,18 +15,21 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Finds the priority that this pod's containers earn it, and decides when the pod offers its locks to a better candidate. A request of
- * the application shows that it works, so neither decision needs the API server. The pod's status tells the rest.
- * Thread-safe, and never blocks.
+ * Derives this pod's priority from the state of its containers, and decides when the pod offers its locks to a
+ * candidate with a higher priority. A request from the application proves that it is running, so neither decision
+ * depends on the API server. The pod's status supplies the remaining information. Thread-safe, and never blocks.
  */
 final class Candidacy implements PodWatch {
 
     private static final Logger log = LoggerFactory.getLogger("application");
 
-    /** How often a holder looks for a better candidate, and notices that its application is silent. */
+    /** How often a holder checks for a better candidate, and for whether its application is still sending requests. */
     private static final Duration PERIOD = Duration.ofSeconds(1);
 
-    /** After so many periods without a request, the last validity of a default lease ends. */
+    /**
+     * After this many checks without a request from the application, the pod's status is read to detect a crash. By
+     * then, the last validity granted under a default lease is ending.
+     */
     private static final int SILENT_PERIODS = 8;
 
     private static final Duration FIRST_READ = Duration.ofSeconds(2);
@@ -38,7 +41,10 @@ final class Candidacy implements PodWatch {
     private final Consumer<Standing> onPriority;
     private final Runnable giveWay;
 
-    /** Whether a request changes nothing, so that {@link #onSignOfLife} needs no monitor. */
+    /**
+     * Whether the application is known to work. Further requests then change nothing, so {@link #onSignOfLife} skips
+     * the monitor.
+     */
     private volatile boolean isProven;
 
     private volatile boolean hasCalledLately;
@@ -47,7 +53,10 @@ final class Candidacy implements PodWatch {
     private Containers containers = Containers.WAITING;
     private boolean isEnding;
 
-    /** From a failure until the application has run for a while. Until then a request proves little. */
+    /**
+     * True from a container failure until the application has run for {@link Containers#PROOF}. During that time, a
+     * single request does not prove that it works.
+     */
     private boolean hasFailed;
 
     private @Nullable Tick firstRequest;
@@ -58,7 +67,11 @@ final class Candidacy implements PodWatch {
     private Environment.Timer nextRead = () -> {};
     private Environment.Timer nextPeriod = () -> {};
 
-    /** @param giveWay hands over each lock for which a better candidate waits */
+    /**
+     * Sets the initial priority, and starts observing the pod.
+     *
+     * @param giveWay hands over each lock for which a candidate with a higher priority is waiting
+     */
     Candidacy(Environment environment, OwnPod pod, Consumer<Standing> onPriority, Runnable giveWay) {
         this.environment = environment;
         this.pod = pod;
@@ -91,7 +104,7 @@ final class Candidacy implements PodWatch {
         decide();
     }
 
-    /** This pod has acquired a lock, or holds one no more. */
+    /** Records that this pod has acquired a lock ({@code true}) or lost one ({@code false}). */
     synchronized void onHeld(boolean isHeld) {
         held += isHeld ? 1 : -1;
         if (isHeld && held == 1) {
@@ -134,7 +147,7 @@ final class Candidacy implements PodWatch {
         }
     }
 
-    /** Reads the pod less and less often, until its containers run steadily. */
+    /** Schedules the next read of the pod, with exponential backoff, unless its containers are running steadily. */
     private void readLater() {
         nextRead.cancel();
         if (containers != Containers.STEADY) {
@@ -167,8 +180,9 @@ final class Candidacy implements PodWatch {
     }
 
     /**
-     * A new workload must not move its lock only because another pod starts a little sooner. A pod that ends keeps its
-     * locks, because its application may need them to finish.
+     * Offers the held locks to better candidates if this pod is failing, or is still starting after a grace period. The
+     * grace period keeps a new workload from moving its lock just because another pod starts slightly sooner. A
+     * terminating pod keeps its locks, because its application may need them to finish.
      */
     private void offer() {
         boolean hadItsChance =

@@ -14,8 +14,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Notices that this sidecar lacks CPU. It watches the thread of the timers, which has little to do, and starts all renewals.
- * The kernel tells how long that thread could have run and did not, so a frozen process does not count. Thread-safe.
+ * Detects CPU starvation of this sidecar. It measures the timer thread, which does little work but starts all renewals.
+ * The kernel reports how long that thread was runnable without running, so a frozen process does not count as starved.
+ * Thread-safe.
  */
 public final class CpuWatch {
 
@@ -23,16 +24,20 @@ public final class CpuWatch {
 
     static final Duration PERIOD = Duration.ofSeconds(5);
 
-    /** A sidecar near the limit would otherwise report a change after each period. */
+    /**
+     * How long the sidecar must have had enough CPU before it stops counting as starved. Without this delay, the state
+     * would flap near the threshold.
+     */
     static final Duration RECOVERY = Duration.ofSeconds(30);
 
+    /** The sidecar is starved if the timer thread waits for a CPU for at least this fraction of a check interval. */
     private static final double STARVED_SHARE = 0.4;
 
     private final Environment environment;
     private final LongSupplier waited;
     private final Consumer<Boolean> onChange;
 
-    // Only timers write these fields.
+    // Only timer callbacks write these fields.
     private Tick checkedAt;
     private Tick starvedAt;
     private long waitedBefore;
@@ -48,7 +53,11 @@ public final class CpuWatch {
         this(environment, CpuWatch::waitedByThisThread, onChange);
     }
 
-    /** @param waited how many nanoseconds the calling thread has waited for a processor so far */
+    /**
+     * Creates a watch with a custom source of CPU wait time.
+     *
+     * @param waited returns the total nanoseconds that the calling thread has waited for a CPU
+     */
     CpuWatch(Environment environment, LongSupplier waited, Consumer<Boolean> onChange) {
         this.environment = environment;
         this.waited = waited;
@@ -57,7 +66,10 @@ public final class CpuWatch {
         this.starvedAt = checkedAt;
     }
 
-    /** Zero on a system that does not tell, such as gVisor or macOS. */
+    /**
+     * The total nanoseconds that the calling thread has spent in the kernel's run queue. Zero on systems that do not
+     * report it, such as gVisor or macOS.
+     */
     static long waitedByThisThread() {
         try (InputStream statistics = new FileInputStream("/proc/thread-self/schedstat")) {
             String[] fields = new String(statistics.readNBytes(64), StandardCharsets.US_ASCII).split(" ", -1);

@@ -17,31 +17,42 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Learns when the kubelet will kill the application. Thread-safe, and never blocks.
+ * Determines whether this pod is terminating, and when the kubelet will kill the application. Thread-safe, and never
+ * blocks.
  *
- * <p>The kubelet calls the sidecar's {@code preStop} hook when the grace period begins. Any pod can make that call, so it
- * only tells the time. Whether the pod ends, and how long its grace period is, only the API server tells.
+ * <p>The kubelet calls the sidecar's {@code preStop} hook when the grace period begins. Any pod can send that request,
+ * so it is used only as a timestamp. Only the API server is trusted on whether the pod is terminating, and on the
+ * length of its grace period.
  */
 public final class PodEnd {
 
     private static final Logger log = LoggerFactory.getLogger("kubernetes");
 
-    /** The kubelet kills the application up to this long after the grace period, and after the sidecar's SIGTERM. */
+    /** How long the application may still run after the grace period has ended, or after the sidecar's SIGTERM. */
     private static final Duration LATE = Duration.ofMillis(500);
 
-    /** The same after a deletion by force. */
+    /** How long the application may still run after the sidecar's SIGTERM if the pod was force-deleted. */
     private static final Duration LATE_BY_FORCE = Duration.ofSeconds(1);
 
-    /** The same after a hook that has overrun. This process is killed too by then, and its leases expire. */
+    /**
+     * How long the application may still run after the grace period if its {@code preStop} hook overruns. By then the
+     * sidecar has been killed too, and its leases expire.
+     */
     private static final Duration LATE_AFTER_HOOK = Duration.ofMillis(2500);
 
-    /** After such a hook, the validity ends a little before the kill, so that this process can still release its locks. */
+    /**
+     * How long past the grace period validity may last if the application's {@code preStop} hook can overrun. It ends
+     * shortly before the kill, so that this process can still release its locks.
+     */
     private static final Duration VALID_AFTER_HOOK = Duration.ofMillis(1700);
 
     /** A kubelet waits at least this long between SIGTERM and SIGKILL. */
     private static final Duration SHORTEST_GRACE = Duration.ofSeconds(2);
 
-    /** Calls of the hook by other pods cause fewer and fewer requests to the API server. */
+    /**
+     * The initial backoff between the pod reads that {@code preStop} calls trigger. It grows, so that calls from other
+     * pods cannot flood the API server.
+     */
     private static final Duration FIRST_PAUSE = Duration.ofSeconds(1);
 
     private static final Duration LONGEST_PAUSE = Duration.ofSeconds(16);
@@ -53,21 +64,29 @@ public final class PodEnd {
     private Fate fate = new Fate.Stays();
     private @Nullable String image;
     private boolean hasNewImage;
+
+    /** Whether the pod stays, and its spec names a new sidecar image that can resume the leases. */
     private boolean isReplaced;
+
     private boolean hasFinished;
 
-    /** The latest call that no response of the API server has judged yet. */
+    /** The time of the latest {@code preStop} call that has not been checked against the API server; null if none. */
     private @Nullable Tick calledAt;
 
+    /** Computes the time left until the application is killed; null until a {@code preStop} call is confirmed. */
     private @Nullable Supplier<Duration> untilKnownKill;
+
+    /** Whether a read of the pod is in flight, or the backoff after it is still running. */
     private boolean isBusy;
+
     private Duration pause = FIRST_PAUSE;
     private Tick judgedAt;
 
     /**
-     * Begins to observe the pod.
+     * Starts observing the pod.
      *
-     * @param onKnown receives the time that the application has left; again if a later deletion shortens it
+     * @param onKnown receives the time left until the application is killed, and is called again if a later deletion
+     *     shortens it
      */
     public PodEnd(Environment environment, OwnPod pod, Consumer<Duration> onKnown) {
         this.environment = environment;
@@ -77,7 +96,7 @@ public final class PodEnd {
         pod.observe(this::onPod);
     }
 
-    /** The sidecar's {@code preStop} hook was called. */
+    /** Records a call of the sidecar's {@code preStop} hook, and reads the pod to verify it. */
     public synchronized void onHook() {
         calledAt = environment.now();
         if (calledAt.leastSince(judgedAt) > LONGEST_PAUSE.multipliedBy(2).toNanos()) {
@@ -127,11 +146,13 @@ public final class PodEnd {
     }
 
     /**
-     * Whether only this container ends, because the pod names another image for it now, which can resume. Call it
-     * after SIGTERM. A pod that is not deleted may still end, as that of a finished Job does, so nothing else counts.
+     * Checks whether only the sidecar container is being replaced, because the pod's spec now names another image that
+     * can resume the leases. Call it after SIGTERM. It is not enough that the pod has not been deleted: the pod of a
+     * finished Job terminates too.
      *
-     * @param hasAsked whether this process has asked the kubelet for a restart, which counts too
-     * @return never completes while the API server does not respond
+     * @param hasAsked whether this process has asked the kubelet for a restart, which also counts as a replacement
+     * @return a future that does not complete until the API server responds, unless the pod is already known to be
+     *     terminating
      */
     public CompletableFuture<Boolean> isOnlySidecarReplaced(boolean hasAsked) {
         return fate() instanceof Fate.Stays
@@ -140,19 +161,21 @@ public final class PodEnd {
     }
 
     /**
-     * Whether a new image may be the cause of SIGTERM. Then the signal does not prove that the application has ended, even if
-     * the pod has been deleted meanwhile.
+     * Whether a change of the sidecar's image may have caused SIGTERM. If so, the signal does not prove that the
+     * application has exited, even if the pod has been deleted since.
      */
     public synchronized boolean mayBeSignalForNewImage() {
         return hasNewImage && !hasFinished;
     }
 
-    /** Whether the API server has shown that the pod ends, so that no sidecar follows this one. */
+    /**
+     * Whether the API server has shown that the pod is terminating or finished, so that no further sidecar will run.
+     */
     public synchronized boolean isPodEnding() {
         return hasFinished || !(fate instanceof Fate.Stays);
     }
 
-    /** Whether the grace period is known from the hook, and is over or nearly so. */
+    /** Whether a {@code preStop} call has established the end of the grace period, and that end is past or imminent. */
     public synchronized boolean isKilledSoon() {
         return untilKnownKill != null && untilKnownKill.get().compareTo(LATE_AFTER_HOOK) <= 0;
     }
@@ -166,9 +189,10 @@ public final class PodEnd {
     }
 
     /**
-     * How long after this process's SIGTERM an application that has not ended may still run.
+     * How long after the sidecar's SIGTERM the application may still be running.
      *
-     * @param worksWithoutPolling whether the application may work without polling, so that it does not stop when its validity ends
+     * @param worksWithoutPolling whether the application may work without polling, and so does not stop when its
+     *     validity ends
      */
     Duration untilKilled(boolean worksWithoutPolling) {
         return switch (fate()) {
@@ -179,7 +203,10 @@ public final class PodEnd {
         };
     }
 
-    /** Like {@link #untilKilled}, but from now, and never after the moment that the Redis nodes were told. */
+    /**
+     * The time from now until the locks may be released. It is what remains of {@link #untilKilled}, but never extends
+     * past the deadline that the Redis nodes were given.
+     */
     public synchronized Duration untilRelease(Tick signal, boolean worksWithoutPolling) {
         Duration left =
                 untilKilled(worksWithoutPolling).minusNanos(environment.now().leastSince(signal));
@@ -189,7 +216,10 @@ public final class PodEnd {
         return left.isNegative() ? Duration.ZERO : left;
     }
 
-    /** How long after SIGTERM the application is expected to need this process. Zero at the end of an ordinary grace period. */
+    /**
+     * How long after SIGTERM the application may still send requests to the sidecar. Zero at the end of an ordinary
+     * grace period.
+     */
     public Duration lastRequests() {
         return untilKilled(true).minus(LATE);
     }

@@ -3,12 +3,12 @@ package dev.holdfast.sidecar.pod;
 import java.util.Optional;
 
 /**
- * Lets another pod have the Leader locks if this pod's application cannot work. The {@link StartPolicy} chooses how. The
- * default methods do nothing. Thread-safe, and never blocks.
+ * Monitors whether this pod's application can work, and lets another pod have the Leader locks if it cannot. The
+ * {@link StartPolicy} chooses the implementation. The default methods do nothing. Thread-safe, and never blocks.
  */
 public interface PodWatch {
 
-    /** The application has called the API, or has passed its health check. */
+    /** Records that the application has called the sidecar's API, or has passed its health check. */
     default void onSignOfLife() {}
 
     /** Why the sidecar's liveness probe fails; empty if it passes. */
@@ -21,7 +21,10 @@ public interface PodWatch {
         return Optional.empty();
     }
 
-    /** Whether the liveness probe has failed. Then SIGTERM in a pod that stays must not begin a hand-over. */
+    /**
+     * Whether the sidecar has failed its liveness probe on purpose, to be restarted. If so, SIGTERM must not start a
+     * hand-over unless the pod is terminating.
+     */
     default boolean hasAskedForRestart() {
         return false;
     }

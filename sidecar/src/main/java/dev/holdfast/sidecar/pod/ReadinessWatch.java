@@ -9,15 +9,18 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 
 /**
- * Finds out when this pod's containers are ready for the first time. {@link Candidacy} reads the pod until they run
- * steadily, so a pod that is ready by then sends no further request. Thread-safe, and never blocks.
+ * Detects when this pod's containers become ready for the first time. {@link Candidacy} already polls the pod until
+ * they run steadily, so a pod that is ready by then causes no extra request. Thread-safe, and never blocks.
  */
 public final class ReadinessWatch {
 
-    /** Each read waits this much longer than the one before it. */
+    /** The amount by which the delay grows from one read of the pod to the next. */
     private static final Duration STEP = Duration.ofSeconds(5);
 
-    /** These take ten minutes. If a probe passes only in the holder, a healthy standby is never ready. */
+    /**
+     * Limits polling to ten minutes in total. If the readiness probe passes only in the holder, a healthy standby never
+     * becomes ready.
+     */
     private static final int MOST_READS = 15;
 
     private final Environment environment;
@@ -29,8 +32,10 @@ public final class ReadinessWatch {
     private Environment.Timer nextRead = () -> {};
 
     /**
-     * @param onReadiness receives whether the pod has been ready, until it has
-     * @param isAwaited whether the priority for a lock would rise with that
+     * Creates a watch, which does nothing before {@link #start}.
+     *
+     * @param onReadiness receives the pod's readiness after each read, up to and including the first {@code true}
+     * @param isAwaited whether becoming ready would raise the pod's priority for any lock
      */
     public ReadinessWatch(
             Environment environment, OwnPod pod, Consumer<Boolean> onReadiness, BooleanSupplier isAwaited) {

@@ -12,7 +12,9 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
-/** The application starts whether its pod holds the locks or not, and polls to learn when it may work. */
+/**
+ * The start policy under which the application starts without waiting for locks, and polls to learn when it may work.
+ */
 record StartAlways() implements StartPolicy {
 
     @Override

@@ -14,10 +14,10 @@ import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
-/** When the application's containers start, and what follows from that for the pod's Leader locks. Immutable. */
+/** Determines when the application's containers start, and what that implies for the pod's Leader locks. Immutable. */
 public sealed interface StartPolicy permits StartAlways, StartWhenHeld {
 
-    /** Chooses the policy of this process, whose environment has these variables. */
+    /** Returns the policy for the configured start mode and this process's environment variables. */
     static StartPolicy of(Start start, Map<String, String> variables) {
         return switch (start) {
             case Always, WhenServing, Immediately -> new StartAlways();
@@ -38,11 +38,12 @@ public sealed interface StartPolicy permits StartAlways, StartWhenHeld {
     }
 
     /**
-     * Begins to watch whether the application can work. Call it before the elections start.
+     * Starts monitoring whether the application can work. Call it before the elections start.
      *
      * @param leaders the elections of all Leader locks
      * @param onPriority sets the pod's priority for all of those locks
-     * @param note a file that outlives this process; empty if there is none, or if the pod cannot be read
+     * @param note the path of a marker file that survives a sidecar restart; empty if there is none, or if the pod
+     *     cannot be read from the API server
      */
     PodWatch watch(
             Environment environment,
@@ -58,28 +59,38 @@ public sealed interface StartPolicy permits StartAlways, StartWhenHeld {
     List<Election> awaitedLocks(List<Election> leaders);
 
     /**
-     * Why the startup probe fails whatever the pod holds; empty if there is no such reason.
+     * Returns why the startup probe must fail regardless of the locks that the pod holds; empty if there is no such
+     * reason.
      *
-     * @param whyNoLocks present if this pod never takes a lock
-     * @param whyNoQuorum present while the sidecar waits for its first quorum of Redis nodes
+     * @param whyNoLocks present if this pod never acquires a lock
+     * @param whyNoQuorum supplies a reason while the sidecar waits for its first quorum of Redis nodes
      */
     Optional<String> whyNotStart(Optional<String> whyNoLocks, Supplier<Optional<String>> whyNoQuorum);
 
-    /** The warning of a pod that never takes a lock for this reason. */
+    /** Builds the warning to log when this pod will never acquire a lock, from the given reason. */
     String warningWithoutLocks(String reason);
 
     /** Whether the pod campaigns before the first success of its {@code appHealth}. */
     boolean isHealthyBeforeFirstProbe();
 
-    /** Whether this failure of {@code appHealth} means that a container starts. Then no failure counts until the next success. */
+    /**
+     * Whether this failure of the {@code appHealth} check indicates that a container is starting. If so, failures are
+     * ignored until the next success.
+     */
     boolean meansStarting(Exception probeFailure);
 
-    /** What becomes of a term whose worker has gone. */
+    /** The kind of this pod's Leader locks, which determines what happens to a term that has lost its worker. */
     Workers.Kind workerKind();
 
-    /** Whether a hand-over that the operator requests must wait until the application shows that it would notice the loss. */
+    /**
+     * Whether a hand-over requested by the operator must wait until the application shows that it would notice the
+     * loss, by requesting the lock or following its events.
+     */
     boolean delaysHandOvers();
 
-    /** Whether the application may work without polling, so that only the kubelet's kill stops it for certain. */
+    /**
+     * Whether the application may work without polling the sidecar. If so, it is only certain to have stopped once the
+     * kubelet has killed it.
+     */
     boolean mayWorkWithoutPolling();
 }

@@ -17,11 +17,14 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
- * The application starts when its pod holds all Leader locks. It may never poll, and Kubernetes restarts its containers
- * without another startup probe. So the pod keeps its locks for as long as a container may run.
+ * The start policy under which the application starts only when its pod holds all Leader locks. The application may
+ * never poll, and Kubernetes restarts its containers without repeating the sidecar's startup probe. So the pod keeps
+ * its locks for as long as a container may run.
  *
- * @param stopsOnLoss whether the pod has {@code holdfast.dev/on-lost: Stop}, so that the kubelet stops its containers after a hand-over
- * @param startedBlocked whether {@code holdfast.dev/may-start} was empty when the kubelet created this sidecar's container
+ * @param stopsOnLoss whether the pod has {@code holdfast.dev/on-lost: Stop}, so that the kubelet stops its containers
+ *     after a hand-over
+ * @param startedBlocked whether {@code holdfast.dev/may-start} was empty when the kubelet created this sidecar's
+ *     container
  */
 record StartWhenHeld(boolean stopsOnLoss, boolean startedBlocked) implements StartPolicy {
 
@@ -38,8 +41,8 @@ record StartWhenHeld(boolean stopsOnLoss, boolean startedBlocked) implements Sta
     }
 
     /**
-     * Acquires locks in the order of their names. If this pod loses one, it hands over all later ones. So two pods
-     * never wait for each other's locks.
+     * Makes the pod acquire its locks in the order of their names, and hand over all later ones if it loses one. This
+     * prevents a deadlock between two pods.
      */
     @Override
     public void orderLocks(List<Election> leaders) {
@@ -47,9 +50,9 @@ record StartWhenHeld(boolean stopsOnLoss, boolean startedBlocked) implements Sta
                 leaders.stream().sorted(Comparator.comparing(Election::lock)).toList();
         for (int i = 0; i + 1 < ordered.size(); i++) {
             Election next = ordered.get(i + 1);
-            // An earlier lock that was resumed is held already, although its event is still to come.
+            // Check the current state, because a resumed lock is already held before its event is delivered.
             next.allow(Condition.IN_ORDER, ordered.get(i).leadership() instanceof Leadership.Leading);
-            // The next election hands over as well, and its own event then stops the one after it.
+            // A loss cascades: the next election hands over too, and its own event stops the one after it.
             ordered.get(i).observe(event -> {
                 switch (event) {
                     case ElectionEvent.Acquired _ -> next.allow(Condition.IN_ORDER, true);
@@ -75,13 +78,16 @@ record StartWhenHeld(boolean stopsOnLoss, boolean startedBlocked) implements Sta
         return reason + "; with WhenHeld, the containers of this pod never start";
     }
 
-    /** The application cannot pass a probe before the pod holds its locks. */
+    /** Returns true, because the application cannot pass a health check before the pod holds its locks. */
     @Override
     public boolean isHealthyBeforeFirstProbe() {
         return true;
     }
 
-    /** The pod must keep its locks while a container starts or restarts, because no startup probe checks them again. */
+    /**
+     * Treats a failure to connect as a starting container. The pod must keep its locks while a container starts or
+     * restarts, because no startup probe checks them again.
+     */
     @Override
     public boolean meansStarting(Exception probeFailure) {
         return probeFailure instanceof ConnectException;

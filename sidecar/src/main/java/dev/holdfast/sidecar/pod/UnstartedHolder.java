@@ -23,21 +23,23 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Gives back the locks of a {@code WhenHeld} pod whose containers cannot be created. Thread-safe.
+ * Hands over the locks of a {@code WhenHeld} pod whose containers cannot be created. Thread-safe.
  *
- * <p>Once the pod has held its locks, the kubelet may start a container at any time. So the pod must keep them until the
- * kubelet has certainly stopped trying. A restart of the sidecar shows that, because the kubelet does one thing at a time.
+ * <p>Once the pod has held its locks, the kubelet may start a container at any time. So the pod must keep them until
+ * the kubelet has certainly stopped trying. A restart of the sidecar proves that, because the kubelet handles a pod's
+ * containers sequentially.
  *
  * <ol>
- *   <li>The first process leaves a note, empties {@code holdfast.dev/may-start}, and lets its liveness probe fail. It exits
- *       at SIGTERM, and keeps its leases.
- *   <li>The next process resumes them, and holds back the startup probe until the pod's status shows the restart. Its own
- *       environment shows whether the kubelet knew the empty annotation.
- *   <li>If that status shows no container, none can start any more, and it hands over. Otherwise it goes on.
- *   <li>When the pod holds its locks again, the process sets the annotation again.
+ *   <li>The first sidecar process writes a marker file, clears the annotation {@code holdfast.dev/may-start}, and fails
+ *       its liveness probe. It exits on SIGTERM without releasing its leases.
+ *   <li>The next process resumes the leases, and fails the startup probe until the pod's status shows the restart. Its
+ *       own environment variables show whether the kubelet had seen the cleared annotation.
+ *   <li>If that status shows no created container, none can start any more, and the process hands over. Otherwise it
+ *       keeps the locks.
+ *   <li>When the pod holds its locks again, the process restores the annotation.
  * </ol>
  *
- * <p>Pods without the init container {@code holdfast-wait} lack the annotation. There, the startup probe must do.
+ * <p>Pods without the init container {@code holdfast-wait} lack the annotation, and rely on the startup probe alone.
  */
 final class UnstartedHolder implements PodWatch {
 
@@ -46,10 +48,16 @@ final class UnstartedHolder implements PodWatch {
     private static final String WHY = "no container of this pod can be created, so it lets another pod hold its locks";
     private static final Duration READ_EVERY = Duration.ofSeconds(4);
 
-    /** After this time, the kubelet has acted on the last failure of the probe. Then SIGTERM may mean the end of a Job. */
+    /**
+     * The time within which the kubelet acts on the last failed liveness probe. A later SIGTERM is not the requested
+     * restart, and may mean that a Job has finished.
+     */
     private static final Duration LAST_PROBE = Duration.ofSeconds(10);
 
-    /** A kubelet delays the next restart of a container that has run for less. The leases would expire meanwhile. */
+    /**
+     * How long a restarted sidecar must have run before it requests another restart. With less uptime, the kubelet
+     * would apply its crash loop backoff, and the leases would expire meanwhile.
+     */
     private static final Duration BACK_OFF_ENDS = Duration.ofMinutes(10).plusSeconds(30);
 
     private final Environment environment;
@@ -59,7 +67,10 @@ final class UnstartedHolder implements PodWatch {
     private final Tick startedAt;
     private final boolean startedBlocked;
 
-    /** The count of restarts when the last process asked for one. Empty after this process has decided. */
+    /**
+     * The sidecar's restart count at the time when the previous process requested a restart. Empty if it requested
+     * none, or once this process has decided whether to hand over.
+     */
     private OptionalInt askedAt;
 
     private volatile boolean holdsBackStart;
@@ -69,24 +80,26 @@ final class UnstartedHolder implements PodWatch {
     private @Nullable Tick failingSince;
     private Environment.Timer nextRead = () -> {};
 
-    /** The locks of this pod. No method blocks. */
+    /** The operations on all Leader locks of this pod. No method blocks. */
     interface PodLocks {
         boolean isAnyHeld();
 
-        /** False during a hand-over. */
+        /** Whether all locks are held, and none is being handed over. */
         boolean areAllHeld();
 
-        /** Whether a pod waits that has not failed in this way. */
+        /** Whether a pod whose priority is above failing is waiting for any of the locks. */
         CompletableFuture<Boolean> isBetterWaiting();
 
-        /** Hands over, and lets others go first from now on. Completes when the hand-overs have begun. */
+        /**
+         * Hands over all locks, and lowers this pod's priority from now on. Completes when the hand-overs have begun.
+         */
         CompletableFuture<?> giveBack();
     }
 
     /**
-     * The locks of these elections.
+     * Implements {@link PodLocks} with the elections of the Leader locks.
      *
-     * @param onPriority sets the pod's priority for all of them
+     * @param onPriority sets the pod's priority for all of the locks
      */
     record Elections(List<Election> all, Consumer<Standing> onPriority) implements PodLocks {
 
@@ -119,7 +132,9 @@ final class UnstartedHolder implements PodWatch {
     }
 
     /**
-     * @param note a file that outlives this process
+     * Reads the previous process's marker file, if any, and starts observing the pod.
+     *
+     * @param note the path of the marker file, which survives a sidecar restart
      * @param startedBlocked whether {@code holdfast.dev/may-start} was empty when the kubelet created this container
      */
     UnstartedHolder(Environment environment, OwnPod pod, PodLocks locks, Path note, boolean startedBlocked) {
@@ -163,7 +178,7 @@ final class UnstartedHolder implements PodWatch {
         if (askedAt.isPresent() && (isCreated || view.sidecarRestarts() > askedAt.getAsInt())) {
             decide(view.creation());
         } else if (isCreated) {
-            // A later process sees the container too, so the note may stay.
+            // The marker file may stay, because a later process will also see that a container was created.
             if (wantsRestart) {
                 wantsRestart = false;
                 environment.after(LAST_PROBE.toNanos(), () -> hasAsked = false);
@@ -180,7 +195,11 @@ final class UnstartedHolder implements PodWatch {
         }
     }
 
-    /** Gives back only if the note is gone. With the old count, a later process would trust an outdated status. */
+    /**
+     * Completes the previous process's restart request: hands over if no container can start any more, and otherwise
+     * lets the pod start. It hands over only if the marker file could be deleted, because with that old restart count a
+     * later process would trust a stale pod status.
+     */
     private void decide(Creation creation) {
         askedAt = OptionalInt.empty();
         boolean isStopped = creation == Creation.FOLLOWS_PROBE || (creation == Creation.BLOCKED && startedBlocked);

@@ -1,6 +1,6 @@
 /**
- * How this pod starts, how well it runs, and when it ends. {@link dev.holdfast.sidecar.pod.StartPolicy} has all that depends on the
- * annotation {@code holdfast.dev/start}.
+ * Tracks this pod's lifecycle: its start, its health and its termination. {@link dev.holdfast.sidecar.pod.StartPolicy}
+ * holds all behavior that depends on the annotation {@code holdfast.dev/start}.
  */
 @NullMarked
 package dev.holdfast.sidecar.pod;
