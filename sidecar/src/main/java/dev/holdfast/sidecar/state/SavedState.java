@@ -14,7 +14,10 @@ import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The leases that outlive this process, so that the next sidecar in this pod resumes them. Thread-safe. */
+/**
+ * Persists this sidecar's leases and related state, so that the next sidecar process in this pod can resume them.
+ * Thread-safe.
+ */
 public final class SavedState {
 
     private static final Logger log = LoggerFactory.getLogger("state");
@@ -24,13 +27,17 @@ public final class SavedState {
     private final Optional<SavedLeases> saved;
     private final List<Redlock> engines = new CopyOnWriteArrayList<>();
 
-    /** The leases that this process has taken over from the last one. */
+    /**
+     * A summary of the leases that this process has resumed from the previous one.
+     *
+     * @param leaderLocks the names of the resumed Leader locks
+     */
     public record Resumed(List<String> leaderLocks, long keys, long shards) {}
 
-    /** Without a directory, or if it cannot be used, this logs why and saves nothing. */
+    /** Opens the lease file. If no directory is configured or it is unusable, this logs why, and nothing is saved. */
     public SavedState(SidecarConfig config, Clock wallClock) {
         this.volume = config.state();
-        // Older images know only the volume, and a rollback in place must find the leases there.
+        // Prefer the volume: older images support only that, and must find the leases there after an in-place rollback.
         this.shared = config.sharedMemory()
                 .filter(_ -> volume.isEmpty())
                 .map(directory -> new SharedMemory(directory, config.podUid()));
@@ -43,12 +50,15 @@ public final class SavedState {
                         SavedLeases.openShared(memory.leases(), SharedMemory.sizeFor(config.locks()), log::warn)));
     }
 
-    /** Where a {@code WhenHeld} pod notes that it has asked for a restart of its sidecar; empty if leases are not saved. */
+    /**
+     * The marker file in which a {@code WhenHeld} pod records that it has requested a restart of its sidecar; empty if
+     * leases are not saved.
+     */
     public Optional<Path> unstartedNote() {
         return file("unstarted", SharedMemory::unstartedNote);
     }
 
-    /** Reads which locks have had workers. Call it once, because the result also writes that file. */
+    /** Loads the worker history of all locks. Call it only once, because the returned object also writes the file. */
     public SeenWorkers readSeenWorkers() {
         return new SeenWorkers(file("workers", SharedMemory::seenWorkers));
     }
@@ -63,26 +73,29 @@ public final class SavedState {
         return saved.isPresent();
     }
 
-    /** Returns whether the next process will find the leases. Writes their file again if the application has changed it. */
+    /**
+     * Rewrites the lease file if the application has changed it, and returns whether the next process will find the
+     * leases.
+     */
     public boolean prepareRestart() {
         return saved.map(SavedLeases::repair).orElse(false);
     }
 
-    /** Call it if no further sidecar will run in this pod. */
+    /** Deletes this pod's files in shared memory. Call it only if no further sidecar will run in this pod. */
     public void delete() {
         shared.ifPresent(SharedMemory::deleteOwnFiles);
     }
 
-    /** Saves the leases of a node set. Call it before the engine starts. */
+    /** Makes a node set's engine save its leases. Call it before the engine starts. */
     public void keep(Redlock engine, String uid) {
         saved.ifPresent(leases -> engines.add(engine.keepIn(leases, uid)));
     }
 
     /**
-     * Resumes what the last process left, and forgets the rest. Call it before the API listens, or the first responses
-     * would say that nothing is held. It waits for no Redis node.
+     * Resumes the leases that the previous process saved, and discards those that are not resumed. Call it before the
+     * API listens, or the first responses would say that nothing is held. It does not wait for Redis.
      *
-     * @param resumeLocks runs only if leases were saved
+     * @param resumeLocks resumes the leases of all locks; called only if any were saved
      */
     public void resume(Supplier<Resumed> resumeLocks) {
         int found = 0;
@@ -110,7 +123,10 @@ public final class SavedState {
         }
     }
 
-    /** Renews each lease once more, so that the next process has a whole lease to start. Blocks for half a second at most. */
+    /**
+     * Renews each lease a final time, so that the next process has a full lease duration to start. Blocks for at most
+     * half a second.
+     */
     public void renew() {
         engines.stream().map(Redlock::renewAll).toList().forEach(CompletableFuture::join);
     }

@@ -19,23 +19,27 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The locks for which this pod has had a worker, one on each line of a file. A standby has no saved lease, so its
- * next sidecar would otherwise take the lock for workers that have gone. Thread-safe.
+ * Persists the worker history of each lock in a file, which lists the locks for which this pod has had a worker, one
+ * per line. A standby has no saved lease, so without this file its restarted sidecar would acquire the lock although
+ * the workers have exited. Thread-safe.
  */
 public final class SeenWorkers {
 
     private static final Logger log = LoggerFactory.getLogger("state");
 
-    /** In bytes. The application can write to the same directory. */
+    /** Limits how much of the file is read, because the application can write to the same directory. */
     private static final int LARGEST = 64 << 10;
 
-    /** Follows the name on a second line, which version 0.0.5 takes for another lock. */
+    /**
+     * Marks a lock whose workers all ran with {@code --once}. The lock gets a second line with this suffix, which
+     * version 0.0.5 harmlessly reads as the name of another lock.
+     */
     private static final String ONCE = " once";
 
     private final Optional<Path> file;
     private final Map<String, History> histories = new ConcurrentSkipListMap<>();
 
-    /** The first polls of many locks come at once, and need only one write. */
+    /** Coalesces writes of the file, because the first polls of many locks arrive at once. */
     private final AtomicBoolean isWritePending = new AtomicBoolean();
 
     SeenWorkers(Optional<Path> file) {
@@ -43,12 +47,12 @@ public final class SeenWorkers {
         file.filter(path -> Files.isRegularFile(path, NOFOLLOW_LINKS)).ifPresent(this::read);
     }
 
-    /** Lacks the locks that have had no worker. */
+    /** The worker history by lock name. Locks that have had no worker are omitted. */
     public Map<String, History> histories() {
         return Map.copyOf(histories);
     }
 
-    /** Never blocks. */
+    /** Sets a lock's worker history, and saves the file in the background if it has changed. Never blocks. */
     public void put(String lock, History now) {
         History before = now == History.NONE ? histories.remove(lock) : histories.put(lock, now);
         if (now != (before == null ? History.NONE : before) && !isWritePending.getAndSet(true)) {
@@ -67,7 +71,7 @@ public final class SeenWorkers {
         }
     }
 
-    /** Each call writes the latest state, so their order does not matter. */
+    /** Writes the file. Each call writes the latest state, so the order of concurrent calls does not matter. */
     private synchronized void write(Path path) {
         isWritePending.set(false);
         StringBuilder text = new StringBuilder();

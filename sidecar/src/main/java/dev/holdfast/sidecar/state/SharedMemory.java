@@ -18,42 +18,50 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * The sidecar's files in the pod's {@code /dev/shm}, which outlives a container and needs no volume.
+ * The sidecar's files in the pod's {@code /dev/shm}, which survives a container restart and needs no volume.
  *
- * <p>With {@code hostIPC}, that directory belongs to the Kubernetes node. Other pods use it too, and it outlives the pod. So the
- * names contain the pod's uid, and sidecars clean up.
+ * <p>With {@code hostIPC}, that directory belongs to the Kubernetes node: other pods use it too, and it outlives the
+ * pod. So the file names contain the pod's uid, and sidecars delete abandoned files.
  */
 record SharedMemory(Path directory, String podUid) {
 
-    /** The dot hides the files from an application's {@code rm /dev/shm/*}. */
+    /** The prefix of all file names. Its leading dot protects the files from an application's {@code rm /dev/shm/*}. */
     private static final String PREFIX = ".holdfast-";
 
-    /** In bytes. This fits the longest key of a pod with the longest name, on nine Redis nodes or on three external ones. */
+    /**
+     * The space reserved for each lease. It fits the longest key of a pod with the longest name, on nine Redis nodes or
+     * on three external ones.
+     */
     private static final int PER_LEASE = 2 << 10;
 
-    /** In bytes. For leases on more external Redis nodes, and for the second copy that a write needs. */
+    /** Extra space for leases on more than three external Redis nodes, and for the second copy that a write needs. */
     private static final int SPARE = 62 << 10;
 
     private static final int LARGEST = 4 << 20;
 
-    /** A sidecar that has been down for this long has nothing to resume. */
+    /**
+     * The age at which another pod's unlocked file is deleted. A sidecar that was down this long has nothing to resume.
+     */
     private static final Duration ABANDONED_AFTER = Duration.ofHours(1);
 
     Path leases() {
         return directory.resolve(PREFIX + podUid);
     }
 
-    /** See {@link SavedState#unstartedNote}. */
+    /** The path of the restart marker; see {@link SavedState#unstartedNote}. */
     Path unstartedNote() {
         return directory.resolve(PREFIX + podUid + ".unstarted");
     }
 
-    /** See {@link SeenWorkers}. */
+    /** The path of the file of {@link SeenWorkers}. */
     Path seenWorkers() {
         return directory.resolve(PREFIX + podUid + ".workers");
     }
 
-    /** The bytes to reserve for these locks. The space is the application's, so a pod gets no more than it can use. */
+    /**
+     * The size of the lease file for these locks, in bytes. The space is taken from the application's shared memory, so
+     * no more is reserved than the locks can use.
+     */
     static int sizeFor(List<LockConfig> locks) {
         int keys = locks.stream().anyMatch(lock -> lock.mode() == LockMode.Mutex) ? Leases.MOST : 0;
         int others = locks.stream()
@@ -62,7 +70,7 @@ record SharedMemory(Path directory, String podUid) {
         return Math.min(SPARE + PER_LEASE * (keys + others), LARGEST);
     }
 
-    /** Call it when the pod ends. */
+    /** Deletes this pod's files. Call it when the pod terminates. */
     void deleteOwnFiles() {
         leases().toFile().delete();
         unstartedNote().toFile().delete();
@@ -74,7 +82,7 @@ record SharedMemory(Path directory, String podUid) {
         try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, this::isOfAnotherPod)) {
             files.forEach(file -> deleteIfAbandoned(file, now));
         } catch (IOException | DirectoryIteratorException _) {
-            // The attempt to save leases reports an unusable directory.
+            // Ignored here. An unusable directory is reported when the lease file is opened.
         }
     }
 
@@ -86,7 +94,10 @@ record SharedMemory(Path directory, String podUid) {
                 && Files.isRegularFile(file, NOFOLLOW_LINKS);
     }
 
-    /** A sidecar that runs has locked its file, but writes it only while it holds something. */
+    /**
+     * Deletes a file if it is old and no process has a file lock on it. Age alone is not enough, because a running
+     * sidecar writes its file only while it holds a lease.
+     */
     private static void deleteIfAbandoned(Path file, Instant now) {
         try {
             if (Files.getLastModifiedTime(file).toInstant().isBefore(now.minus(ABANDONED_AFTER))) {
@@ -97,7 +108,7 @@ record SharedMemory(Path directory, String podUid) {
                 }
             }
         } catch (IOException _) {
-            // It belongs to another user, or another sidecar has deleted it.
+            // The file belongs to another user, or another sidecar has already deleted it.
         }
     }
 }

@@ -1,4 +1,4 @@
-/** The files that outlive this process, so that the next sidecar in this pod continues where this one has stopped. */
+/** State that is persisted across sidecar restarts, so that the next process in this pod can resume the leases. */
 @NullMarked
 package dev.holdfast.sidecar.state;
 
