@@ -18,12 +18,15 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
 
-/** Lets a sidecar reach the operator's Redis nodes through their Services with a ClusterIP, also without DNS. */
+/** Connects to the operator's Redis nodes through their ClusterIP Services, which also works while DNS is down. */
 public final class ClusterIps {
 
     private ClusterIps() {}
 
-    /** Opens the set without starting it. Its connections use the addresses that the files of its locks have at the time. */
+    /**
+     * Creates the engine for a node set, without starting it. Its connections use the ClusterIPs that the lock files
+     * contain at the time of connecting.
+     */
     public static Redlock open(
             NodeSet set, Path lockFolder, String pod, Environment environment, RedlockObserver observer) {
         Function<String, Optional<InetAddress>> known =
@@ -47,7 +50,10 @@ public final class ClusterIps {
                 set.clusters());
     }
 
-    /** A file with another uid has the addresses of other nodes, even if their names are the same. */
+    /**
+     * Looks up a host's ClusterIP in the lock files. Files with another node set uid are skipped, because their
+     * addresses belong to other Redis nodes even if the host names are the same.
+     */
     private static Optional<InetAddress> read(Path lockFolder, String uid, String host) {
         try {
             for (Path file : SidecarConfig.files(lockFolder)) {
@@ -59,7 +65,7 @@ public final class ClusterIps {
                 }
             }
         } catch (IOException | DecodeException | IllegalArgumentException _) {
-            // The configuration's watch reports a damaged file.
+            // Ignored here, because the poller of the configuration logs an invalid file.
         }
         return Optional.empty();
     }

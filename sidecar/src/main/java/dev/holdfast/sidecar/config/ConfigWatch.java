@@ -22,9 +22,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Polls the mounted files every two seconds, on its own thread, and reads only files that changed. The kubelet updates
- * the locks within a minute, and the pod's labels and its annotations {@code resign.holdfast.dev/<lock>} within about
- * a second. If a new configuration is invalid, the watch logs that once and keeps the old one.
+ * Polls the mounted configuration files every two seconds on its own thread, and rereads those that have changed. The
+ * kubelet updates the lock files within a minute, and the pod's labels and {@code resign.holdfast.dev/<lock>}
+ * annotations within about a second. If a new configuration is invalid, the watch logs that once and keeps the old one.
  */
 public final class ConfigWatch implements AutoCloseable {
 
@@ -65,12 +65,13 @@ public final class ConfigWatch implements AutoCloseable {
         config.locks().forEach(lock -> known.put(lock.lock().name(), lock));
     }
 
-    /** Reads the pod's labels now. Call it before {@link #start}. The first poll logs a mistake in them. */
+    /**
+     * Reads the pod's labels immediately. Call it before {@link #start}. Any error in them is logged by the first poll.
+     */
     public void readFirstLabels() {
         readLabels(new ArrayList<>());
     }
 
-    /** Starts to poll. */
     public void start() {
         thread.start();
     }
@@ -110,7 +111,7 @@ public final class ConfigWatch implements AutoCloseable {
         } catch (IOException | IllegalArgumentException e) {
             mistakes.add(lockFolder + " cannot be read: " + e.getMessage());
         }
-        // A mistake in one file does not affect the others.
+        // An error in one file does not affect the others.
         files.forEach(file -> readLock(file, mistakes));
     }
 
@@ -173,7 +174,7 @@ public final class ConfigWatch implements AutoCloseable {
             }
             String text = Files.readString(file).strip();
             versions.put(file, version);
-            // The kubelet rewrites this file when any annotation changes, so the same text is no new request.
+            // The kubelet rewrites this file when any annotation changes, so unchanged text is not a new request.
             if (text.equals(annotations.put(lock, text)) || text.isEmpty()) {
                 return;
             }
@@ -189,7 +190,7 @@ public final class ConfigWatch implements AutoCloseable {
         }
     }
 
-    /** Identifies a version of a file or folder, which is much cheaper than reading the content. */
+    /** The attributes that reveal a change of a file or directory, at a much lower cost than reading its content. */
     private record Version(@Nullable Object file, FileTime modified, long size) {
 
         static Version of(Path path) throws IOException {

@@ -21,16 +21,16 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The file of one DistributedLock, in the engine's terms.
+ * The configuration of one DistributedLock: its {@link LockFile}, converted to the engine's types.
  *
- * @param appHealth the health check that must succeed while this pod leads; absent: none
- * @param suspend whether this pod does not campaign
- * @param shards how many the lock has; 0 unless its mode is {@code Shards}
- * @param prefer the labels of the pods that go first, the best first
- * @param nextShards see {@link LockFile#nextShards}
- * @param longestKeyLease see {@link LockFile#longestKeyLease}
- * @param idleUntil see {@link LockFile#idleUntil}
- * @param handOverTimeout see {@link LockFile#handOverTimeout}
+ * @param appHealth the health check that must succeed while this pod leads; empty for none
+ * @param suspend whether the lock is paused, so that this pod does not campaign
+ * @param shards the number of shards; 0 unless the mode is {@code Shards}
+ * @param prefer the label sets of the preferred holders, most preferred first
+ * @param nextShards the shard count of a pending resize; 0 if there is none
+ * @param longestKeyLease the maximum lease duration for a key of a Mutex lock
+ * @param idleUntil what a pod must have done once to stop counting as idle; empty if no pod counts as idle
+ * @param handOverTimeout how long a hand-over waits for a worker; empty for the default
  */
 public record LockConfig(
         LockMode mode,
@@ -57,9 +57,9 @@ public record LockConfig(
     }
 
     /**
-     * Whether both configurations have the same nodes and the same connection settings. Credentials and the CA may
-     * differ, because each new connection reads them again. An upgrade or a rollback of the operator changes
-     * whether the file calls them external. The clusters that share the nodes may differ too.
+     * Whether both configurations have the same Redis nodes and connection settings. Credentials and the CA may differ,
+     * because each new connection rereads them. The flag {@code external} may differ, because an upgrade or rollback of
+     * the operator changes it. The clusters that share the nodes may differ too.
      */
     boolean hasTheNodesOf(LockConfig other) {
         return nodeSet.name().equals(other.nodeSet.name())
@@ -92,7 +92,7 @@ public record LockConfig(
                         handOverTimeout));
     }
 
-    /** Reads the file of a lock. Each connection reads its credentials from the same directory later. */
+    /** Parses a lock file. The Redis credentials are read from {@code directory} later, for each connection. */
     static LockConfig read(Path directory, Path file) {
         try {
             return of(directory, LockFile.ofJson(new JsonObject(Files.readString(file)).getMap()));
@@ -140,7 +140,7 @@ public record LockConfig(
         return nodes.sharing().map(sharing -> set.sharedBy(sharing.ownFirst())).orElse(set);
     }
 
-    /** Called for each connection, because the mounted Secret may have changed. */
+    /** Reads the Redis credentials. Called for each connection, because the mounted Secret may have changed. */
     private static Optional<Credentials> credentials(Path folder) {
         Path password = folder.resolve(SidecarFiles.PASSWORD);
         if (!Files.exists(password)) {
@@ -157,7 +157,7 @@ public record LockConfig(
         }
     }
 
-    /** Called for each connection, as {@link #credentials}. */
+    /** Reads the CA certificate. Called for each connection, because the mounted Secret may have changed. */
     private static byte[] certificateAuthority(Path file) {
         try {
             return Files.readAllBytes(file);

@@ -5,17 +5,24 @@ import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Reads labels as the downward API writes them: a line {@code key="value"} for each, with the value quoted as in Go. */
+/** Parses the downward API's labels file, which has one line {@code key="value"} per label, quoted as in Go. */
 final class PodLabels {
 
     private static final Pattern LINE = Pattern.compile("([^=\\s]+)=\"((?:[^\"\\\\]++|\\\\.)*+)\"");
 
-    /** Kubernetes allows no character in a label that Go would escape, so other escapes may stay as they are. */
+    /**
+     * Matches an escaped quote or backslash. Other escapes are left as they are, because Kubernetes allows no character
+     * in a label that Go would escape.
+     */
     private static final Pattern ESCAPE = Pattern.compile("\\\\([\"\\\\])");
 
     private PodLabels() {}
 
-    /** @throws IllegalArgumentException for a line in another format */
+    /**
+     * Returns the labels in the file's text.
+     *
+     * @throws IllegalArgumentException if a line is malformed
+     */
     static Map<String, String> parse(String text) {
         Map<String, String> labels = new HashMap<>();
         text.lines().map(String::strip).filter(line -> !line.isEmpty()).forEach(line -> {

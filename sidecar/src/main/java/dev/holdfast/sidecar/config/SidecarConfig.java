@@ -21,21 +21,23 @@ import java.util.stream.Stream;
  * change.
  *
  * @param pod the name of this pod, which other pods see as the holder
- * @param podUid distinguishes this pod from another one with the same name. Outside Kubernetes, it is the name
- * @param machine on which this pod runs; empty if unknown
- * @param port of the API, on 127.0.0.1
- * @param forContainers the address at which the containers of a developer's machine reach the API; empty in a pod
- * @param healthAddress of probes and metrics. In a pod the server listens on every address, because the kubelet calls
- *     the pod's own
- * @param healthPort of probes and metrics
+ * @param podUid distinguishes this pod from another one with the same name. Outside Kubernetes, it is the pod's name
+ * @param machine the name of the Kubernetes node that runs this pod; empty if unknown
+ * @param port the port of the API, on 127.0.0.1
+ * @param forContainers for local development, the address at which containers on the developer's computer reach the
+ *     API; empty in a pod
+ * @param healthAddress the bind address for probes and metrics. In a pod it is the wildcard address, because the
+ *     kubelet connects to the pod's IP
+ * @param healthPort the port for probes and metrics
  * @param start when the application may start
- * @param isCopy whether the pod has this sidecar without the label that asks for it, as a copy by {@code kubectl debug}
- *     has. The operator does not see such a pod, so it has no {@code locks} and no {@code cluster}
+ * @param isCopy whether the pod has this sidecar but lacks the injection label, like a copy made by
+ *     {@code kubectl debug}. The operator does not see such a pod, so it has no {@code locks} and no {@code cluster}
  * @param directory the directory of the mounted files
- * @param lockFolder the directory with the files of the locks
+ * @param lockFolder the directory of the lock files
  * @param cluster the cluster in which this process maintains the pod's conditions
- * @param state a directory of this sidecar alone, in which leases outlive this process; empty if there is none
- * @param sharedMemory such a directory that the application uses too; empty if there is none
+ * @param state the directory of a volume private to the sidecar, in which leases are saved across restarts; empty if
+ *     there is none
+ * @param sharedMemory a directory for the same purpose that is shared with the application; empty if there is none
  */
 public record SidecarConfig(
         String pod,
@@ -54,7 +56,7 @@ public record SidecarConfig(
         Optional<Path> state,
         Optional<Path> sharedMemory) {
 
-    /** Reads the environment and the files that it names. */
+    /** Reads the configuration from the environment variables and the files that they point to. */
     public static SidecarConfig read(Map<String, String> environment) {
         String pod = environment.getOrDefault(SidecarVariables.POD, environment.getOrDefault("HOSTNAME", ""));
         if (pod.isEmpty()) {
@@ -64,7 +66,7 @@ public record SidecarConfig(
         int healthPort = healthPort(environment);
         Path directory = Path.of(environment.getOrDefault(SidecarVariables.CONFIG, SidecarFiles.DIRECTORY));
         Path lockFolder = Path.of(environment.getOrDefault(SidecarVariables.LOCKS, directory + "/locks"));
-        // Older webhooks do not set the variable, and there is no label outside Kubernetes.
+        // Default to "true": older webhooks do not set the variable, and there is no label outside Kubernetes.
         boolean isCopy =
                 !environment.getOrDefault(SidecarVariables.INJECT_LABEL, "true").equals("true");
         List<LockConfig> locks = isCopy ? List.of() : locks(directory, lockFolder);
@@ -92,7 +94,7 @@ public record SidecarConfig(
                 .map(Path::of);
     }
 
-    /** The address on which the API listens first. This reads no file, so it is quick. */
+    /** The address that the API binds first at startup. This reads no file, so it is fast. */
     public static InetSocketAddress apiAddress(Map<String, String> environment) {
         int port = port(environment, SidecarVariables.PORT, SidecarVariables.USUAL_PORT);
         return new InetSocketAddress(forContainers(environment).orElse(InetAddress.ofLiteral("127.0.0.1")), port);
@@ -110,7 +112,10 @@ public record SidecarConfig(
                 apiAddress(environment).getPort() + 1);
     }
 
-    /** The API has no login, so a pod must not open it to others. */
+    /**
+     * Reads the API's bind address for local development. It is rejected inside a pod, because the API has no
+     * authentication and must not be exposed to other pods.
+     */
     private static Optional<InetAddress> forContainers(Map<String, String> environment) {
         String name = SidecarVariables.LOCAL_ADDRESS;
         String text = environment.getOrDefault(name, "");
@@ -175,7 +180,7 @@ public record SidecarConfig(
                 .toList();
     }
 
-    /** The files of all locks. */
+    /** Lists the lock files in a directory, sorted by name. */
     static List<Path> files(Path folder) {
         List<Path> files;
         try (Stream<Path> found = Files.list(folder)) {
@@ -196,11 +201,11 @@ public record SidecarConfig(
     public sealed interface Cluster {
 
         /**
-         * A pod that may patch its own status.
+         * This pod's identity and its access to the API server, with which it patches its own status.
          *
          * @param uid distinguishes this pod from another one with the same name
          * @param apiHost the name or address of the API server
-         * @param token the file with the service account's token, which changes while the process runs
+         * @param token the file with the service account's token, which is rotated while the process runs
          * @param authority the file with the API server's CA, as PEM
          */
         record Pod(String namespace, String name, String uid, String apiHost, int apiPort, Path token, Path authority)
