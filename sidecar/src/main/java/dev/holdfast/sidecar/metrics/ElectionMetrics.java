@@ -28,7 +28,8 @@ final class ElectionMetrics {
                 callback -> elections.forEach(election ->
                         callback.call(election.leadership() instanceof Leadership.Leading ? 1 : 0, election.lock())),
                 "lock");
-        // Only shared locks have this series, so that alerts can tell them from equal names in several clusters.
+        // Only locks that several clusters share have this series. Alerts use it to distinguish such a lock from
+        // unrelated locks with the same name in different clusters.
         registry.gauge(
                 "holdfast_lock_held_elsewhere",
                 "Whether this pod follows a holder in another cluster: 1 or 0",
@@ -75,11 +76,14 @@ final class ElectionMetrics {
         election.observe(event -> count(election.lock(), event));
     }
 
-    /** Counts the events of all shards together. They get none of the gauges, which describe a lock with holders. */
+    /**
+     * Adds a Shards lock, whose shards share the transition counters. It gets none of the gauges, which apply only to
+     * Leader locks.
+     */
     void add(Shards shards) {
         addTransitions(shards.lock());
         shards.forEachElection((election, shard) -> election.observe(event -> {
-            // Each shard reports the same change of the quorum.
+            // Every shard reports the same quorum change, so count it only for shard 0.
             if (shard == 0
                     || !(event instanceof ElectionEvent.NoQuorum || event instanceof ElectionEvent.QuorumRegained)) {
                 count(shards.lock(), event);
@@ -99,7 +103,10 @@ final class ElectionMetrics {
         transitions.labelValues(lock, name(event), reason).inc();
     }
 
-    /** The last holder that this pod saw may be long gone, if it has no quorum or does not campaign. */
+    /**
+     * Whether this pod follows a holder in another cluster. A pod that has no quorum or does not campaign never counts,
+     * because the last holder that it saw may be long gone.
+     */
     private static boolean isElsewhere(Election election, String own) {
         return election.leadership() instanceof Leadership.Following(var holder)
                 && !election.isTakeable()

@@ -14,24 +14,24 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * Metrics of this process's lock engines, with leases by lock and answers by node. The keys of a Mutex lock share the
- * series of their lock, because their number is unbounded. So do the shards of a Shards lock. Thread-safe.
+ * Metrics of this process's lock engines: leases by lock, and responses by Redis node. All keys of a Mutex lock share
+ * their lock's series, because their number is unbounded. So do the shards of a Shards lock. Thread-safe.
  */
 final class LeaseMetrics {
 
     private static final double NANOS = 1e9;
 
-    // In seconds. There are few buckets, because each one is a series.
+    // Histogram buckets, in seconds. There are few, because each bucket is a time series.
 
-    /** From a round trip on one host to the longest timeout of a request. */
+    /** Buckets for Redis latency, ranging from a round trip on one host to the longest request timeout. */
     private static final double[] ROUND_TRIPS = {0.0005, 0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5};
 
     private static final double[] HANDOVERS = {0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 5};
 
-    /** From the acquisition of a free lock to a wait for a leader that holds it for an hour. */
+    /** Buckets for acquisition time, ranging from a free lock to waiting an hour for another holder. */
     private static final double[] WAITS = {0.001, 0.005, 0.025, 0.1, 0.5, 2, 10, 60, 600, 3600};
 
-    /** From a short critical section to a leader that holds the lock for a week. */
+    /** Buckets for hold time, ranging from a short critical section to a leader that holds the lock for a week. */
     private static final double[] HOLDS = {0.01, 0.1, 1, 10, 60, 600, 3600, 21_600, 86_400, 604_800};
 
     private final Gauge waiters;
@@ -110,7 +110,7 @@ final class LeaseMetrics {
         resumptions.labelValues(lock(lock)).inc(leases);
     }
 
-    /** The observer for the engine of a node set with {@code size} nodes. */
+    /** Creates the observer that records the metrics of a node set with {@code size} Redis nodes. */
     RedlockObserver observer(String nodeSet, int size) {
         for (int slot = 0; slot < size; slot++) {
             String node = Integer.toString(slot);
@@ -121,7 +121,7 @@ final class LeaseMetrics {
         return new OfNodeSet(nodeSet);
     }
 
-    /** The name of the lock, from a name on the nodes that may also contain a key or the number of a shard. */
+    /** Extracts the lock's name from a name in Redis, which may be followed by a key or a shard number. */
     private static String lock(String name) {
         int slash = name.indexOf('/');
         int end = slash < 0 ? name.indexOf('#') : slash;
@@ -183,7 +183,7 @@ final class LeaseMetrics {
         @Override
         public void ended(String name, Ending ending, long held) {
             String lock = lock(name);
-            // Only this process knows why it released a key, so it counts the endings of keys itself.
+            // Skip keys. Only the sidecar knows why it released a key, so it counts their end reasons separately.
             if (name.indexOf('/') < 0) {
                 String reason = switch (ending) {
                     case RELEASED -> "released";

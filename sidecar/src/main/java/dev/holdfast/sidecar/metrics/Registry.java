@@ -16,8 +16,8 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * Creates the metrics of this process, and writes them for each scrape. Metrics with a callback are computed at the
- * scrape. Thread-safe.
+ * Registers this process's Prometheus metrics, and renders them for each scrape. Metrics with a callback are computed
+ * at scrape time. Thread-safe.
  */
 final class Registry {
 
@@ -25,7 +25,11 @@ final class Registry {
     private final PrometheusTextFormatWriter writer = PrometheusTextFormatWriter.create();
     private final Labels common;
 
-    /** @param cluster the label {@code cluster} of every series; empty: they have none */
+    /**
+     * Creates an empty registry.
+     *
+     * @param cluster the value of the label {@code cluster} on every series; empty to omit that label
+     */
     Registry(Optional<String> cluster) {
         this.common = cluster.map(name -> Labels.of("cluster", name)).orElse(Labels.EMPTY);
     }
@@ -69,7 +73,11 @@ final class Registry {
                 .register(registry);
     }
 
-    /** @param bounds the upper bounds of the buckets, in seconds. Use few, because each bucket is a series */
+    /**
+     * Registers a classic histogram.
+     *
+     * @param bounds the upper bounds of the buckets, in seconds. Use few, because each bucket is a time series
+     */
     Histogram histogram(String name, String help, double[] bounds, String... labels) {
         return Histogram.builder()
                 .name(name)

@@ -11,7 +11,10 @@ import io.prometheus.metrics.core.metrics.Counter;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 
-/** Metrics of this pod's part in each Shards lock. A pod has few series for each shard, and all from its start on. */
+/**
+ * Metrics of this pod's participation in each Shards lock. Each shard has only a few series, all of which exist from
+ * startup.
+ */
 final class ShardMetrics {
 
     private static final List<String> STATES =
@@ -77,7 +80,8 @@ final class ShardMetrics {
         if (lock.isSuspended()) {
             return "Suspended";
         }
-        // A pod keeps its last plan without a quorum, so its participation does not show that.
+        // Check the quorum separately: without one, a pod keeps its last shard plan, and its participation does not
+        // change.
         if (lock.elections().getFirst().leadership() instanceof Leadership.NoQuorum) {
             return "NoQuorum";
         }

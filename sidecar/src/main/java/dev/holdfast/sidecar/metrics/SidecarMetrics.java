@@ -29,7 +29,12 @@ public final class SidecarMetrics {
     private final ShardMetrics shards;
     private final Map<String, Redlock> nodeSets = new ConcurrentHashMap<>();
 
-    /** @param cluster this pod's, if it has a shared lock. It tells the pod from its namesakes in other clusters */
+    /**
+     * Registers the metrics of the process and the Redis nodes.
+     *
+     * @param cluster the name of this pod's cluster, if the pod has a lock that several clusters share. As a label, it
+     *     distinguishes the pod from pods with the same name in other clusters
+     */
     public SidecarMetrics(Optional<String> cluster) {
         this.registry = new Registry(cluster);
         this.leases = new LeaseMetrics(registry);
@@ -73,7 +78,7 @@ public final class SidecarMetrics {
                 "Redis nodes that must vote to acquire or keep a lock",
                 callback -> nodeSets.forEach((set, redlock) -> callback.call(redlock.quorum(), set)),
                 "node_set");
-        // The second name is that of format 0.
+        // The second name is the metric's former name, which is still exported for compatibility.
         for (String name : List.of("holdfast_node_clock_recoveries_total", "holdfast_node_clock_admissions_total")) {
             registry.counter(
                     name,
@@ -97,7 +102,9 @@ public final class SidecarMetrics {
         });
     }
 
-    /** Receives a node with the name of its set, and its slot. A replacement node has the same slot. */
+    /**
+     * Receives the status of a Redis node with its node set's name and its node index, which a replacement node keeps.
+     */
     @FunctionalInterface
     private interface NodeConsumer {
         void accept(String nodeSet, String slot, NodeStatus node);
@@ -109,7 +116,10 @@ public final class SidecarMetrics {
         elections.add(election);
     }
 
-    /** Adds a Shards lock, whose shards share its series and have a few of their own. Call it before they start. */
+    /**
+     * Adds a Shards lock. Its shards share the lock's series, and each has a few of its own. Call it before the shards
+     * start.
+     */
     public void add(Shards lock) {
         leases.add(lock.lock());
         elections.add(lock);
@@ -122,7 +132,7 @@ public final class SidecarMetrics {
         leases.addKeys(mutex);
     }
 
-    /** Counts a key that is not held any more. */
+    /** Counts the end of a key's lease, by reason. */
     public void ended(KeyLease key, Ending why) {
         leases.ended(key, why);
     }
@@ -132,17 +142,17 @@ public final class SidecarMetrics {
         leases.resumed(lock, count);
     }
 
-    /** The observer for the engine of a node set with {@code size} nodes. */
+    /** Creates the observer that records the metrics of a node set with {@code size} Redis nodes. */
     public RedlockObserver observer(String nodeSet, int size) {
         return leases.observer(nodeSet, size);
     }
 
-    /** Adds the states of a node set's nodes. */
+    /** Adds a node set, so that the state of each of its Redis nodes is exported. */
     public void add(String nodeSet, Redlock redlock) {
         nodeSets.put(nodeSet, redlock);
     }
 
-    /** Adds the number of keys of each of these locks whose caller may have died. */
+    /** Registers a gauge that counts, for each of these locks, the keys whose caller may have died. */
     public void addOrphanedKeys(List<String> locks, ToLongFunction<String> count) {
         registry.gauge(
                 "holdfast_orphaned_keys",
@@ -151,7 +161,7 @@ public final class SidecarMetrics {
                 "lock");
     }
 
-    /** Adds the number of failed requests for pod conditions. */
+    /** Registers the counter of failed API server requests for this pod's conditions. */
     public void addPodConditionFailures(LongSupplier failures) {
         registry.counter(
                 "holdfast_pod_condition_failures_total",
@@ -159,7 +169,10 @@ public final class SidecarMetrics {
                 callback -> callback.call((double) failures.getAsLong()));
     }
 
-    /** Adds the time without enough CPU. It is a counter, because a scrape may time out just then. */
+    /**
+     * Registers the total time of CPU starvation. It is a counter rather than a gauge, because scrapes may time out
+     * during starvation.
+     */
     public void addStarvation(DoubleSupplier seconds) {
         registry.counter(
                 "holdfast_cpu_starved_seconds_total",
