@@ -3,23 +3,23 @@ package dev.holdfast.sidecar.mutex;
 import java.util.HexFormat;
 
 /**
- * How the application refers to a key besides the id of its lease. It is saved with the key, so that the next process
- * recognizes the caller after a restart.
+ * Identifies the caller that acquired a key, apart from the lease id. It is saved with the key, so that a restarted
+ * sidecar recognizes the caller.
  *
- * @param digest of the request's id or of the owner's name, as 32 hexadecimal digits; empty for the other kinds
+ * @param digest a hash of the request id or the owner name, as 32 hexadecimal digits; empty for the other kinds
  */
 public record Caller(Kind kind, String digest) {
 
-    /** A caller that uses only the id of the lease. */
+    /** A caller that refers to its key only by the lease id. */
     public static final Caller PLAIN = new Caller(Kind.PLAIN, "");
 
-    /** A caller that holds the key with a stream. */
+    /** A caller that holds its key for as long as its event stream is open. */
     public static final Caller STREAM = new Caller(Kind.STREAM, "");
 
     /**
-     * Checks the digest.
+     * Validates the digest.
      *
-     * @throws IllegalArgumentException if it does not fit the kind
+     * @throws IllegalArgumentException if the digest's format does not match the kind
      */
     public Caller {
         int digits = kind == Kind.REQUEST || kind == Kind.OWNER ? 32 : 0;
@@ -28,14 +28,14 @@ public record Caller(Kind kind, String digest) {
         }
     }
 
-    /** The names are saved, so they must stay. */
+    /** How a caller refers to its key. The constant names are written to saved state, so they must not change. */
     public enum Kind {
         PLAIN,
-        /** The caller may send its request again, with the same id. */
+        /** The caller sent a request id, with which it may retry the same request. */
         REQUEST,
         /** The caller unlocks the key with the name of its owner, as in Dapr. */
         OWNER,
-        /** The key ends with the caller's connection, and so with this process. */
+        /** The key is released when the caller's connection closes, so it cannot survive a sidecar restart. */
         STREAM
     }
 }

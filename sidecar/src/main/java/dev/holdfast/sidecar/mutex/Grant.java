@@ -10,7 +10,9 @@ import java.time.Instant;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
-/** What one request has acquired, and what the id of a lease stands for: one key, or several. Thread-safe, and never blocks. */
+/**
+ * The key or group of keys that one request has acquired, identified by one lease id. Thread-safe, and never blocks.
+ */
 public sealed interface Grant permits KeyLease, KeyGroup {
 
     /** The id of the lease. Any caller that knows it can renew and release the key, so do not log it. */
@@ -19,18 +21,18 @@ public sealed interface Grant permits KeyLease, KeyGroup {
     /** The name of the key's lock. */
     String lock();
 
-    /** The terms of the request that acquired the key. */
+    /** The options of the request that acquired the key. */
     Terms terms();
 
     Caller caller();
 
-    /** The wall time at which the key was acquired, for people. */
+    /** The wall-clock time at which the key was acquired, for display only. */
     Instant since();
 
     /**
-     * How long the application may rely on the key, from this instant. No other caller holds it before that time has
-     * passed, unless {@link #release} is called earlier. Use it for answers only, because a hand-over waits for each
-     * promise.
+     * Grants validity, and returns how long from now the application may rely on the key. No other caller can hold the
+     * key during that time, unless {@link #release} is called. Call it only to build a response, because a hand-over
+     * waits for all granted validity.
      */
     Duration promise();
 
@@ -41,36 +43,41 @@ public sealed interface Grant permits KeyLease, KeyGroup {
     CompletableFuture<Void> ended();
 
     /**
-     * Moves the application's deadline to a whole lease from now, and renews the lease on the nodes.
+     * Resets the application's deadline to one lease duration from now, and renews the lease on the Redis nodes.
      *
-     * @param longer the new lease duration; absent: as before
-     * @return {@link Renewal.Missed} if too few nodes answered. Then the key is still held, and the engine tries again
-     * @throws BadRequestException if the duration does not fit the lock or its node set. The message says what to change
+     * @param longer the new lease duration; empty to keep the current one
+     * @return {@link Renewal.Missed} if too few Redis nodes responded. The key is then still held, and the engine
+     *     retries
+     * @throws BadRequestException if the duration is not allowed by the lock or its node set. The message says what to
+     *     change
      */
     CompletableFuture<Renewal> renew(Optional<Duration> longer);
 
     /**
-     * Releases the key. It is not held from this call on.
+     * Releases the key, which counts as not held as soon as this method is called.
      *
-     * @param keepFor how long the nodes refuse the key to all callers afterwards; absent: not at all
-     * @return completes when a quorum of nodes has confirmed the release, or cannot
+     * @param keepFor how long the Redis nodes then refuse the key to all callers; empty to free it at once
+     * @return a future that completes when a quorum of Redis nodes has confirmed the release, or has failed to
      */
     CompletableFuture<ReleaseResult> release(Optional<Duration> keepFor);
 
     /**
-     * Counts an answer that reports this key to the application.
+     * Records that a response is about to tell the application that it holds this key.
      *
-     * @return run it if the caller hung up without reading the answer. If nobody has read any answer, no application
-     *     knows of the key, and this process releases it
+     * @return the callback to run if the caller disconnects without reading the response. If all responses go unread,
+     *     the application cannot know of the key, and this process releases it
      */
     Runnable report();
 
-    /** Records that the application knows of the key, so that the next process keeps it without waiting for a call. */
+    /**
+     * Records that the application knows that it holds the key, so that a restarted sidecar keeps the key without
+     * waiting for the caller to make contact.
+     */
     void confirm();
 
-    /** Releases a key that no application knows of. */
+    /** Releases the key because the application never learned that it was acquired. */
     void giveBack();
 
-    /** Completes when this process releases the key because no application knows of it. */
+    /** Completes when this process releases the key because the application never learned that it was acquired. */
     CompletableFuture<Void> givenBack();
 }

@@ -23,8 +23,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Acquires several keys one after another. A request waits only for a key above those that it holds, so requests never
- * wait in a cycle. The engine renews the earlier keys meanwhile. Thread-safe, and never blocks.
+ * Acquires several keys one after another, in sorted order. A request only waits for a key that sorts after those that
+ * it holds, so requests cannot deadlock. The engine renews the earlier keys meanwhile. Thread-safe, and never blocks.
  */
 final class GroupAcquisition {
 
@@ -39,17 +39,21 @@ final class GroupAcquisition {
     private final Queue<Runnable> inputs = new ConcurrentLinkedQueue<>();
     private final AtomicInteger unfinished = new AtomicInteger();
 
-    // Only inputs use these fields.
+    // These fields are accessed only by tasks that submit() runs, one at a time.
     private @Nullable Contender waiting;
     private boolean isWatching;
     private boolean isOver;
 
-    /** Registers a key whose group is complete. */
+    /** Registers the lease of one key, after all keys of the group have been acquired. */
     interface Keeper {
         KeyLease keep(Key key, KeyNote note, Lease lease);
     }
 
-    /** @param locks the lock of each key, in the order of {@link KeyGroup#sorted} */
+    /**
+     * Prepares the acquisition, which does nothing before {@link #start}.
+     *
+     * @param locks the engine lock of each key, in the order of {@link KeyGroup#sorted}
+     */
     GroupAcquisition(
             Redlock redlock, Leases leases, SequencedMap<Key, Lock> locks, Terms terms, Caller caller, Keeper keeper) {
         this.redlock = redlock;
@@ -61,7 +65,7 @@ final class GroupAcquisition {
         locks.forEach((key, lock) -> steps.add(new Step(steps.size(), key, lock)));
     }
 
-    /** If the caller cancels the future, the wait ends and all keys are released. */
+    /** Starts acquiring the keys. Cancelling the future ends the wait and releases all of them. */
     CompletableFuture<Outcome> start() {
         if (!leases.reserve(steps.size())) {
             return CompletableFuture.completedFuture(new Outcome.Full(leases.most()));
@@ -76,7 +80,10 @@ final class GroupAcquisition {
         return result;
     }
 
-    /** Runs inputs one at a time. A monitor could deadlock, because a call of the engine may run the callbacks of other keys. */
+    /**
+     * Runs tasks one at a time, without a monitor. A monitor could deadlock, because a call into the engine may run the
+     * callbacks of other keys.
+     */
     private void submit(Runnable input) {
         inputs.add(input);
         if (unfinished.getAndIncrement() == 0) {
@@ -108,7 +115,10 @@ final class GroupAcquisition {
         }
     }
 
-    /** Without this, each key of a crashed holder would take a whole lease of its own. */
+    /**
+     * Starts watching the holders of the remaining keys, once a key is found to be held. If their holder has crashed,
+     * the waits for their expiry then overlap, instead of taking one full lease duration each.
+     */
     private void watchKeysAfter(Step refused) {
         if (!isWatching) {
             isWatching = true;
@@ -147,7 +157,10 @@ final class GroupAcquisition {
         }
     }
 
-    /** No application has seen these keys, so a pending {@code lockDelay} must still apply to their next holder. */
+    /**
+     * Stops waiting, and releases the keys acquired so far. They are released as unreported: the application never saw
+     * them, so a pending {@code lockDelay} must still apply to their next holder.
+     */
     private void abort() {
         if (isOver) {
             return;
@@ -164,7 +177,7 @@ final class GroupAcquisition {
         }
     }
 
-    /** One key. Only inputs use its fields. */
+    /** The acquisition of one key of the group. Its fields are accessed only by tasks that {@link #submit} runs. */
     private final class Step implements Contender.Listener {
         private final int index;
         private final Key key;

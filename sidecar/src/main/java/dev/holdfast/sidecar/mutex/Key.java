@@ -8,24 +8,22 @@ import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 
 /**
- * A key of a Mutex lock. It can be any text.
+ * A key of a Mutex lock, which can be any non-empty text.
  *
- * @param text as the application wrote it. A long one becomes {@code sha256:} and its hash in hex, as in the Java client
+ * @param text the key as the application sent it. A key that is too long is replaced by {@code sha256:} and its hash in
+ *     hex, as in the Java client
  */
 public record Key(String text) {
 
-    /**
-     * In characters of the stored form, which is percent-encoded like a URL. It encodes every byte outside printable
-     * ASCII, and spaces, percent signs and number signs. In a name on the nodes, a number sign begins the slot.
-     */
+    /** The maximum length of a key's percent-encoded form. A longer key is replaced by its hash. */
     private static final int LONGEST = 256;
 
     private static final HexFormat HEX = HexFormat.of().withUpperCase();
 
     /**
-     * Checks the text.
+     * Validates the key, and replaces it by its hash if it is too long.
      *
-     * @throws BadRequestException if the key is empty or not Unicode. The message says what is allowed
+     * @throws BadRequestException if the key is empty or not valid Unicode. The message says what is allowed
      */
     public Key {
         requireUnicode("the key", text);
@@ -47,10 +45,11 @@ public record Key(String text) {
     }
 
     /**
-     * Refuses half of a surrogate pair. UTF-8 has no bytes for it, so different texts would become the same name.
+     * Rejects text with an unpaired surrogate. UTF-8 cannot encode one, so different texts would get the same name in
+     * Redis.
      *
-     * @param what begins the message
-     * @throws BadRequestException if the text contains one
+     * @param what describes the text at the start of the error message
+     * @throws BadRequestException if the text contains an unpaired surrogate
      */
     public static void requireUnicode(String what, String text) {
         for (int i = 0; i < text.length(); i += Character.charCount(text.codePointAt(i))) {
@@ -61,13 +60,16 @@ public record Key(String text) {
         }
     }
 
-    /** The key whose percent-encoded form this is. */
+    /** Decodes a key from its percent-encoded form. */
     static Key ofStored(String stored) {
-        // The decoder is meant for forms, in which a plus sign stands for a space.
+        // Escape plus signs first, because URLDecoder is meant for HTML forms and would turn them into spaces.
         return new Key(URLDecoder.decode(stored.replace("+", "%2B"), StandardCharsets.UTF_8));
     }
 
-    /** The percent-encoded key, as names on the nodes contain it. */
+    /**
+     * The percent-encoded key, as it appears in names in Redis. All bytes outside printable ASCII are encoded, as are
+     * space, {@code %} and {@code #}. In those names, {@code #} introduces the slot.
+     */
     String stored() {
         return stored(text);
     }

@@ -16,12 +16,13 @@ import java.util.function.BinaryOperator;
 import java.util.function.Function;
 
 /**
- * Several keys that an application holds under one id. Each is an ordinary lease with its own fencing token. When one
- * ends, the group ends, and the others are released after their promises. Thread-safe, and never blocks.
+ * Several keys that an application holds under one lease id. Each is an ordinary lease with its own fencing token. When
+ * one ends, the group ends, and the others are released once their granted validity has ended. Thread-safe, and never
+ * blocks.
  */
 public final class KeyGroup implements Grant {
 
-    /** How many keys one request may name. */
+    /** The maximum number of keys in one request. */
     public static final int MOST_KEYS = 16;
 
     private final String id;
@@ -36,10 +37,10 @@ public final class KeyGroup implements Grant {
     }
 
     /**
-     * Returns the distinct keys in the order in which they are acquired. The order must never change, or sidecars of two
-     * versions could wait for each other.
+     * Returns the distinct keys in the order in which they are acquired. The order must never change, or sidecars of
+     * different versions could deadlock.
      *
-     * @throws BadRequestException if there are none, or too many
+     * @throws BadRequestException if there are no keys, or too many
      */
     public static List<Key> sorted(List<Key> keys) {
         List<Key> sorted = keys.stream()

@@ -25,27 +25,31 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A key that an application holds, until it is released or lost. Thread-safe, and never blocks.
+ * The lease on one key of a Mutex lock, which the application holds until it is released or lost. Thread-safe, and
+ * never blocks.
  *
- * <p>The engine always renews the lease on the nodes. If the application must renew the key itself, the key also has a
- * deadline. When the deadline passes, this process releases the key, so that the next waiter does not wait for the
- * lease to expire.
+ * <p>The engine always renews the lease on the Redis nodes. Without {@code autoRenew}, the application must also renew
+ * the key before a deadline. When that deadline passes, this process releases the key, so that the next waiter need not
+ * wait for the lease to expire.
  *
- * <p>Each change is saved in a {@link KeyNote} before an answer reports it, so that the next process can resume the
- * key.
+ * <p>Each change is saved as {@link KeyNote} before a response reports it, so that the next sidecar process can resume
+ * the key.
  */
 public final class KeyLease implements Grant {
 
-    /** The longest time for which the nodes refuse a key that no process holds. No caller can end that time. */
+    /**
+     * The longest time for which the Redis nodes keep refusing a key after its release. It is limited because no caller
+     * can end that time early.
+     */
     public static final Duration LONGEST_KEPT = Duration.ofDays(1);
 
     /**
-     * How long a release waits for observers. They report the loss to the application before the next holder acquires
-     * the key.
+     * How long a release waits for the observers, which notify the application of the loss before the next holder can
+     * acquire the key.
      */
     private static final Duration OBSERVER_PATIENCE = Duration.ofSeconds(2);
 
-    /** A caller that has not hung up by this time after its answer counts as having read it. */
+    /** A caller that has not disconnected within this time after a response is assumed to have read it. */
     private static final Duration READ_WITHIN = Duration.ofSeconds(5);
 
     private final String id;
@@ -64,28 +68,42 @@ public final class KeyLease implements Grant {
     private final List<Supplier<CompletableFuture<?>>> observers = new CopyOnWriteArrayList<>();
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
     private final CompletableFuture<Void> givenBack = new CompletableFuture<>();
-    /** How many answers the application may have read. */
+    /** The number of responses about this key that the application may have read. */
     private final AtomicInteger reports = new AtomicInteger();
 
     private volatile boolean isSupervised;
     private Duration leaseDuration;
     private Tick renewedAt;
     private Environment.@Nullable Timer deadline;
+
+    /** Marks the key as acknowledged {@link #READ_WITHIN} after the last response. */
     private Environment.@Nullable Timer receipt;
+
     private Tick usedAt;
     private boolean atRisk;
+
+    /**
+     * Whether the application is known to have learned that it holds this key. Always true without {@code autoRenew}.
+     */
     private boolean isKnown;
+
+    /** Whether the application was granted the whole time until its deadline; see {@link #promiseAll}. */
     private boolean isPromisedAll;
+
     private Optional<Ending> leaving;
     private @Nullable Ending ending;
 
-    /** @param note of a new key, or as an earlier process saved it */
+    /**
+     * Wraps an engine lease that was just acquired or resumed.
+     *
+     * @param note the initial state of a new key, or the state that the previous process saved
+     */
     KeyLease(Lock lock, Supplier<Duration> longestLease, Key key, KeyNote note, Lease lease, Leases leases) {
         this.longestLease = longestLease;
         this.maxHold = lock.maxHold();
         this.id = note.id();
         this.lock = lock.name();
-        this.isOneOfSeveral = lock.holders() > 1 || lease.slot() > 0; // A resumed slot may have been removed.
+        this.isOneOfSeveral = lock.holders() > 1 || lease.slot() > 0; // A resumed slot may exceed a lowered limit.
         this.key = key;
         this.terms = note.terms();
         this.caller = note.caller();
@@ -139,7 +157,9 @@ public final class KeyLease implements Grant {
         return Duration.ofNanos(environment.now().leastSince(usedAt));
     }
 
-    /** Releases the key when its last promise has run out, because the process that acquired it has died. */
+    /**
+     * Releases the key once its granted validity has ended. Call it when the process that acquired the key has died.
+     */
     public void abandon() {
         handOver(Ending.ABANDONED);
     }
@@ -149,12 +169,12 @@ public final class KeyLease implements Grant {
         return since;
     }
 
-    /** The slot of this holder of the key, from 0 on; empty if the key can have only one holder. */
+    /** The zero-based slot of this holder of the key; empty if the key can have only one holder. */
     public Optional<Integer> slot() {
         return isOneOfSeveral ? Optional.of(lease.slot()) : Optional.empty();
     }
 
-    /** Larger than the token of any earlier holder of this key in this slot; below 2^53. */
+    /** The fencing token, which is greater than that of any earlier holder of this key and slot, and less than 2^53. */
     public long fencingToken() {
         return lease.fencingToken();
     }
@@ -175,16 +195,17 @@ public final class KeyLease implements Grant {
         return maxHold;
     }
 
-    /** Empty unless the key was acquired together with others. */
+    /** The group of keys with which this key was acquired; empty if it was acquired alone. */
     Optional<KeyNote.Group> group() {
         return group;
     }
 
     /**
-     * Promises the application the whole time until its deadline, for answers that cannot name a shorter one. The last
-     * part of it depends on later renewals. If this process stops before the deadline, the nodes refuse the key until then.
+     * Grants the application the whole time until its deadline, for responses that cannot state a shorter validity, as
+     * in the Dapr API. The last part of that time depends on future renewals. If this process stops before the
+     * deadline, the Redis nodes refuse the key until then.
      *
-     * @return false if the key is not held any more
+     * @return false if the key is no longer held
      */
     public synchronized boolean promiseAll() {
         boolean isPromised = promise().isPositive() && lease.promiseAll(untilDeadline());
@@ -193,8 +214,8 @@ public final class KeyLease implements Grant {
     }
 
     /**
-     * How long the key is held for certain, from this instant; zero if it is not held. This is no promise, so no
-     * hand-over waits for it.
+     * How long from now the key is certain to be held; zero if it is not held. Unlike {@link #promise()}, this grants
+     * no validity, so no hand-over waits for it.
      */
     public synchronized Duration validFor() {
         if (ending != null) {
@@ -220,7 +241,10 @@ public final class KeyLease implements Grant {
         return ended.copy();
     }
 
-    /** Runs the observer after each change. A release waits for the future that it returns, for two seconds at most. */
+    /**
+     * Adds an observer that runs when the lease becomes at risk, recovers or ends. A release waits up to two seconds
+     * for the future that the observer returns.
+     */
     public void observe(Supplier<CompletableFuture<?>> observer) {
         observers.add(observer);
     }
@@ -260,7 +284,10 @@ public final class KeyLease implements Grant {
         return end(Ending.RELEASED, false, () -> lease.release("", Departure.VANISHED));
     }
 
-    /** Says that a supervisor releases this key. If this process stops without that, the program was killed. */
+    /**
+     * Records that holdfast-run is responsible for releasing this key. If the key ends without such a release, the
+     * program is assumed to have been killed, and the next holder waits for {@code lockDelay}.
+     */
     public void supervise() {
         isSupervised = true;
     }
@@ -303,9 +330,9 @@ public final class KeyLease implements Grant {
         }
     }
 
-    /** Continues where an earlier process stopped. */
+    /** Continues a lease that the previous sidecar process saved, or starts its hand-over if it cannot continue. */
     void resume() {
-        reports.incrementAndGet(); // The application may have read an answer of that process.
+        reports.incrementAndGet(); // The application may have read a response of the previous process.
         Optional<Ending> why;
         synchronized (this) {
             isPromisedAll = caller.kind() == Caller.Kind.OWNER;
@@ -315,13 +342,14 @@ public final class KeyLease implements Grant {
     }
 
     /**
-     * The earlier process could not see whether the caller read its answer. If it did not, this process would renew the
-     * key for ever. A caller that relies on the key asks again within a lease, because no answer promises more.
+     * Hands over a resumed, unacknowledged key unless its caller makes contact within one lease duration. The previous
+     * process could not tell whether the caller read its response, and if it did not, the key would be renewed forever.
+     * A caller that relies on the key sends a request within that time, because no response grants more validity.
      */
     private synchronized void awaitCaller() {
         if (!isKnown && ending == null) {
             environment.after(leaseDuration.toNanos(), () -> {
-                if (reports.get() > 1) { // The request came again, but that answer may stay unread too.
+                if (reports.get() > 1) { // The request was retried, but that response may go unread too.
                     awaitCaller();
                 } else if (!isKnown()) {
                     givenBack.complete(null);
@@ -346,9 +374,10 @@ public final class KeyLease implements Grant {
         return givenBack.copy();
     }
 
-    /** Stops promising, and releases the key when the last promise expires. */
+    /** Stops extending the validity, and releases the key when the validity granted so far has ended. */
     void handOver(Ending why) {
-        // This may run late. If the application's deadline has passed by then, the application counts as vanished.
+        // This call may be delayed. If the application's deadline has passed by now, the lease ends as expired or lost,
+        // as if the application had crashed.
         Ending truly = validFor().isPositive() ? why : lateEnding();
         synchronized (this) {
             leaving = Optional.of(truly);
@@ -362,7 +391,8 @@ public final class KeyLease implements Grant {
         if (kept.toMillis() > 0) {
             return end(why, true, () -> lease.releaseAndKeep(kept));
         }
-        // A query of an application that has ended may still run, and rely on a validity that this release cuts short.
+        // Decide whether the next holder must wait for lockDelay. A query of an application that has exited may still
+        // be running, and rely on validity that this release cuts short.
         boolean isVanished = isSupervised
                 || (why == Ending.STOPPED && lease.promisedFor().isPositive())
                 || why == Ending.EXPIRED
@@ -373,15 +403,19 @@ public final class KeyLease implements Grant {
     }
 
     /**
-     * An owner's key outlives its pod, as in Dapr. Applications rely on that when they never unlock, so that a job runs
-     * only once in a period.
+     * How long the Redis nodes keep refusing the key after this process stops. As in Dapr, a key that was locked with
+     * an owner name outlives its pod. Applications that never unlock rely on that to run a job only once per period.
      */
     private synchronized Duration keptAfterStop() {
         Duration left = isPromisedAll ? untilDeadline() : Duration.ZERO;
         return left.compareTo(LONGEST_KEPT) < 0 ? left : LONGEST_KEPT;
     }
 
-    /** @param isKept whether the release has a {@code keepFor} */
+    /**
+     * Ends the lease unless it has already ended, notifies the observers, and then releases the key on the Redis nodes.
+     *
+     * @param isKept whether the release has a {@code keepFor}
+     */
     private CompletableFuture<ReleaseResult> end(
             Ending why, boolean isKept, Supplier<CompletableFuture<Boolean>> release) {
         boolean held;
@@ -393,8 +427,8 @@ public final class KeyLease implements Grant {
             held = validFor().isPositive();
             boolean late = !held && (why == Ending.RELEASED || why == Ending.STOPPED);
             truly = late ? lateEnding() : why;
-            // The next process must not resume a key whose end was reported. But it must not lose a keepFor either,
-            // which the engine saves in place of the lease.
+            // Stop saving the lease, so that the next process cannot resume a key whose end was reported. With keepFor,
+            // keep saving: the engine replaces the saved lease with the keepFor, which must not be lost.
             if (!isKept) {
                 lease.stopSaving();
             }
@@ -420,7 +454,9 @@ public final class KeyLease implements Grant {
         }
     }
 
-    /** Sets the timer for the application's deadline. */
+    /**
+     * Schedules or reschedules the timer for the application's renewal deadline. Does nothing with {@code autoRenew}.
+     */
     synchronized void watch() {
         if (!terms.autoRenew() && ending == null) {
             cancel(deadline);
@@ -443,6 +479,7 @@ public final class KeyLease implements Grant {
         }
     }
 
+    /** Why the validity has run out: the application missed its deadline, or the engine lost the lease. */
     private Ending lateEnding() {
         return lease.isHeld() ? Ending.EXPIRED : Ending.LOST;
     }
@@ -463,7 +500,7 @@ public final class KeyLease implements Grant {
             }
         }
         if (over) {
-            handOver(Ending.EXPIRED); // An earlier answer may have promised the application more time.
+            handOver(Ending.EXPIRED); // An earlier response may have granted validity beyond the deadline.
         }
     }
 
@@ -483,36 +520,39 @@ public final class KeyLease implements Grant {
                 .handle((_, _) -> null);
     }
 
-    /** What a release has achieved, from best to worst. */
+    /** The result of a release, ordered from best to worst. */
     public enum ReleaseResult {
-        /** A quorum of nodes has confirmed it. */
+        /** A quorum of Redis nodes has confirmed the release. */
         CONFIRMED,
-        /** Too few nodes answered. The key is free when its lease expires. */
+        /** Too few Redis nodes responded. The key becomes free when its lease expires. */
         UNCONFIRMED,
         /** The key was not held. */
         NOT_HELD
     }
 
-    /** Why a key is not held any more. */
+    /** Why a key's lease has ended. The constant names appear in saved state, responses and metrics. */
     public enum Ending {
-        /** Released by the application, or its stream closed. */
+        /** The application released the key, or closed the stream that held it. */
         RELEASED,
-        /** The application did not renew it in time. */
+        /** The application did not renew the key before its deadline. */
         EXPIRED,
-        /** No quorum of nodes renewed it in time. */
+        /** The lease could not be renewed on a quorum of Redis nodes in time. */
         LOST,
-        /** The application held it for the lock's {@code maxHold}. */
+        /** The application held the key for longer than the lock's {@code maxHold}. */
         MAX_HOLD,
-        /** The lock allows fewer holders now. */
+        /** The lock's {@code holders} was lowered, which removed this holder's slot. */
         FEWER_HOLDERS,
-        /** No container of the application runs, or all have restarted. */
+        /** The caller is presumed dead, because no application container is running or all have restarted. */
         ABANDONED,
-        /** This process stops. */
+        /** The sidecar is shutting down. */
         STOPPED,
-        /** An earlier process acquired it for a stream, or for a caller that has not asked since. */
+        /**
+         * The sidecar has restarted, and the key was held by a stream, by a caller that has not made contact since, or
+         * in a group that could not be resumed completely.
+         */
         RESTARTED;
 
-        /** The word for it in answers and metrics, such as {@code max-hold}. */
+        /** The name of this reason in responses and metrics, such as {@code max-hold}. */
         public String reason() {
             return name().toLowerCase(Locale.ROOT).replace('_', '-');
         }

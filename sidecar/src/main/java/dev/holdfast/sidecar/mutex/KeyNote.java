@@ -11,16 +11,16 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * What the next process must know of a key to resume it. The engine saves this note with the lease.
+ * The state that a restarted sidecar needs to resume a key. The engine saves it as text with the lease.
  *
- * <p>After an upgrade or a rollback in place, another version of the sidecar reads it. The text consists of
- * {@code name=value} fields, and a reader ignores those that it does not know. Change the version only if an older
- * reader must not resume the key.
+ * <p>After an in-place upgrade or rollback, another version of the sidecar reads it. The text consists of
+ * {@code name=value} fields, and a reader ignores unknown fields. Change the version only if an older reader must not
+ * resume the key.
  *
- * @param terms of the request, which a repeated request must match
- * @param leaseDuration from {@code renewedAt} to the application's deadline
- * @param isKnown whether the application has shown that it knows of the key
- * @param leaving why a hand-over has begun, if it has
+ * @param terms the options of the original request, which a retry must match
+ * @param leaseDuration the time from {@code renewedAt} to the application's deadline
+ * @param isKnown whether the application has shown that it knows that it holds the key
+ * @param leaving the reason for the hand-over; empty if none has begun
  */
 record KeyNote(
         String id,
@@ -35,10 +35,10 @@ record KeyNote(
 
     private static final String VERSION = "1";
 
-    /** A sidecar that knows no groups must not resume a part of one. */
+    /** The format version for a key in a group. It keeps an older sidecar without groups from resuming part of one. */
     private static final String VERSION_WITH_GROUP = "2";
 
-    /** The {@link KeyGroup} of a key, by the id of its lease and the number of its keys. */
+    /** A reference to the key's {@link KeyGroup}: the group's lease id and its number of keys. */
     record Group(String id, int size) {}
 
     String text() {
@@ -58,7 +58,11 @@ record KeyNote(
                         .orElse("");
     }
 
-    /** @throws IllegalArgumentException if this version cannot read the text. The message contains no lease id */
+    /**
+     * Parses the saved text.
+     *
+     * @throws IllegalArgumentException if this version cannot read the text. The message never contains the lease id
+     */
     static KeyNote parse(String text) {
         Map<String, String> fields = new HashMap<>();
         for (String field : text.split(" ", -1)) {

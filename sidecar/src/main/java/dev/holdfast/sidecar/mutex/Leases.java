@@ -24,14 +24,17 @@ import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The keys of all locks that this process holds. Thread-safe. */
+/** Tracks the key leases that this process holds across all Mutex locks, and limits their number. Thread-safe. */
 public final class Leases implements AutoCloseable {
 
-    /** How many keys one process may hold or request at once. */
+    /** The maximum number of keys that one process may hold or wait for at once. */
     public static final int MOST = 1000;
 
     private static final Logger log = LoggerFactory.getLogger("mutex");
-    /** The API server may still report for this time that a container does not run. */
+    /**
+     * A key that was acquired or renewed within this time is not abandoned. The API server may keep reporting a
+     * container as not running for this long after it has started.
+     */
     private static final Duration NEW = Duration.ofSeconds(10);
 
     private static final int ID_BYTES = 16;
@@ -42,24 +45,29 @@ public final class Leases implements AutoCloseable {
     private final BiConsumer<KeyLease, Ending> observer;
     private final int most;
 
-    /** Each key that is held or requested takes one permit. */
+    /** Enforces the key limit: each key that is held or being acquired takes one permit. */
     private final Semaphore places;
 
     private final Map<String, KeyLease> held = new ConcurrentHashMap<>();
     private final Map<String, KeyGroup> groups = new ConcurrentHashMap<>();
 
-    /** The ids of held keys whose streams ended with an earlier process. They wait only for their last promise. */
+    /**
+     * The lease ids of resumed keys whose streams closed when the previous process exited. They stay held only until
+     * their granted validity ends.
+     */
     private final Set<String> orphans = ConcurrentHashMap.newKeySet();
 
+    /** One callback per pending acquisition, which rejects it when this process stops. */
     private final Set<Runnable> refusals = ConcurrentHashMap.newKeySet();
+
     private final CompletableFuture<Void> allEnded = new CompletableFuture<>();
     private volatile boolean stopping;
 
-    /** Why the latest leases ended, by id. */
+    /** The end reasons of the most recently ended leases, by lease id. */
     private final SequencedMap<String, Ending> ended = new LinkedHashMap<>();
 
     /**
-     * Creates the leases of a process that holds no keys yet.
+     * Creates an empty registry with the default key limit.
      *
      * @param observer receives each lease that has ended, and why. It must not block
      */
@@ -67,7 +75,11 @@ public final class Leases implements AutoCloseable {
         this(environment, wallClock, observer, MOST);
     }
 
-    /** @param most how many keys may be held or requested at once. {@link #ending} remembers as many endings */
+    /**
+     * Creates an empty registry with a custom key limit.
+     *
+     * @param most how many keys may be held or waited for at once. {@link #ending} remembers as many ended leases
+     */
     public Leases(Environment environment, Clock wallClock, BiConsumer<KeyLease, Ending> observer, int most) {
         this.environment = environment;
         this.wallClock = wallClock;
@@ -83,14 +95,17 @@ public final class Leases implements AutoCloseable {
                 .or(() -> Optional.ofNullable(groups.get(id)));
     }
 
-    /** The single keys and the groups that are held now. */
+    /** All current grants: each key that was acquired alone, and each group of keys. */
     public List<Grant> grants() {
         return Stream.<Grant>concat(
                         held.values().stream().filter(key -> key.group().isEmpty()), groups.values().stream())
                 .toList();
     }
 
-    /** Whether the text has the form of a lease's id. The lease may have been in an earlier process. */
+    /**
+     * Whether the text is a well-formed lease id. The lease need not be known, since a previous process may have issued
+     * it.
+     */
     public static boolean isId(String text) {
         return ID.matcher(text).matches();
     }
@@ -111,8 +126,8 @@ public final class Leases implements AutoCloseable {
     }
 
     /**
-     * Hands over the keys that this process renews, because no container of the application runs. Keeps new keys,
-     * because a container may have started meanwhile. So call this again while none runs.
+     * Hands over the {@code autoRenew} keys, because no application container is running. Recently acquired or renewed
+     * keys are kept, because a container may have just started. So call it repeatedly while no container runs.
      */
     public void abandon() {
         held.values().stream()
@@ -121,9 +136,9 @@ public final class Leases implements AutoCloseable {
     }
 
     /**
-     * Acquires no more keys, and releases each held key when its last promise expires.
+     * Stops acquiring keys, and releases each held key when its granted validity ends.
      *
-     * @return completes when this process holds no key any more
+     * @return a future that completes when this process holds no more keys
      */
     public CompletableFuture<Void> stop() {
         refuseAll();
@@ -135,7 +150,7 @@ public final class Leases implements AutoCloseable {
     }
 
     /**
-     * Releases all keys at once, because the application has stopped. This does not wait for the nodes, but
+     * Releases all keys immediately, because the application has exited. This does not wait for the Redis nodes, but
      * {@code Redlock.drain} does.
      */
     @Override
@@ -144,7 +159,7 @@ public final class Leases implements AutoCloseable {
         held.values().forEach(lease -> lease.end(Ending.STOPPED));
     }
 
-    /** Acquires no more keys, and refuses the callers that wait. The held keys stay. */
+    /** Stops acquiring keys, and rejects all waiting callers. Keys that are already held stay held. */
     public void refuseAll() {
         stopping = true;
         refusals.forEach(Runnable::run);
@@ -162,7 +177,10 @@ public final class Leases implements AutoCloseable {
         return environment;
     }
 
-    /** Reserves a place for each key, until {@link #giveUp} or the end of its lease. Returns false if too few are left. */
+    /**
+     * Takes one permit per key, which is held until {@link #giveUp} or the end of the key's lease. Returns false if too
+     * few permits are left.
+     */
     boolean reserve(int keys) {
         return places.tryAcquire(keys);
     }
@@ -171,7 +189,9 @@ public final class Leases implements AutoCloseable {
         places.release();
     }
 
-    /** Refuses the waiter when this process stops, unless it has its outcome by then. */
+    /**
+     * Completes a pending acquisition with {@link Outcome.Stopping} when this process stops, unless it is done by then.
+     */
     void refuseOnStop(CompletableFuture<Outcome> waiter) {
         Runnable refuse = () -> waiter.complete(new Outcome.Stopping());
         refusals.add(refuse);
@@ -181,7 +201,10 @@ public final class Leases implements AutoCloseable {
         }
     }
 
-    /** The note of a key that is acquired now. Only a key without a deadline depends on whether its caller knows it. */
+    /**
+     * Creates the initial state of a newly acquired key. A key without {@code autoRenew} starts as acknowledged,
+     * because its deadline releases it even if the caller never learns of it.
+     */
     KeyNote newNote(Terms terms, Caller caller, Optional<KeyNote.Group> group) {
         return new KeyNote(
                 newId(),
@@ -233,7 +256,10 @@ public final class Leases implements AutoCloseable {
         return group;
     }
 
-    /** Restores the groups of a lock's resumed keys. A group that lacks a key has ended, so its other keys hand over. */
+    /**
+     * Rebuilds the groups of a lock's resumed keys. A group that is missing a key has ended, so its other keys are
+     * handed over.
+     */
     void resumeGroups(String lock) {
         held.values().stream()
                 .filter(key -> key.lock().equals(lock) && key.group().isPresent())
@@ -266,7 +292,8 @@ public final class Leases implements AutoCloseable {
         if (stopping && held.isEmpty()) {
             allEnded.complete(null);
         }
-        // An application may release a thousand keys a second, so INFO shows only endings that it did not request.
+        // An application may release a thousand keys a second, so only leases that ended for another reason are logged
+        // at INFO.
         (why == Ending.RELEASED ? log.atDebug() : log.atInfo())
                 .addKeyValue("lock", lease.lock())
                 .addKeyValue("key", lease.key().text())

@@ -69,42 +69,42 @@ public final class Mutex {
         leases.held().stream().filter(held -> held.lock().equals(terms.name())).forEach(held -> held.change(terms));
     }
 
-    /** Changes the longest lease for later requests. A lease that is held keeps its length. */
+    /** Sets the maximum lease duration for later requests. A lease that is already held keeps its duration. */
     public void limitLeases(Duration longest) {
         longestLease = longest;
     }
 
-    /** The default length of a key's lease. */
+    /** The default duration of a key's lease. */
     public Duration leaseDuration() {
         return lock.leaseDuration();
     }
 
-    /** The longest lease that a caller gets. */
+    /** The maximum lease duration that a caller can get. */
     public Duration longestLease() {
         return longestLease;
     }
 
-    /** This process's clocks for elapsed time. */
+    /** The current reading of the engine's clocks, for measuring elapsed time. */
     public Tick now() {
         return redlock.now();
     }
 
-    /** How long a key may be held; absent: no bound. */
+    /** The maximum time for which a key may be held; empty for no limit. */
     public Optional<Duration> maxHold() {
         return lock.maxHold();
     }
 
-    /** The status of each node now, in order. */
+    /** The current status of each Redis node, ordered by node index. */
     public List<NodeStatus> nodes() {
         return redlock.nodeStatus();
     }
 
-    /** The cluster of this process; empty unless clusters share the lock. */
+    /** The name of this pod's cluster; empty unless several clusters share the lock. */
     public Optional<String> cluster() {
         return redlock.cluster();
     }
 
-    /** How many nodes must vote. */
+    /** The number of Redis nodes that form a quorum. */
     public int quorum() {
         return redlock.quorum();
     }
@@ -114,7 +114,7 @@ public final class Mutex {
         return leases.isStopping();
     }
 
-    /** The current holder of a key in each slot, as a quorum of nodes shows it. */
+    /** Reads the key's current holder in each slot from a quorum of Redis nodes. */
     public CompletableFuture<List<Inspection>> inspect(Key key) {
         Lock of = lockOf(key, lock.leaseDuration());
         List<CompletableFuture<Inspection>> slots = IntStream.range(0, of.holders())
@@ -125,11 +125,12 @@ public final class Mutex {
     }
 
     /**
-     * Acquires a key. If the caller cancels the future, the wait ends. A key that was acquired just then is released.
+     * Acquires a key. Cancelling the future ends the wait, and releases a key that was acquired at the same moment.
      *
-     * <p>An {@linkplain Caller.Kind#OWNER owner} cannot renew, so its {@code leaseDuration} may exceed the longest lease.
-     * This process then renews the longest lease until that time has passed. A shorter lease would end sooner after a
-     * fault, of which an owner never learns.
+     * <p>A {@linkplain Caller.Kind#OWNER Dapr-style caller} cannot renew, so its {@code leaseDuration} may exceed the
+     * maximum lease duration. This process then takes a lease of the maximum duration, and renews it until the
+     * requested time has passed. A shorter lease would expire sooner after a failure, which such a caller never learns
+     * about.
      *
      * @throws BadRequestException if the lease is too short or too long. The message says what is allowed
      */
@@ -159,7 +160,7 @@ public final class Mutex {
             return null;
         }));
         result.whenComplete((_, _) -> {
-            if (!decided.get()) { // The caller gave up, or this process stops.
+            if (!decided.get()) { // The caller cancelled, or this process is stopping.
                 contender.withdraw();
             }
         });
@@ -169,11 +170,11 @@ public final class Mutex {
     }
 
     /**
-     * Acquires all of these keys, or none. The wait of the terms covers all of them. If the caller cancels the future, the
-     * wait ends, and the keys are released.
+     * Acquires all of these keys, or none. The wait timeout applies to all of them together. Cancelling the future ends
+     * the wait and releases the keys.
      *
-     * @throws BadRequestException if the lock allows several holders, or if the lease or the number of keys is out
-     *     of range. The message says what is allowed
+     * @throws BadRequestException if the lock allows several holders, or if the lease duration or the number of keys is
+     *     out of range. The message says what is allowed
      */
     public CompletableFuture<Outcome> acquireAll(List<Key> keys, Terms terms, Caller caller) {
         Lock asked = lock;
@@ -192,13 +193,17 @@ public final class Mutex {
                 .start();
     }
 
-    /** @param asked the lock's settings when the caller asked */
+    /**
+     * Wraps a newly acquired engine lease, saves and registers it, and starts its deadline timer.
+     *
+     * @param asked the lock's settings at the time of the request
+     */
     private KeyLease keep(Lock asked, Key key, KeyNote note, Lease lease) {
         KeyLease held = new KeyLease(asked, this::longestLease, key, note, lease, leases);
         held.save();
         leases.add(held);
         held.watch();
-        if (!lock.equals(asked)) { // It has changed while the caller waited.
+        if (!lock.equals(asked)) { // The settings changed while the caller was waiting.
             held.change(lock);
         }
         return held;
@@ -206,7 +211,7 @@ public final class Mutex {
 
     private void report(KeyLease held, CompletableFuture<Outcome> result) {
         if (leases.isStopping()) {
-            held.end(KeyLease.Ending.STOPPED); // It was added too late to be released with the others.
+            held.end(KeyLease.Ending.STOPPED); // It was registered too late to be released with the other keys.
             result.complete(new Outcome.Stopping());
         } else if (!result.complete(new Outcome.Acquired(held))) {
             held.giveBack();
@@ -214,8 +219,8 @@ public final class Mutex {
     }
 
     /**
-     * Resumes the keys of this lock that an earlier process saved. Call it before the first {@link #acquire}. It does
-     * not wait for a node.
+     * Resumes the keys of this lock that the previous sidecar process saved. Call it before the first {@link #acquire}.
+     * It does not wait for Redis.
      *
      * @return for each saved key, whether this process holds it now
      */
@@ -268,12 +273,12 @@ public final class Mutex {
 
     private Lock lockOf(Key key, Duration leaseDuration) {
         Lock now = lock;
-        String name = now.name() + '/' + key.stored(); // The engine limits its length.
+        String name = now.name() + '/' + key.stored(); // The engine checks the name's length.
         return BadRequestException.ifRefused(
                 () -> new Lock(name, leaseDuration, now.lockDelay(), now.maxHold(), now.holders(), false));
     }
 
-    /** Passes the events of a lease to the key that the result has created. */
+    /** Turns an acquisition's result into a {@link KeyLease}, and forwards the later lease events to it. */
     private static final class Listener implements Contender.Listener {
         private final Function<Acquisition, @Nullable KeyLease> onResult;
         private @Nullable KeyLease held;
@@ -296,18 +301,18 @@ public final class Mutex {
     }
 
     /**
-     * The terms of a request for a key.
+     * The options of a request to acquire a key.
      *
      * @param leaseDuration if this process crashes, the lease expires after this time at most
      * @param patience how long to wait while another caller holds the key. Zero tries once.
-     *     {@code Contender.WHILE_VANISHED} waits only while that holder seems to have vanished
+     *     {@code Contender.WHILE_VANISHED} waits only while that holder appears to have crashed
      * @param autoRenew if false, the application must renew within {@code leaseDuration}, or it loses the key. If true,
-     *     this process renews the key until the application releases it, {@code maxHold} is over, or no container of
-     *     the application runs
+     *     this process renews the key until the application releases it, {@code maxHold} is reached, or no application
+     *     container is running
      */
     public record Terms(Duration leaseDuration, Duration patience, boolean autoRenew) {}
 
-    /** How a request for a key ended. */
+    /** The result of a request to acquire one or several keys. */
     public sealed interface Outcome {
 
         /** This process holds the key, or all of the keys. */
@@ -316,7 +321,10 @@ public final class Mutex {
         /** This process did not acquire the key. The reason is never {@link Acquisition.Acquired}. */
         record Refused(Acquisition reason) implements Outcome {}
 
-        /** This process holds none of several keys, because it did not get or keep this one. */
+        /**
+         * A request for several keys failed because this key was not acquired, or was lost while waiting for the
+         * others. None of the keys is held.
+         */
         record KeyRefused(Key key, Acquisition reason) implements Outcome {}
 
         /** This process has reached its limit of keys that it holds or waits for. */
@@ -325,7 +333,7 @@ public final class Mutex {
         /** This process is stopping. */
         record Stopping() implements Outcome {}
 
-        /** The caller has cancelled the request with another one. */
+        /** The caller has cancelled the acquisition by sending a separate request. */
         record Cancelled() implements Outcome {}
     }
 }

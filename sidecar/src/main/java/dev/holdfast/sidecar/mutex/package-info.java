@@ -1,6 +1,6 @@
 /**
- * Keys of locks of mode Mutex, which an application acquires, renews and releases on demand. A {@link KeyLease} is the
- * engine's lease together with the application's own deadline. Nothing here blocks.
+ * The keys of Mutex locks, which an application acquires, renews and releases on demand. {@link KeyLease} combines the
+ * engine's lease with the application's own renewal deadline. Nothing in this package blocks.
  */
 @NullMarked
 package dev.holdfast.sidecar.mutex;
