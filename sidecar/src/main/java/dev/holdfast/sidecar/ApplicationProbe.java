@@ -33,13 +33,23 @@ final class ApplicationProbe implements AutoCloseable {
     private final Thread thread = Thread.ofVirtual().name("application-probe").unstarted(this::run);
     private AppHealth health;
     private final Predicate<Exception> meansStarting;
+
+    /** Whether the application is considered to be starting, so that failures are ignored until the next success. */
     private boolean isStarting;
+
+    /** The health that the election currently assumes; null if it has not been determined yet. */
     private @Nullable Boolean reported;
+
     private int failures;
+
+    /** Under holdfast-run, the fencing token that the last probe saw; 0 if this pod was not leading. */
     private long token;
+
     private @Nullable Tick startingSince;
 
-    /** Of the term whose supervised program has failed each check so far; else 0. */
+    /**
+     * The fencing token of the term in which the program under holdfast-run has not passed any check yet; otherwise 0.
+     */
     private volatile long failingToken;
 
     private boolean isClosed;
@@ -50,8 +60,9 @@ final class ApplicationProbe implements AutoCloseable {
      *
      * @param presumedHealthy whether the application counts as healthy until the probe fails. Otherwise it counts as
      *     healthy only after the first success
-     * @param meansStarting whether a failure means that a container starts. Then failures do not count until the next success
-     * @param onSuccess runs after each request that succeeds
+     * @param meansStarting tests whether a failure indicates that a container is starting. If so, failures are ignored
+     *     until the next success
+     * @param onSuccess runs after each successful request
      */
     ApplicationProbe(
             Election election,
@@ -72,7 +83,7 @@ final class ApplicationProbe implements AutoCloseable {
     }
 
     /**
-     * Uses new settings from the next request on. The last reported state stays, and failures count from zero again.
+     * Applies new settings from the next request on. It keeps the last reported state, and resets the failure count.
      */
     synchronized void change(AppHealth to) {
         health = to;
@@ -86,7 +97,10 @@ final class ApplicationProbe implements AutoCloseable {
         thread.interrupt();
     }
 
-    /** The check that has made the application unhealthy, or that a starting program has not passed yet. Never blocks. */
+    /**
+     * Describes the failed check if the application is unhealthy, or if a program under holdfast-run has not passed its
+     * first check yet; otherwise empty. Never blocks.
+     */
     Optional<String> whyUnhealthy() {
         return whyUnhealthy.or(() -> election.term()
                 .filter(term -> term.fencingToken() == failingToken && !term.isHandingOver())
@@ -111,7 +125,11 @@ final class ApplicationProbe implements AutoCloseable {
         }
     }
 
-    /** Under holdfast-run a standby has no program, and each term starts it anew. Both count as healthy. */
+    /**
+     * Probes a program that runs under holdfast-run, and returns the failure, if any. A standby runs no program, so it
+     * counts as healthy. Each term starts the program anew, so failures are ignored until its first success or the
+     * startup timeout.
+     */
     private Optional<Exception> failureOfSupervised(AppHealth asked) {
         long now = election.leadership() instanceof Leadership.Leading leading ? leading.fencingToken() : 0;
         if (now != token) {
@@ -153,7 +171,8 @@ final class ApplicationProbe implements AutoCloseable {
             connection.setReadTimeout(TIMEOUT_MILLIS);
             connection.setInstanceFollowRedirects(false);
             connection.setRequestProperty("User-Agent", "holdfast");
-            // A kubelet does the same. The application may close an idle connection just when the next request arrives.
+            // Disable keep-alive, as the kubelet does. The application might close an idle connection just as the next
+            // request arrives.
             connection.setRequestProperty("Connection", "close");
             try {
                 int status = connection.getResponseCode();

@@ -64,7 +64,7 @@ record ElectionLog(Election election, BooleanSupplier lacksCpu) implements Consu
 
     private LoggingEventBuilder at(Level level) {
         LoggingEventBuilder event = log.atLevel(level).addKeyValue("lock", election.lock());
-        // Otherwise the timeouts would look like faults of Redis.
+        // Name CPU starvation as the cause. Otherwise the timeouts would look like Redis failures.
         return level == Level.WARN && lacksCpu.getAsBoolean()
                 ? event.addKeyValue("cause", "this sidecar lacks CPU")
                 : event;

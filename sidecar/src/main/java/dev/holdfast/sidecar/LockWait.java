@@ -9,12 +9,13 @@ import java.time.Duration;
 import org.slf4j.LoggerFactory;
 
 /**
- * The program of the init container {@code holdfast-wait}. It repeats the request of the sidecar's startup probe,
- * because a restarted kubelet may count that probe as passed. It never fails, because that would fail a Job.
+ * The command that the init container {@code holdfast-wait} runs. It repeats the request of the sidecar's startup probe
+ * until that succeeds, because a restarted kubelet may wrongly count the probe as passed. It never fails, because that
+ * would fail a Job.
  */
 final class LockWait {
 
-    /** Longer than the sidecar delays its response. */
+    /** The HTTP timeout. It exceeds the time for which the sidecar holds a long poll. */
     private static final int TIMEOUT_MILLIS = 30_000;
 
     private static final Duration RETRY = Duration.ofMillis(250);
@@ -43,7 +44,7 @@ final class LockWait {
                 connection.disconnect();
             }
         } catch (IOException _) {
-            return false; // The sidecar starts or restarts.
+            return false; // The sidecar is starting or restarting.
         }
     }
 }

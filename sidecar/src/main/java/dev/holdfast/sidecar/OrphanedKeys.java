@@ -9,9 +9,12 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.stream.Stream;
 
-/** Finds the keys with {@code autoRenew} whose caller has died with its container. Thread-safe, and never blocks. */
+/**
+ * Detects {@code autoRenew} keys whose caller died in a container restart. It releases a key if all containers have
+ * restarted since the key's last use, and otherwise only counts it for a metric. Thread-safe, and never blocks.
+ */
 final class OrphanedKeys {
-    /** A restarted application that has saved a lease's id gets this time to use it. */
+    /** How long a restarted application has to use a lease id that it saved, before the key is released. */
     private static final Duration TIME_TO_RECLAIM = Duration.ofSeconds(10);
 
     private final Leases leases;
@@ -30,7 +33,10 @@ final class OrphanedKeys {
         }
     }
 
-    /** How many keys of a lock have not been used since a container restarted. Another container may still rely on them. */
+    /**
+     * Counts the keys of a lock that have not been used since a container restarted. They are still held, because
+     * another container may rely on them.
+     */
     long count(String lock) {
         return suspects().filter(key -> key.lock().equals(lock)).count();
     }

@@ -8,7 +8,7 @@ import java.util.function.IntConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** This pod's rank for one lock, from its labels and the lock's {@code prefer}. Not thread-safe. */
+/** Computes this pod's rank for one lock by matching its labels against the lock's spec.prefer. Not thread-safe. */
 final class PreferenceRank {
 
     private static final Logger log = LoggerFactory.getLogger("config");
@@ -21,13 +21,21 @@ final class PreferenceRank {
     private int rank = NONE;
     private boolean hasWarned;
 
-    /** @param onRank receives the first rank after {@link #onPrefer}, and each change */
+    /**
+     * Creates an instance that has no rank until the first call of {@link #onPrefer}.
+     *
+     * @param onRank receives the first rank and each later change
+     */
     PreferenceRank(String lock, IntConsumer onRank) {
         this.lock = lock;
         this.onRank = onRank;
     }
 
-    /** @param now empty if the pod has no file with its labels */
+    /**
+     * Updates the rank after the pod's labels have changed.
+     *
+     * @param now the pod's labels; empty if no labels file is mounted
+     */
     void onLabels(Optional<Map<String, String>> now) {
         labels = now;
         if (rank != NONE) {

@@ -22,21 +22,25 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Decides this pod's priority for one Leader lock, by the table in {@code docs/leader.md}. It also hands the lock over if
- * the application has never asked for it or Kubernetes cannot reach the pod, and another pod waits. Thread-safe, and never blocks.
+ * Computes this pod's priority for one Leader lock, following the table in {@code docs/leader.md}. It also hands the
+ * lock over to a waiting pod if the application has never requested the lock, or if Kubernetes cannot reach this pod.
+ * Thread-safe, and never blocks.
  */
 final class Priority {
 
     private static final Logger log = LoggerFactory.getLogger("application");
 
-    /** In nanoseconds. How often an idle holder looks for a pod that waits. */
+    /** How often an idle holder checks for a pod that is waiting for the lock. */
     private static final long CHECK_PERIOD = Duration.ofMillis(1500).toNanos();
 
     private final Election election;
     private final Environment environment;
     private final Runnable onFlags;
 
-    /** With {@code WhenHeld}, the containers would run on without the lock, so no rule about the application applies. */
+    /**
+     * Whether the application's behavior can lower the priority or cause a hand-over. False with {@code WhenHeld},
+     * where the containers would keep running without the lock.
+     */
     private final boolean judgesApplication;
 
     private Optional<IdleUntil> idleUntil = Optional.empty();
@@ -50,7 +54,7 @@ final class Priority {
     private volatile Set<Flag> flags = Set.of();
 
     /**
-     * Create it before the election starts.
+     * Creates the priority. Call it before the election starts.
      *
      * @param onFlags runs after each change of {@link #flags}, on any thread
      */
@@ -72,19 +76,22 @@ final class Priority {
         checkLater();
     }
 
-    /** This changes only the flags. */
+    /** Records whether the lock sets a hand-over timeout. This affects only {@link #flags}, not the priority. */
     synchronized void onHandOverTimeout(boolean isSet) {
         hasHandOverTimeout = isSet;
         apply();
     }
 
-    /** What the pod's containers show. */
+    /** Sets the priority that follows from the state of the pod's containers. */
     synchronized void onPod(Standing now) {
         ofPod = now;
         apply();
     }
 
-    /** Before the first call, the pod counts as ready, because the API server may be down. */
+    /**
+     * Records whether the pod has ever been ready. Until the first call it is assumed to have been, because the API
+     * server may be down.
+     */
     synchronized void onReadiness(boolean hasBeenReady) {
         wasNeverReady = !hasBeenReady;
         apply();
@@ -100,13 +107,16 @@ final class Priority {
         apply();
     }
 
-    /** See {@link UnreachableWatch}. With {@code WhenHeld}, this only lets other standbys go first. */
+    /**
+     * Records whether the operator has marked this pod as unreachable; see {@link UnreachableWatch}. With
+     * {@code WhenHeld}, that only lets other standbys go first, and causes no hand-over.
+     */
     synchronized void onUnreachable(boolean now) {
         isUnreachable = now;
         apply();
     }
 
-    /** Hands the lock over if a pod waits that is better than an unreachable one. */
+    /** Hands the lock over if a waiting pod has a higher priority than an unreachable pod can have. */
     synchronized void yieldToReachablePod() {
         if (judgesApplication) {
             election.term()
@@ -116,17 +126,25 @@ final class Priority {
         }
     }
 
-    /** An unreachable pod gets no traffic. Without exposure it may still work, so it goes before an idle pod. */
+    /**
+     * The highest priority that this pod can have while it is unreachable. It gets no traffic then, so with
+     * {@code exposure} it counts as failing. Without {@code exposure} it may still work, so it ranks above an idle pod.
+     */
     private Standing whileUnreachable() {
         return isIdleUntil(IdleUntil.Ready) ? Standing.FAILING : Standing.DEGRADED;
     }
 
-    /** What the operator and the plugin learn through the pod's condition. It takes no monitor. */
+    /**
+     * The flags that the pod's condition reports to the operator and the kubectl plugin. This method takes no monitor.
+     */
     Set<Flag> flags() {
         return flags;
     }
 
-    /** Whether this pod is idle until it is ready. Under holdfast-run, a standby's readiness says nothing. */
+    /**
+     * Whether this pod counts as idle because it has never been ready. Always false under holdfast-run, where a
+     * standby's readiness is meaningless.
+     */
     synchronized boolean awaitsReadiness() {
         return isIdleUntil(IdleUntil.Ready) && wasNeverReady && !election.isSupervised();
     }
@@ -135,7 +153,9 @@ final class Priority {
         return isIdleUntil(IdleUntil.Asked) && workers.demand() == Demand.NONE;
     }
 
-    /** Whether a holder that has never asked should hand over to this pod. */
+    /**
+     * Whether this pod's application is steadily waiting for the lock, so that an idle holder should hand over to it.
+     */
     private boolean waits() {
         return isIdleUntil(IdleUntil.Asked) && workers.demand() == Demand.STEADY;
     }
@@ -152,7 +172,8 @@ final class Priority {
             return Standing.FAILING;
         }
         if (ofPod == Standing.STARTING) {
-            // A pod that waits while it counts as starting has crashed before. It must still go before an idle one.
+            // A pod that already waits for the lock but still counts as starting has crashed before. It must
+            // nevertheless rank above an idle pod.
             return waits() ? Standing.DEGRADED : Standing.STARTING;
         }
         if (awaitsRequest() || awaitsReadiness()) {
@@ -179,15 +200,19 @@ final class Priority {
         Set<Flag> now = Stream.of(Flag.values()).filter(this::shows).collect(Collectors.toUnmodifiableSet());
         if (!now.equals(flags)) {
             flags = now;
-            environment.after(0, onFlags); // The pod's conditions call this class under their own monitor.
+            environment.after(0, onFlags); // Deferred: PodConditions calls this class under its own monitor.
         }
     }
 
+    /** The current term, if the application has never requested the lock and no hand-over has begun. */
     private synchronized Optional<ActiveTerm> idleTerm() {
         return election.term().filter(term -> awaitsRequest() && !term.isHandingOver());
     }
 
-    /** All locks of a pod check at the same moments, so that the process wakes up only once. */
+    /**
+     * Schedules a check for a waiting pod if this pod is an idle holder. The checks of all locks are aligned to the
+     * same instants, so that the process wakes up only once per interval.
+     */
     private synchronized void checkLater() {
         if (!isCheckPending && idleTerm().isPresent()) {
             isCheckPending = true;
@@ -197,7 +222,10 @@ final class Priority {
         }
     }
 
-    /** The hand-over names its successor, because an idle pod with an older sidecar has the best priority too. */
+    /**
+     * Hands over to the waiting pod that the check has found, if any. The hand-over names that pod as the successor,
+     * because an idle pod with an older sidecar also has the highest priority.
+     */
     private synchronized void onChecked(Optional<String> waiter) {
         waiter.ifPresent(successor -> idleTerm()
                 .ifPresent(term -> election.handOver(term.fencingToken(), successor, () -> yieldsTo(successor))));
@@ -205,7 +233,10 @@ final class Priority {
         checkLater();
     }
 
-    /** The application may have asked since the check, and have begun to work. */
+    /**
+     * Confirms and logs the hand-over of an idle term. Returns false if the term is no longer idle: the application may
+     * have requested the lock since the check, and started to work.
+     */
     private boolean yieldsTo(String successor) {
         if (idleTerm().isEmpty()) {
             return false;

@@ -9,12 +9,12 @@ import java.util.Collection;
 import java.util.Optional;
 
 /**
- * Delays the application's start until the sidecar has reached a quorum of each node set. The API listens earlier, and
- * would answer a first call with status 503. Thread-safe.
+ * Delays the application's start until the sidecar has reached a quorum of each node set. The API listens before that,
+ * and would respond to an early request with status 503. Thread-safe.
  */
 final class QuorumWait {
 
-    /** An outage of Redis must not stop a rollout. */
+    /** The longest delay of the application's start, so that a Redis outage does not block a rollout. */
     private static final Duration TIMEOUT = Duration.ofSeconds(15);
 
     private final Environment environment;
@@ -25,7 +25,7 @@ final class QuorumWait {
         this.began = environment.now();
     }
 
-    /** Empty if the application may start. */
+    /** Returns why the application must not start yet; empty if it may start. */
     Optional<String> whyNotStart(Collection<Redlock> nodeSets) {
         boolean hasTimedOut = environment.now().leastSince(began) >= TIMEOUT.toNanos();
         return hasTimedOut || nodeSets.stream().allMatch(QuorumWait::hasQuorum)

@@ -15,7 +15,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A lock of mode Leader, with the health check of its application and this pod's rank. Thread-safe. */
+/**
+ * A Leader lock that this sidecar serves: its election, the application's health check, and this pod's priority and
+ * preference rank. Thread-safe.
+ */
 final class ServedLeader implements ServedLock {
 
     private static final Logger log = LoggerFactory.getLogger("config");
@@ -37,7 +40,7 @@ final class ServedLeader implements ServedLock {
         this.config = config;
         this.startPolicy = startPolicy;
         this.onHealthy = onHealthy;
-        election.limitHandOvers(config.handOverTimeout()); // A resumed hand-over goes on before the start.
+        election.limitHandOvers(config.handOverTimeout()); // A resumed hand-over needs this before start().
     }
 
     Election election() {
@@ -66,8 +69,9 @@ final class ServedLeader implements ServedLock {
     }
 
     /**
-     * With a health check, this pod campaigns only after the first success, unless the application waits for the lock. It
-     * keeps a resumed lease until the check has failed as often as at any other time.
+     * Starts campaigning. With a health check, this pod campaigns only after the first success, unless the application
+     * cannot start before the pod holds the lock. A resumed lease is kept until the check reaches its usual failure
+     * threshold.
      */
     @Override
     public synchronized void start() {
@@ -86,7 +90,7 @@ final class ServedLeader implements ServedLock {
     @Override
     public synchronized void change(LockConfig before, LockConfig now) {
         config = now;
-        // The operator requests the hand-over, because it knows which holders may be asked.
+        // Suspending starts no hand-over. The operator requests that, because it knows which holders may be asked.
         election.suspend(now.suspend());
         rank.onPrefer(now.prefer());
         priority.onSettings(now.idleUntil());
@@ -128,17 +132,24 @@ final class ServedLeader implements ServedLock {
         }
     }
 
-    /** @param labels of this pod; empty if it has no file with them */
+    /**
+     * Updates this pod's preference rank after its labels have changed.
+     *
+     * @param labels the pod's labels; empty if no labels file is mounted
+     */
     synchronized void onLabels(Optional<Map<String, String>> labels) {
         rank.onLabels(labels);
     }
 
-    /** It has a monitor of its own, because the event loop must not wait for a change of the health check. */
+    /**
+     * This pod's priority for the lock. It is synchronized separately from this object, so that the event loop never
+     * waits for a change of the health check.
+     */
     Priority priority() {
         return priority;
     }
 
-    /** Does nothing if this pod does not lead with the token of the request. */
+    /** Starts a requested hand-over. Does nothing unless this pod leads with the request's fencing token. */
     void handOver(ResignRequest request) {
         String successor = successor(request);
         log.atInfo()
@@ -147,7 +158,8 @@ final class ServedLeader implements ServedLock {
                 .addKeyValue("successor", successor)
                 .log("hand-over requested");
         if (request.successor().equals(PodContract.SUSPENDING_SUCCESSOR)) {
-            // The nodes soon refuse renewals, and this request may arrive long before the new settings.
+            // The lock is being paused, so the Redis nodes will soon refuse renewals. Stop extending the validity now,
+            // because the new settings may arrive long after this request.
             election.term()
                     .filter(term -> term.fencingToken() == request.token())
                     .ifPresent(ActiveTerm::stopProlonging);
@@ -155,7 +167,9 @@ final class ServedLeader implements ServedLock {
         election.handOver(request.token(), successor);
     }
 
-    /** Keeps the lock. Whenever this term ends, the successor of the request goes first. */
+    /**
+     * Makes the request's successor the preferred next holder whenever this term ends, without starting a hand-over.
+     */
     void nameSuccessor(ResignRequest request) {
         election.nameSuccessor(request.token(), successor(request));
     }

@@ -5,18 +5,20 @@ import dev.holdfast.sidecar.config.LockConfig;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
-/** One lock of this pod, in any mode, from the start of the process to its end. The methods are in that order. */
+/** The lifecycle of one lock that this sidecar serves, in any mode. The methods are listed in lifecycle order. */
 sealed interface ServedLock permits ServedLeader, ServedMutex, ServedShards {
 
     String name();
 
-    /** One for a leader, one for each shard, and none for keys. */
+    /** The lock's elections: one for a Leader lock, one per shard for a Shards lock, and none for a Mutex lock. */
     List<Election> elections();
 
-    /** Resumes the leases of the last process, and returns their number. It waits for no node. */
+    /**
+     * Resumes the leases that the previous sidecar process saved, and returns their count. It does not wait for Redis.
+     */
     long resume();
 
-    /** Begins to campaign. The API listens by then. */
+    /** Starts campaigning. Called after the API has started listening. */
     default void start() {}
 
     /**
@@ -26,20 +28,20 @@ sealed interface ServedLock permits ServedLeader, ServedMutex, ServedShards {
      */
     void change(LockConfig before, LockConfig now);
 
-    /** This process ends soon, so it takes no more shards. */
+    /** Stops acquiring shards, because this process is about to exit. */
     default void takeNoMore() {}
 
     /**
-     * Tells the other pods that this one takes no part any more. Call it before the {@link #elections} stop, so that each
-     * shard has its standby's name when it is released.
+     * Removes this pod from the lock's shard roster. Call it before the {@link #elections} stop, so that each shard
+     * knows its successor when it is released.
      *
-     * @return completes when the roster says so, or at once in a mode without one
+     * @return a future that completes when the roster is updated, or at once if the lock has no roster
      */
     default CompletableFuture<Void> leave() {
         return CompletableFuture.completedFuture(null);
     }
 
-    /** Releases at once, because the application has ended. Blocks for two seconds at most. */
+    /** Releases the lock immediately, because the application has exited. Blocks for at most two seconds. */
     default void release() {
         elections().forEach(Election::close);
     }

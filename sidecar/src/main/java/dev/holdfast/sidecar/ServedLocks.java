@@ -29,15 +29,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * All locks of this pod. Thread-safe.
+ * All locks that this sidecar serves. Thread-safe.
  *
- * @param engines by the uid of their node set
+ * @param engines the lock engine of each node set, by the set's uid
  */
 record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
 
     private static final Logger log = LoggerFactory.getLogger("config");
 
-    /** The locks of one mode. */
+    /** The locks of the given type. */
     <T extends ServedLock> Stream<T> only(Class<T> mode) {
         return all.stream().filter(mode::isInstance).map(mode::cast);
     }
@@ -47,12 +47,12 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
         return only(ServedLeader.class).map(ServedLeader::election).toList();
     }
 
-    /** Also those of shards. */
+    /** The elections of all Leader locks and all shards. */
     Stream<Election> elections() {
         return all.stream().flatMap(lock -> lock.elections().stream());
     }
 
-    /** Resumes the leases of the last process. It waits for no Redis node. */
+    /** Resumes the leases that the previous sidecar process saved. It does not wait for Redis. */
     SavedState.Resumed resume(SidecarMetrics metrics) {
         List<String> led = new ArrayList<>();
         long keys = 0;
@@ -92,6 +92,7 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
                 });
     }
 
+    /** Gives each Shards lock an offset, so that the total number of shards is balanced across the pods. */
     private static void spread(List<Shards> locks) {
         int earlier = 0;
         for (Shards lock : locks) {
@@ -119,7 +120,10 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
                 .log("settings have changed");
     }
 
-    /** Locks of one node set have one engine. Each of their files brings the same list, and a repeated one has no effect. */
+    /**
+     * Applies a changed list of the clusters that share a node set. All locks of the set use one engine and carry the
+     * same list, so the calls for the second and later locks have no effect.
+     */
     private void share(LockConfig lock, Sharing sharing) {
         Objects.requireNonNull(engines.get(lock.nodeSet().uid())).shareWith(sharing.ownFirst());
         log.atInfo()
@@ -132,7 +136,7 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
         only(ServedLeader.class).forEach(lock -> lock.onLabels(labels));
     }
 
-    /** Sets the priority that the pod's containers earn it, for all Leader locks. */
+    /** Sets, for all Leader locks, the priority that follows from the state of this pod's containers. */
     void setPriority(Standing ofPod) {
         only(ServedLeader.class).forEach(lock -> lock.priority().onPod(ofPod));
     }
@@ -165,7 +169,7 @@ record ServedLocks(List<ServedLock> all, Map<String, Redlock> engines) {
         return only(ServedLeader.class).filter(lock -> lock.name().equals(name)).findAny();
     }
 
-    /** Begins to hand over all locks and shards. The result is that of {@link ServedLock#leave}. */
+    /** Starts to hand over all locks and shards. The future completes when every {@link ServedLock#leave} has. */
     CompletableFuture<Void> stop(Consumer<Election> stopElection) {
         CompletableFuture<Void> gone =
                 CompletableFuture.allOf(all.stream().map(ServedLock::leave).toArray(CompletableFuture[]::new));

@@ -6,7 +6,10 @@ import dev.holdfast.sidecar.mutex.Mutex;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
-/** A lock of mode Mutex. The keys of all such locks share one limit, so {@code Leases} stops and releases them. */
+/**
+ * A Mutex lock that this sidecar serves. It does not stop or release its own keys: {@code Leases} does that for all
+ * Mutex locks, because their keys share one limit.
+ */
 record ServedMutex(Mutex mutex) implements ServedLock {
 
     @Override

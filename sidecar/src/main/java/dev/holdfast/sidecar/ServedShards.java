@@ -8,9 +8,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.IntConsumer;
 
 /**
- * A lock of mode Shards.
+ * A Shards lock that this sidecar serves.
  *
- * @param onNextShards confirms {@link LockConfig#nextShards} to the operator
+ * @param onNextShards confirms to the operator that this pod is ready for the shard count {@link LockConfig#nextShards}
  */
 record ServedShards(Shards shards, IntConsumer onNextShards) implements ServedLock {
 
@@ -44,7 +44,7 @@ record ServedShards(Shards shards, IntConsumer onNextShards) implements ServedLo
         }
         shards.limitHandOvers(now.handOverTimeout());
         shards.expectResize(now.nextShards() > 0);
-        // In this order, or the pod would join again with the old number for a moment.
+        // Resize before lifting a pause. Otherwise the pod would briefly rejoin with the old shard count.
         shards.resize(now.shards());
         shards.suspend(now.suspend());
         onNextShards.accept(now.nextShards());

@@ -10,8 +10,8 @@ import org.slf4j.event.Level;
 import org.slf4j.spi.LoggingEventBuilder;
 
 /**
- * Logs each shard that this pod acquires or loses, and whether it takes part. A fault of the nodes reaches all shards at
- * once, so it gets one line. Thread-safe.
+ * Logs each shard that this pod acquires or loses, and each change of its participation in the lock. A Redis failure
+ * affects all shards at once, so it is logged only once. Thread-safe.
  */
 final class ShardLog {
 
@@ -26,7 +26,7 @@ final class ShardLog {
         this.shards = shards;
     }
 
-    /** Call it before the shards start, or the log misses events. */
+    /** Starts logging the events of a Shards lock. Call it before the shards start, or events are missed. */
     static void follow(Shards shards) {
         ShardLog shardLog = new ShardLog(shards);
         shards.forEachElection((election, shard) -> election.observe(event -> shardLog.onEvent(shard, event)));

@@ -27,8 +27,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What becomes of the locks, shards and keys after SIGTERM. They stay in this pod if only the sidecar is replaced, and are handed
- * over otherwise.
+ * The sidecar's shutdown after SIGTERM. If only the sidecar container is being replaced, the locks, shards and keys
+ * stay in this pod for the next sidecar process. Otherwise they are handed over.
  */
 record Shutdown(
         Environment environment,
@@ -41,28 +41,28 @@ record Shutdown(
 
     private static final Logger log = LoggerFactory.getLogger("holdfast");
 
-    /** How long a shutdown waits for the API server, counted from the signal. */
+    /** How long shutdown waits for the Kubernetes API server, counted from SIGTERM. */
     private static final Duration CONDITION_PATIENCE = Duration.ofSeconds(1);
 
-    /** How much longer it waits to learn whether the next process can resume the leases. */
+    /** How much longer shutdown waits for a slow API server, to learn whether only the sidecar is being replaced. */
     private static final Duration SLOW_RESPONSE = Duration.ofSeconds(4);
 
-    /** About the time from this process's exit until the kubelet has reported the end of the pod. */
+    /** The approximate time from this process's exit until the kubelet reports that the pod has terminated. */
     private static final Duration KUBELET_REPORT = Duration.ofSeconds(1);
 
     /** How long a shutdown waits for the Redis nodes after the releases. */
     private static final Duration NODES_PATIENCE = Duration.ofSeconds(2);
 
-    /** How long a shutdown waits until the rosters show that this pod has gone. Otherwise its entries expire. */
+    /** How long shutdown waits for this pod to be removed from the shard rosters. Failing that, its entries expire. */
     private static final Duration ROSTER_PATIENCE = Duration.ofMillis(500);
 
     private static final Duration FIRST_PAUSE = Duration.ofMillis(100);
 
-    /** How long a restart waits for an election to leave its queue. */
+    /** How long a sidecar restart waits for each standby election to leave the lock's wait queue. */
     private static final Duration QUEUE_PATIENCE = Duration.ofMillis(100);
 
     /**
-     * Blocks until the process may exit.
+     * Runs the shutdown, and blocks until the process may exit.
      *
      * @param signal when SIGTERM arrived
      * @param hasAskedForRestart whether this process has failed its liveness probe on purpose
@@ -88,7 +88,10 @@ record Shutdown(
         return election.leadership() instanceof Leadership.Leading;
     }
 
-    /** A process that gets little CPU needs seconds for one request. So only a failed request ends the wait early. */
+    /**
+     * Asks the API server whether only the sidecar container is being replaced. A CPU-starved process needs seconds for
+     * one request, so the wait is extended unless a request has failed or leases are not saved.
+     */
     private boolean isOnlySidecarReplaced(PodConditions pod, boolean hasAskedForRestart, Tick signal) {
         long failures = pod.failures();
         CompletableFuture<Boolean> response = end.isOnlySidecarReplaced(hasAskedForRestart);
@@ -99,17 +102,19 @@ record Shutdown(
                                 .join());
     }
 
+    /** Waits for the API server's result until {@link #CONDITION_PATIENCE} after the signal; false on timeout. */
     private boolean isTrueInTime(CompletableFuture<Boolean> ofApiServer, Tick signal) {
         long left = CONDITION_PATIENCE.toNanos() - environment.now().leastSince(signal);
         return ofApiServer.completeOnTimeout(false, left, TimeUnit.NANOSECONDS).join();
     }
 
     /**
-     * Releases nothing, and leaves the conditions of held locks as they are. It closes no engine, because that would end
-     * the saved leases.
+     * Prepares the held leases to be resumed by the next sidecar process. It releases nothing, and leaves the pod
+     * conditions of held locks unchanged. It closes no engine, because that would end the saved leases.
      */
     private void leaveToNextProcess() {
-        // What this process acquired in its last moment would be without a sidecar, while other pods could work.
+        // Stop acquiring. A lock acquired now would sit unused until the next sidecar starts, although another pod
+        // could work.
         leases.refuseAll();
         locks.all().forEach(ServedLock::takeNoMore);
         List<Election> following =
@@ -121,9 +126,10 @@ record Shutdown(
     }
 
     /**
-     * Begins to hand over, and reads from the API server whether the application has ended. If it has, this process
-     * releases all locks at once, unless {@code lockDelay} keeps their validity. Otherwise it serves the application until the last
-     * promise expires, and the kubelet has killed the application. The nodes know that moment, in case this process ends earlier.
+     * Starts to hand over everything, and asks the API server whether the application has exited. If it has, all locks
+     * are released at once, except that {@code lockDelay} can keep them for their remaining validity. Otherwise this
+     * process keeps serving the application until the last granted validity has ended and the kubelet has killed the
+     * application. The Redis nodes are given that deadline, in case this process dies earlier.
      */
     private void handOver(Tick signal) {
         CompletableFuture<Void> killed = new CompletableFuture<>();
@@ -142,7 +148,7 @@ record Shutdown(
                 serveLastRequests(signal);
                 return;
             }
-            // A busy API server answers late, but still before the last promise ends.
+            // A busy API server may respond after the timeout, but still before the last granted validity ends.
             hasEnded.thenAccept(isSo -> {
                 if (isSo) {
                     Thread.ofVirtual().name("release").start(this::releaseAll);
@@ -155,15 +161,18 @@ record Shutdown(
                     .join();
         }
         Collection<Redlock> engines = locks.engines().values();
-        // Also releases a lock that the nodes granted just as the signal arrived. Otherwise the next holder would wait
-        // for that lease to expire.
+        // Draining also releases a lock that the Redis nodes granted just as the signal arrived. Otherwise the next
+        // holder would have to wait for that lease to expire.
         CompletableFuture.allOf(engines.stream().map(Redlock::drain).toArray(CompletableFuture[]::new))
                 .completeOnTimeout(null, NODES_PATIENCE.toMillis(), TimeUnit.MILLISECONDS)
                 .join();
         engines.forEach(Redlock::close);
     }
 
-    /** Whether a promise from before the pod's deletion lasts longer than the kubelet needs to report the pod's end. */
+    /**
+     * Whether validity that was granted before the pod's deletion lasts until after the kubelet is expected to report
+     * the pod's termination. Always false while this pod holds keys.
+     */
     private boolean outlastsPod() {
         Duration reported = end.lastRequests().plus(KUBELET_REPORT);
         return leases.held().isEmpty()
@@ -171,8 +180,9 @@ record Shutdown(
     }
 
     /**
-     * Only the kubelet knows that the application is dead, and it tells only after this process has ended too. The operator then
-     * releases the leases. So an early exit hands over sooner than a wait for the kill.
+     * Serves the application's last requests, and then lets the process exit without releasing its leases. Only the
+     * kubelet knows when the application is dead, and it reports that only after the sidecar has exited too. The
+     * operator then releases the leases, so exiting early hands them over sooner than waiting for the kill.
      */
     private void serveLastRequests(Tick signal) {
         log.info(
@@ -198,8 +208,10 @@ record Shutdown(
     }
 
     /**
-     * The application has ended without resigning, so a query that it has sent may still run and rely on its validity. The
-     * whole {@code lockDelay}, as after a holder that vanished, could stop the work for minutes in each rollout.
+     * How long to delay the release after the application has exited without resigning: the remaining validity or
+     * {@code lockDelay}, whichever is shorter. A query that it sent may still be running and rely on that validity.
+     * Waiting for the whole {@code lockDelay}, as after a crashed holder, could stop the work for minutes in each
+     * rollout.
      */
     private static Duration keptFor(Election election) {
         return Collections.min(
@@ -212,7 +224,10 @@ record Shutdown(
                 .join();
     }
 
-    /** When a Job has finished, the signal may come before its status reaches the API server. */
+    /**
+     * Polls the pod with exponential backoff, and releases everything once its containers have finished. When a Job
+     * finishes, SIGTERM may arrive before the pod's status reaches the API server.
+     */
     private void readAgain(OwnPod pod, Duration pause) {
         environment.after(
                 pause.toNanos(),

@@ -69,9 +69,10 @@ public final class SidecarMain {
     private static final int PORT_TAKEN = 3;
     private static final int BUG = 4;
 
-    /** How often Vert.x checks for a blocked event loop. By default it would wake up every second to do so. */
+    /** How often Vert.x checks for a blocked event loop. Its default would wake the process every second. */
     private static final int BLOCKED_CHECK_SECONDS = 10;
 
+    /** Explains why a pod that was copied by {@code kubectl debug} acquires no locks. */
     private static final String COPY =
             "this pod takes no lock, because it lacks the label holdfast.dev/inject: \"true\","
                     + " as a copy by kubectl debug does; to debug a pod with its locks, run kubectl debug without --copy-to";
@@ -80,7 +81,10 @@ public final class SidecarMain {
     private final StartPolicy startPolicy;
     private final EarlySocket sockets;
 
-    /** Callbacks run on the engine's own threads, because none of them blocks here. */
+    /**
+     * The engines' clock and scheduler. Callbacks run directly on the engine's threads, because none of the sidecar's
+     * callbacks blocks.
+     */
     private final Environment environment = new EventLoopEnvironment(new SystemEnvironment(Runnable::run));
 
     private final QuorumWait quorumWait = new QuorumWait(environment);
@@ -89,10 +93,13 @@ public final class SidecarMain {
     private final Leases leases;
     private final SavedState state;
 
-    /** CPU is scarce at startup: open the API first, connect to Redis afterwards. */
+    /** Completes when the API is listening. The Redis connections wait for it, because CPU is scarce at startup. */
     private final CompletableFuture<Void> serving = new CompletableFuture<>();
 
-    /** A shutdown waits for this, so that no election starts after it has stopped them all. */
+    /**
+     * Completes when startup has finished. Shutdown waits for it, so that no election starts after shutdown has stopped
+     * them all.
+     */
     private final CompletableFuture<Void> started = new CompletableFuture<>();
 
     private final Vertx vertx;
@@ -103,7 +110,10 @@ public final class SidecarMain {
     private final PodWatch podWatch;
     private final ConfigWatch watch;
 
-    /** Present if nothing but the application itself would stop its work after a hand-over. */
+    /**
+     * The sidecar's HTTP API, set only if a requested hand-over must wait until the application requests the lock or
+     * follows its events. That is the case when only the application itself can stop its work after a hand-over.
+     */
     private volatile Optional<ApiServer> unguarded = Optional.empty();
 
     private SidecarMain(SidecarConfig config, EarlySocket sockets) {
@@ -148,7 +158,8 @@ public final class SidecarMain {
                 LockWait.await(SidecarConfig.healthPort(System.getenv()));
                 return;
             }
-            // Not earlier, because the application would start if the wait above ended with code 0.
+            // Install the handler only now. If a signal ended the wait above with exit code 0, the application would
+            // start without its locks.
             AtomicReference<Runnable> onSignal = exitInOrderAfterSignal();
             EarlySocket sockets =
                     EarlySocket.open(SidecarConfig.apiAddress(System.getenv()), earlyHealthAddress(System.getenv()));
@@ -164,10 +175,10 @@ public final class SidecarMain {
     }
 
     /**
-     * Makes SIGTERM end the process with code 0 from now on. A short Job may be over before its sidecar has started, and
-     * Java's own code 143 would count as an error.
+     * Installs a shutdown hook that makes the process exit with code 0 on SIGTERM. A short Job may finish before its
+     * sidecar has started, and Java's default code 143 would count as an error.
      *
-     * @return what to do before the exit, which is nothing at first
+     * @return the holder of the action to run before the exit, which initially does nothing
      */
     private static AtomicReference<Runnable> exitInOrderAfterSignal() {
         AtomicReference<Runnable> before = new AtomicReference<>(() -> {});
@@ -178,12 +189,15 @@ public final class SidecarMain {
         try {
             Runtime.getRuntime().addShutdownHook(new Thread(exit, "holdfast-stop"));
         } catch (IllegalStateException _) {
-            exit.run(); // The signal has come already.
+            exit.run(); // The JVM is already shutting down.
         }
         return before;
     }
 
-    /** Where the pod's {@code preStop} hook arrives; empty if that port opens later. */
+    /**
+     * The address of the health port, which receives the {@code preStop} hook, if that port is bound before the
+     * configuration is read; otherwise empty.
+     */
     private static Optional<InetSocketAddress> earlyHealthAddress(Map<String, String> variables) {
         return variables.containsKey(SidecarVariables.HEALTH_ADDRESS) || !StartPolicy.opensHealthPortEarly(variables)
                 ? Optional.empty()
@@ -191,8 +205,8 @@ public final class SidecarMain {
     }
 
     /**
-     * A Redis node gets a new address when it restarts. By default Java caches the old address, or a failed lookup, for
-     * too long.
+     * Shortens the JVM's DNS cache to one second. A Redis node gets a new address when it restarts, and by default Java
+     * caches the old address, or a failed lookup, for too long.
      */
     private static void cacheNamesBriefly() {
         Security.setProperty("networkaddress.cache.ttl", "1");
@@ -283,7 +297,7 @@ public final class SidecarMain {
             unguarded = Optional.of(api);
         }
         HealthServer health = healthServer().onEnding(end::onHook).serveHere(api);
-        // The API comes first, because the first server adopts the early socket.
+        // Start the API before the health server, because the first server adopts the socket that was bound early.
         Future<?> listening = api.listen(config.port(), config.forContainers()).compose(_ -> {
             sockets.beginToAccept();
             sockets.offerHealthSocket();
@@ -308,7 +322,7 @@ public final class SidecarMain {
         watch.readFirstLabels();
         startPolicy.orderLocks(locks.leaders());
         locks.start();
-        // Last, because TLS takes the event loop's time from the first callers.
+        // Connect to the Kubernetes API server last, because TLS would take event loop time from the first requests.
         conditions.ifPresent(PodConditions::start);
         conditions.ifPresent(pod -> locks.watchUnreachable(pod, environment));
         watch.start();
@@ -367,18 +381,19 @@ public final class SidecarMain {
         conditions.ifPresent(kept -> kept.reportCpu(isStarved));
     }
 
-    /** Hands over the keys that this process renews, while no container of the application runs. */
+    /** Hands over the auto-renewed keys while no application container is running. */
     private void onRunning(boolean runs) {
         if (!runs) {
             leases.abandon();
         }
     }
 
-    /** The kubelet will kill the application after this time. */
+    /** Limits all leases to the time that is left until the kubelet kills the application. */
     private void onEndKnown(Duration left) {
         nodeSets.values().forEach(nodes -> nodes.promiseNoMoreThan(left));
         locks.all().forEach(ServedLock::takeNoMore);
-        // If the application may work without polling, only the kubelet's signal shows that it is being killed.
+        // Schedule the release only for an application that polls. One that may work without polling keeps its locks
+        // until SIGTERM, the only proof that the kubelet is killing it.
         if (!startPolicy.mayWorkWithoutPolling()) {
             nodeSets.values().forEach(nodes -> nodes.expireAfter(left));
             environment.after(left.toNanos(), () -> {
@@ -402,8 +417,8 @@ public final class SidecarMain {
     }
 
     /**
-     * Ends the process, so that its leases expire. With one thread dead, it would look alive but might never lead
-     * again.
+     * Halts the process after an uncaught exception, so that its leases expire. With a dead thread, the sidecar would
+     * look alive but might never lead again.
      */
     private static void onBug(Thread thread, Throwable bug) {
         log.atError()

@@ -15,17 +15,22 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Learns from the nodes of one set that Kubernetes cannot reach this pod, and then offers its Leader locks to other pods.
+ * Watches one node set for the operator's mark that Kubernetes cannot reach this pod, and then offers the pod's Leader
+ * locks to other pods.
  *
- * <p>When a Kubernetes node loses the API server, its pods get no traffic and no request for a hand-over. A sidecar cannot
- * tell that from an outage of the API server, in which the holder must keep the lock. The operator can, and tells it through
- * Redis. A healthy pod only subscribes, and polls nothing. Thread-safe, and never blocks.
+ * <p>When a Kubernetes node loses the API server, its pods get no traffic and no hand-over requests. A sidecar cannot
+ * distinguish that from an outage of the API server, during which the holder must keep the lock. The operator can, and
+ * notifies the sidecar through Redis. A pod without a mark only subscribes, and does not poll. Thread-safe, and never
+ * blocks.
  */
 final class UnreachableWatch {
 
     private static final Logger log = LoggerFactory.getLogger("kubernetes");
 
-    /** In nanoseconds. The first period also lets a pod report, whose last request had only waited in a back-off. */
+    /**
+     * How often a marked pod rereads its marks and offers its locks. The first offer also waits this long, so that a
+     * pod whose last report was only delayed by a backoff has time to send it.
+     */
     private static final long POLL_PERIOD = Duration.ofSeconds(1).toNanos();
 
     private final Roster roster;
@@ -33,14 +38,17 @@ final class UnreachableWatch {
     private final Environment environment;
     private final Map<String, Priority> locks;
 
-    /** For each lock that the operator has marked, the next response of the API server. */
+    /** The locks that the operator has marked, each with a future that completes at the API server's next response. */
     private final Map<String, CompletableFuture<?>> marked = new HashMap<>();
 
     private boolean isPolling;
 
     /**
-     * @param report sends the pod's conditions again, and completes when the API server has responded
-     * @param locks by name
+     * Creates a watch, which does nothing before {@link #start}.
+     *
+     * @param report sends the pod's conditions again, and returns a future that completes when the API server has
+     *     responded
+     * @param locks the priority of each Leader lock, by the lock's name
      */
     UnreachableWatch(
             Roster roster,
@@ -57,7 +65,10 @@ final class UnreachableWatch {
         roster.watch(() -> read(listed -> listed.ifPresent(this::onRoster)));
     }
 
-    /** The result comes on a timer's thread, because the engine's callbacks must not wait for monitors. */
+    /**
+     * Reads the names of the marked locks; the result is empty without a quorum. It is delivered on a timer thread,
+     * because the engine's callbacks must not wait for monitors.
+     */
     private void read(Consumer<Optional<Set<String>>> onRead) {
         roster.enlist("", Duration.ZERO, read -> environment.after(0, () -> onRead.accept(read.map(Map::keySet))));
     }
@@ -73,7 +84,8 @@ final class UnreachableWatch {
                         .log("the operator cannot reach this pod through Kubernetes, so other pods go first;"
                                 + " check the kubelet, and the connection to the API server");
             } else if (response != null && response.isDone() && !listed.contains(lock)) {
-                // The mark also ends when Kubernetes forgets the pod, so only a response shows that it has recovered.
+                // The mark also disappears when Kubernetes forgets the pod, so recovery also requires a response from
+                // the API server.
                 marked.remove(lock);
                 priority.onUnreachable(false);
                 log.atInfo().addKeyValue("lock", lock).log("the operator reaches this pod again");

@@ -6,7 +6,10 @@ import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Logs why this pod lets others go first for a lock, and when that ends. Use it on the event loop only. */
+/**
+ * Logs the changes in a lock's workers that make this pod yield to other pods, and the return of its workers. Use it on
+ * the event loop only.
+ */
 final class WorkerLog {
 
     private static final Logger log = LoggerFactory.getLogger("application");

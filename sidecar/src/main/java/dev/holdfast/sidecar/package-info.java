@@ -1,4 +1,4 @@
-/** The sidecar process. Only this package connects the others. */
+/** The sidecar's entry point and lifecycle. This is the only package that wires the subpackages together. */
 @NullMarked
 package dev.holdfast.sidecar;
 
