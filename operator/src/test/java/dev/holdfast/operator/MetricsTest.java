@@ -93,6 +93,15 @@ class MetricsTest {
                 .post("/mutate", "application/json", Webhooks.review(namespace.name(), "payments"));
         namespace.createLock("broken", "{nodeSet: absent}");
         namespace.createNodeSet("empty", "{nodes: 1}");
+        namespace.createLock("stuck", "{}");
+        namespace.apply("""
+                apiVersion: v1
+                kind: Pod
+                metadata: {name: unscheduled, labels: {holdfast.dev/inject: "true"}, annotations: {holdfast.dev/locks: stuck}}
+                spec:
+                  initContainers: [{name: holdfast, image: sidecar, restartPolicy: Always}]
+                  containers: [{name: app, image: app}]
+                """);
         namespace.awaitLock("payments", "Ready", "Ready");
         await().atMost(SOON).until(() -> {
             if (namespace.nodeSetCondition("default", "Configured").getStatus().isEmpty()) {
@@ -105,7 +114,7 @@ class MetricsTest {
                         "reason":"ConfigurationRefused","message":"","lastTransitionTime":"2027-01-01T00:00:00Z"}}]""");
             }
             scrape = get("/metrics").body();
-            return Stream.of("configuration_refused{", "\"broken\"", "\"empty\"")
+            return Stream.of("configuration_refused{", "pods_pending{", "\"broken\"", "\"empty\"")
                             .allMatch(scrape::contains)
                     && !scrape.contains("payments");
         });
@@ -126,6 +135,7 @@ class MetricsTest {
                 .contains(
                         lock,
                         set,
+                        fault("holdfast_lock_pods_pending", "lock", "stuck"),
                         fault("holdfast_node_set_configuration_refused", "node_set", "default"),
                         fault("holdfast_workload_pods_refused", "workload", "ReplicaSet/refused"));
 
