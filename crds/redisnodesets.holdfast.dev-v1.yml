@@ -316,8 +316,8 @@ spec:
                 additionalProperties:
                   maxLength: 317
                   type: "string"
-                description: "Further labels of the Redis pods. A change replaces\
-                  \ the pods, one at a time."
+                description: "Further labels of the Redis pods and their StatefulSets.\
+                  \ A change replaces the pods, one at a time."
                 maxProperties: 50
                 type: "object"
                 x-kubernetes-validations:

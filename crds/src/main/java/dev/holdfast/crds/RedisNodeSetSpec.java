@@ -105,7 +105,8 @@ public record RedisNodeSetSpec(
         @JsonPropertyDescription("Redis nodes that exist already, or that several clusters share.") @Nullable
         External external,
 
-        @JsonPropertyDescription("Further labels of the Redis pods. A change replaces the pods, one at a time.")
+        @JsonPropertyDescription(
+                "Further labels of the Redis pods and their StatefulSets. A change replaces the pods, one at a time.")
         @JsonInclude(JsonInclude.Include.NON_EMPTY)
         @ValidationRule(value = HAS_VALID_KEYS, message = KEY_ADVICE)
         @ValidationRule(value = HAS_NO_OWN_KEYS, message = OWN_KEY_ADVICE)
