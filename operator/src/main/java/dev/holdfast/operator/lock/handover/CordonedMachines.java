@@ -25,14 +25,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Knows the cordoned machines, and has the locks of their pods reconciled. The API server sends no other machines. Without
- * the right to watch them, none counts as cordoned; an informer of the SDK would stop the operator instead. Thread-safe.
+ * Watches the cordoned Kubernetes nodes, and triggers a reconciliation of the locks that have pods on a node whose
+ * cordon changes. A field selector keeps all other nodes out of the watch. Thread-safe.
+ *
+ * <p>If the operator lacks the permission to watch nodes, none counts as cordoned. An informer of the Operator SDK
+ * would stop the operator in that case, so this class runs its own.
  */
 public final class CordonedMachines extends SimpleInboundEventSource<DistributedLock> {
 
     private static final Logger log = LoggerFactory.getLogger(CordonedMachines.class);
 
-    /** After a refusal. Each is logged, and rights rarely change. */
+    /**
+     * The delay before the watch is retried after a 403 response. It is long because each refusal is logged, and
+     * permissions rarely change.
+     */
     private static final Duration ASK_AGAIN = Duration.ofMinutes(10);
 
     private static final long PATIENCE_SECONDS = 10;
@@ -43,13 +49,16 @@ public final class CordonedMachines extends SimpleInboundEventSource<Distributed
     private final LongSupplier nanoClock;
     private final Function<String, Stream<ResourceID>> locksOnMachine;
 
-    /** By machine. One that was uncordoned stays only until that has settled. */
+    /** The cordon state by Kubernetes node name. An uncordoned node is kept only until that change has settled. */
     private final Map<String, Cordon> cordons = new ConcurrentHashMap<>();
 
-    /** Null while it does not watch. A mere list would soon be outdated. */
+    /**
+     * The informer whose watch is established, or null. An informer that could only list is not used, because its
+     * result would soon be stale.
+     */
     private volatile @Nullable SharedIndexInformer<Node> watching;
 
-    /** Guarded by this, like {@link #asked}. */
+    /** The most recently started informer, or null once it has stopped. Guarded by this, like {@link #asked}. */
     private @Nullable SharedIndexInformer<Node> latest;
 
     private long asked;
@@ -66,14 +75,17 @@ public final class CordonedMachines extends SimpleInboundEventSource<Distributed
         this.locksOnMachine = locksOnMachine;
     }
 
-    /** Waits for the machines, so that the first reconciliation moves no lock to a cordoned one. */
+    /**
+     * Starts the watch and waits for the initial list, so that the first reconciliation moves no lock to a cordoned
+     * node.
+     */
     @Override
     public void start() {
         super.start();
         watch().completeOnTimeout(false, PATIENCE_SECONDS, TimeUnit.SECONDS).join();
     }
 
-    /** Does not block. */
+    /** Returns the cordon state of the pod's Kubernetes node. Does not block. */
     public Cordon of(Pod pod) {
         if (watching == null) {
             askAgain();
@@ -82,7 +94,10 @@ public final class CordonedMachines extends SimpleInboundEventSource<Distributed
         return machine == null ? Cordon.NONE : observe(machine);
     }
 
-    /** Records the time of a change. A reconciliation calls it too, because the informer updates its store before it calls handlers. */
+    /**
+     * Returns a node's cordon state from the informer's store, and records the time if it has changed. Reconciliations
+     * call this too, because the informer updates its store before it calls the event handlers.
+     */
     private Cordon observe(String machine) {
         Cordon cordon = cordons.compute(machine, (_, last) -> {
             SharedIndexInformer<Node> informer = watching;
@@ -98,7 +113,7 @@ public final class CordonedMachines extends SimpleInboundEventSource<Distributed
         }
     }
 
-    /** Completes with whether it watches. */
+    /** Starts a new informer. The future completes with whether its watch was established. */
     private synchronized CompletableFuture<Boolean> watch() {
         SharedIndexInformer<Node> informer = client.nodes()
                 .withField("spec.unschedulable", "true")
@@ -160,7 +175,9 @@ public final class CordonedMachines extends SimpleInboundEventSource<Distributed
         }
     }
 
-    /** A machine enters the selection when it is cordoned, and leaves it when it is uncordoned or deleted. */
+    /**
+     * Handles the informer's events. A node is added when it is cordoned, and removed when it is uncordoned or deleted.
+     */
     private final class CordonChanges implements ResourceEventHandler<Node> {
 
         @Override

@@ -24,8 +24,8 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * Moves a lock away from an unready holder or a cordoned Kubernetes node, to the newest revision, and back to a preferred pod. {@link Succession}
- * decides, and this class writes the requests to the pods.
+ * Requests hand-overs: away from an unready holder or a cordoned Kubernetes node, to the newest revision, and back to a
+ * preferred pod. {@link Succession} makes the decisions, and this class writes the requests to the pods.
  */
 public final class Handover {
 
@@ -55,9 +55,11 @@ public final class Handover {
     }
 
     /**
-     * Writes nothing. Blocks for round trips if the pods have several templates and the lock may have to move.
+     * Plans the lock's hand-overs without writing anything. Blocks on the API server if the pods have different
+     * templates and the lock may have to move.
      *
-     * @param errors gets a refusal to show the pods' owners, so that the lock still gets its status
+     * @param errors collects the error if the API server refuses to return the pods' owners, so that the lock's status
+     *     is still written
      */
     public Succession plan(DistributedLock lock, LockHolders pods, ApplyErrors errors) {
         return plan(lock, pods, cordons, errors);
@@ -79,14 +81,17 @@ public final class Handover {
                 .orElse(Revisions.UNREADABLE);
     }
 
-    /** Requests the hand-overs that are due, and that the API server confirms. Blocks for round trips. */
+    /** Requests the hand-overs that are due, after confirming them with uncached reads. Blocks on the API server. */
     public void request(DistributedLock lock, Succession succession) {
         review(lock, succession);
         confirm(lock, succession)
                 .ifPresent(confirmed -> confirmed.transfers().forEach(transfer -> request(lock, confirmed, transfer)));
     }
 
-    /** Plans again without the caches, because a stale one must not move a lock. Empty if there is nothing to request. */
+    /**
+     * Plans again with objects read from the API server, because a stale cache must not move a lock. Empty if there is
+     * nothing to request.
+     */
     Optional<Succession> confirm(DistributedLock lock, Succession cached) {
         if (cached.transfers().stream()
                 .allMatch(it -> isRequested(cached, it) && !IgnoredHandovers.mayBeIgnored(cached, it))) {
@@ -104,7 +109,10 @@ public final class Handover {
                         current, withoutLostStandbys(reads.pods(cached.pods())), confirmedCordons, new ApplyErrors()));
     }
 
-    /** A standby with a readiness gate is not Ready anyway, so only its Kubernetes node shows that it is lost. */
+    /**
+     * Removes the standbys with a readiness gate whose Kubernetes node is lost. Such a pod is never Ready, so only the
+     * status of its Kubernetes node reveals the loss.
+     */
     private LockHolders withoutLostStandbys(LockHolders pods) {
         List<Pod> gated = pods.living().stream()
                 .filter(pod ->
@@ -130,7 +138,7 @@ public final class Handover {
         return succession.request(transfer.hold()).equals(Optional.of(transfer.request()));
     }
 
-    /** When to plan again although no pod changes. */
+    /** The delay after which the plan must be recomputed even if no pod changes. */
     public Optional<Duration> untilNextStep(Succession succession) {
         Stream<Instant> proven = succession.pods().holds().stream()
                 .filter(hold -> isOnTrial(succession, hold))
@@ -177,7 +185,10 @@ public final class Handover {
                 why + "; the operator requests a hand-over to " + request.successor());
     }
 
-    /** Forgets old failures and the attempts of a pod that has kept the lock, and announces attempts that have failed. */
+    /**
+     * Maintains the backoff annotations. Removes expired failures and the nomination of a pod that has kept the lock
+     * long enough, and records an Event for each nomination that has failed.
+     */
     private void review(DistributedLock lock, Succession succession) {
         LockHolders pods = succession.pods();
         succession
@@ -208,7 +219,10 @@ public final class Handover {
         }
     }
 
-    /** Whether the holder was named, and got the lock after that. */
+    /**
+     * Whether the holder got the lock after a nomination that is still on record, because the holder has yet to prove
+     * stable.
+     */
     private static boolean isOnTrial(Succession succession, Hold hold) {
         return Nomination.of(succession.pods().lock(), hold.pod()).isPresent();
     }

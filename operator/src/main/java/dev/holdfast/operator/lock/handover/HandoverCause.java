@@ -7,8 +7,11 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Why the operator requests a hand-over, the most urgent first. It notes the cause in the holder's {@link
- * PodContract#rolloutAnnotation}, which tells the lock's history that no person has asked.
+ * Why the operator requests a hand-over, the most urgent cause first. Each cause has its rules in one
+ * {@link HandoverPolicy}.
+ *
+ * <p>The operator records the cause in the holder's {@link PodContract#rolloutAnnotation}, so that the lock's history
+ * can tell its requests from those of users.
  */
 public enum HandoverCause {
     UNREADY(" unready", "is not ready", "its containers were not ready"),
@@ -26,13 +29,16 @@ public enum HandoverCause {
         this.inHistory = inHistory;
     }
 
-    /** The last request that the pod got, from anyone. */
+    /** The last hand-over request in the pod's annotation, whether it came from the operator or from a user. */
     public static Optional<ResignRequest> lastRequest(String lock, Pod pod) {
         return ResignRequest.parse(
                 pod.getMetadata().getAnnotations().getOrDefault(PodContract.resignAnnotation(lock), ""));
     }
 
-    /** Empty unless the operator has asked the pod to hand over the lease with this token. */
+    /**
+     * The cause that the operator recorded when it requested a hand-over of the lease with this token. Empty if it
+     * requested none.
+     */
     public static Optional<HandoverCause> noted(String lock, Pod pod, long token) {
         String note = pod.getMetadata().getAnnotations().get(PodContract.rolloutAnnotation(lock));
         return Stream.of(values())
@@ -40,17 +46,17 @@ public enum HandoverCause {
                 .findAny();
     }
 
-    /** The value of the annotation. */
+    /** The value of {@link PodContract#rolloutAnnotation} that records this cause for the lease with this token. */
     String note(long token) {
         return token + suffix;
     }
 
-    /** Follows the holder's name in an Event. */
+    /** The phrase that follows the holder's name in an Event, such as "is not ready". */
     String ofHolder() {
         return ofHolder;
     }
 
-    /** The message of the turn that has ended. */
+    /** The message that the lock's history shows for a term that ended for this cause. */
     public String inHistory() {
         return inHistory;
     }

@@ -11,29 +11,38 @@ import java.time.Duration;
 import java.util.Objects;
 
 /**
- * Lets a rollout with {@code WhenHeld} finish without an overlap. The sidecar keeps the lock if its application never asks for it, while
- * Kubernetes waits for the new pod. So the operator evicts the old one, which then releases the lock. Thread-safe for different locks.
+ * Evicts a holder with {@code WhenHeld} that ignores the hand-over request of a rollout. Its sidecar keeps the lock if
+ * the application never polls it, while Kubernetes waits for the new pod, so the rollout would never finish. The
+ * evicted pod releases the lock when it terminates, so the two pods never work at the same time. Thread-safe for
+ * different locks.
  */
 record IgnoredHandovers(KubernetesClient client, EventRecorder events, LeaseExpiryWait waits) {
     static final Duration POLL_INTERVAL = Duration.ofSeconds(5);
 
-    /** Enough for the request to arrive, for the application's next poll, and for its last promise. */
+    /**
+     * The minimum wait before an eviction. It leaves time for the request to arrive, for the application's next poll,
+     * and for the last granted validity to expire.
+     */
     private static final Duration TIMEOUT = Duration.ofSeconds(30);
 
-    /** A successor that could not create its containers has restarted its sidecar. It must not end one working pod after another. */
+    /**
+     * Whether the holder should be evicted if it ignores this hand-over. That is ruled out if the successor has
+     * restarted its sidecar, as a pod does that could not create its containers. Such a successor must not cause the
+     * eviction of one working pod after another.
+     */
     static boolean mayBeIgnored(Succession succession, Transfer transfer) {
         return transfer.cause() == HandoverCause.ROLLOUT
                 && succession.holder(transfer.hold()).waitsToStart()
                 && !LockHolders.hasRestartedSidecar(transfer.successor().pod());
     }
 
-    /** Call it again and again while the holder has not carried out the request. */
+    /** Evicts the holder once the timeout has passed. Call it repeatedly while the hand-over request is pending. */
     void onPending(DistributedLock lock, Hold hold) {
         String pod = hold.pod().getMetadata().getName();
         String term = Long.toString(hold.token());
         String key = lock.getMetadata().getUid() + ' ' + term;
         if (!waits.has(key)) {
-            waits.end(key); // Forgets the waits of old terms.
+            waits.end(key); // Called for its side effect: it discards the idle timers of old terms.
         }
         Duration ofLock = Objects.requireNonNullElse(lock.getSpec().handOverTimeout(), TIMEOUT);
         if (!waits.isOver(key, ofLock.compareTo(TIMEOUT) > 0 ? ofLock : TIMEOUT)) {

@@ -8,13 +8,15 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * That the operator has named a pod as successor, for any cause but a rollout. Each attempt interrupts the work,
- * so a pod that does not take and keep the lock waits longer each time. The pod carries this as an annotation. So a
- * restarted operator knows it, and a new pod of the same name starts afresh.
+ * Records that the operator has named a pod as successor, for any cause except a rollout. Each attempt interrupts the
+ * work, so a pod that does not take and keep the lock gets an exponential backoff.
  *
- * @param token of the lease that was to be handed over
- * @param attempt from 1 on
- * @param isAnnounced whether an Event has said that the attempt failed
+ * <p>The record is stored in an annotation of the named pod. It therefore survives a restart of the operator, and a new
+ * pod of the same name starts without one.
+ *
+ * @param token the fencing token of the lease that was to be handed over
+ * @param attempt the number of the attempt, starting at 1
+ * @param isAnnounced whether an Event has reported that the attempt failed
  */
 record Nomination(long token, int attempt, Instant at, boolean isAnnounced) {
 
@@ -26,7 +28,10 @@ record Nomination(long token, int attempt, Instant at, boolean isAnnounced) {
         return "named.holdfast.dev/" + lock;
     }
 
-    /** Empty also if the pod was asked to hand over a later lease, because then it had taken the lock and kept it. */
+    /**
+     * Reads the nomination from the pod's annotation. Also empty if the pod has since received a hand-over request for
+     * a later lease, which shows that it took and kept the lock.
+     */
     static Optional<Nomination> of(String lock, Pod pod) {
         Matcher found = TEXT.matcher(pod.getMetadata().getAnnotations().getOrDefault(annotation(lock), ""));
         if (!found.matches()) {
@@ -44,7 +49,10 @@ record Nomination(long token, int attempt, Instant at, boolean isAnnounced) {
                         found.group(4) != null));
     }
 
-    /** A request for the same lease is the same attempt; the operator may have failed to write it. */
+    /**
+     * Creates the record of a new attempt. A repeated request for the same lease counts as the same attempt, because
+     * the operator may have failed to write the first one.
+     */
     static Nomination next(Optional<Nomination> last, long token, Instant now) {
         int attempt = last.map(it -> it.token == token ? it.attempt : Math.min(it.attempt + 1, MOST_COUNTED))
                 .orElse(1);
@@ -55,25 +63,25 @@ record Nomination(long token, int attempt, Instant at, boolean isAnnounced) {
         return new Nomination(token, attempt, at, true);
     }
 
-    /** When the pod may be named again. */
+    /** When the backoff ends, so that the pod may be named as successor again. */
     Instant again() {
         return at.plus(pause(attempt));
     }
 
-    /** Doubles with each attempt. */
+    /** The backoff after this attempt. It doubles with each attempt, up to {@link #LONGEST_PAUSE}. */
     static Duration pause(int attempt) {
         Duration pause = Succession.SETTLING.multipliedBy(1L << Math.min(attempt - 1, 16));
         return pause.compareTo(LONGEST_PAUSE) < 0 ? pause : LONGEST_PAUSE;
     }
 
-    /** For an Event or a condition. */
+    /** The message that reports this attempt as failed, for an Event or a condition. */
     String failure(String pod) {
         return pod + " was named as successor at " + at + " (attempt " + attempt
                 + "), but did not acquire the lock or lost it soon; the operator does not name it again before "
                 + again() + "; read the log of its sidecar, or delete the pod";
     }
 
-    /** The value of the annotation. */
+    /** Serializes this nomination as the value of the pod's annotation. */
     String text() {
         return token + " " + attempt + ' ' + at.getEpochSecond() + (isAnnounced ? " failed" : "");
     }

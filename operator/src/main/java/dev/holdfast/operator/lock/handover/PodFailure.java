@@ -7,13 +7,15 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * That a pod has turned unready as a holder, or has failed as a named successor, so that the operator named another one. The
- * pod may look healthy as a standby and fail again, so it waits longer each time. It carries this as an annotation. A {@link
- * Nomination} would not do, because that is forgotten once the pod has held the lock.
+ * Records that a pod turned unready while it held the lock, or failed after it was named as successor, so that the
+ * operator named another pod. It is stored in an annotation of the failed pod.
  *
- * @param token of the lease that was to be handed over
- * @param count from 1 on
- * @param isDespiteCordon whether the other pod was on a cordoned Kubernetes node
+ * <p>Such a pod may look healthy as a standby and then fail again, so its backoff grows with each failure.
+ * {@link Nomination} cannot serve this purpose, because it is discarded once the pod has held the lock.
+ *
+ * @param token the fencing token of the lease that was to be handed over
+ * @param count the number of failures, starting at 1
+ * @param isDespiteCordon whether the pod that was named instead was on a cordoned Kubernetes node
  */
 record PodFailure(long token, int count, Instant at, boolean isDespiteCordon) {
 
@@ -33,19 +35,22 @@ record PodFailure(long token, int count, Instant at, boolean isDespiteCordon) {
                         found.group(4) != null));
     }
 
-    /** A failure counts once for each lease, because the operator may have to repeat its request. */
+    /**
+     * Creates the record of a new failure. The count grows only once per lease, because the operator may have to repeat
+     * its request.
+     */
     static PodFailure next(Optional<PodFailure> last, long token, Instant now, boolean isDespiteCordon) {
         int count = last.map(it -> it.token == token ? it.count : Math.min(it.count + 1, Nomination.MOST_COUNTED))
                 .orElse(1);
         return new PodFailure(token, count, now, isDespiteCordon);
     }
 
-    /** When the pod may be named again. */
+    /** When the backoff ends, so that the pod may be named as successor again. */
     Instant again() {
         return at.plus(Nomination.pause(count));
     }
 
-    /** The value of the annotation. */
+    /** Serializes this failure as the value of the pod's annotation. */
     String text() {
         return token + " " + count + ' ' + at.getEpochSecond() + (isDespiteCordon ? " cordon" : "");
     }

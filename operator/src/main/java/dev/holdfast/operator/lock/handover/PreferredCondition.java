@@ -16,10 +16,10 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * Says whether the best pod holds a lock with {@code prefer}, and otherwise why not. It counts whole minutes, so that the
- * status rarely changes.
+ * The condition {@code Preferred} of a lock with {@code spec.prefer}: whether the best pod holds the lock, and if not,
+ * why. Its messages count whole minutes, so that the status rarely changes.
  *
- * @param changes when the message changes although no pod does
+ * @param changes the next time at which the message changes even if no pod does
  */
 public record PreferredCondition(String reason, String message, Optional<Instant> changes) {
 
@@ -29,14 +29,17 @@ public record PreferredCondition(String reason, String message, Optional<Instant
     private static final String NOT_READY = "BetterPodNotReady";
     static final String NOT_ACQUIRED = "BetterPodDidNotAcquire";
 
-    /** The operator reads only the start of a long message, and would then write the status again and again. */
+    /**
+     * Limits the label list in a message. The operator's cache truncates long messages, so a longer one would always
+     * look changed and the status would be written again and again.
+     */
     private static final int LONGEST_LABELS = 1000;
 
     private PreferredCondition(String reason, String message) {
         this(reason, message, Optional.empty());
     }
 
-    /** Empty for a lock without {@code prefer}. */
+    /** Computes the condition. Empty for a lock without {@code spec.prefer}. */
     public static Optional<PreferredCondition> of(Succession succession) {
         if (succession.spec().preferred().isEmpty()) {
             return Optional.empty();
@@ -91,7 +94,7 @@ public record PreferredCondition(String reason, String message, Optional<Instant
         return new PreferredCondition(NOT_READY, pod.name() + " is better, but " + why);
     }
 
-    /** The better pod could take over. */
+    /** Explains why the lock has not yet moved to a better pod that is able to take over. */
     private static PreferredCondition waiting(Succession succession, Hold hold, RankedPod pod) {
         RankedPod holder = succession.holder(hold);
         Optional<String> bond = holder.bond();
@@ -109,7 +112,7 @@ public record PreferredCondition(String reason, String message, Optional<Instant
                     again);
         }
         Instant ready = pod.readySince();
-        // A pod that has restarted since its attempt only needs time, unless its pause is longer.
+        // If the pod has restarted since its failed attempt, report that it is settling, unless its backoff ends later.
         Optional<Nomination> failure = succession
                 .failure(hold, pod)
                 .filter(named -> !ready.isAfter(named.at()) || named.again().isAfter(ready.plus(SETTLING)))

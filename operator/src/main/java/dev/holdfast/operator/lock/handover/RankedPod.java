@@ -14,15 +14,18 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * A pod of a lock, with all that decides whether it should hold the lock.
+ * A pod of a lock, with the attributes that decide whether it should hold the lock.
  *
  * @param workload see {@link Revisions#workload}
- * @param rank by the lock's {@code prefer}; 0 is the best
- * @param wouldYield whether its sidecar would pass the lock on, because only other pods ask for it
+ * @param rank its rank according to the lock's {@code spec.prefer}; 0 is the best
+ * @param wouldYield whether its sidecar would pass the lock on, because only the applications of other pods request it
  */
 record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, int rank, boolean wouldYield) {
 
-    /** The one order of pods that can work, the best first. The lock goes down in it only if a pod fails, so it goes in no circle. */
+    /**
+     * Orders the pods that can work, the best first. All causes share this order, and the lock moves to a worse pod
+     * only after a failure, so hand-overs cannot form a cycle.
+     */
     static final Comparator<RankedPod> ORDER = Comparator.comparing(RankedPod::isCordoned)
             .thenComparing(RankedPod::isOutdated)
             .thenComparingInt(RankedPod::rank)
@@ -40,7 +43,7 @@ record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, in
         return cordon.isSet();
     }
 
-    /** Why it cannot take the lock and work now, as the end of a sentence. Empty if it can. */
+    /** Why this pod cannot take the lock and work now, as the end of a sentence. Empty if it can. */
     Optional<String> obstacle(LockHolders pods) {
         if (pod.getMetadata().getDeletionTimestamp() != null) {
             return Optional.of("it is being deleted");
@@ -52,7 +55,10 @@ record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, in
                                 + PodContract.conditionType(pods.lock())));
     }
 
-    /** The obstacles with which it might take the lock, and then do no work. */
+    /**
+     * Why this pod would do no work even if it acquired the lock, as the end of a sentence. These reasons are a subset
+     * of those of {@link #obstacle}.
+     */
     Optional<String> defect(String lock) {
         if (!waitsToStart() && containersReady().isEmpty()) {
             return Optional.of("its containers are not ready");
@@ -70,7 +76,10 @@ record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, in
         return wouldYield ? Optional.of("its application has never asked for the lock") : Optional.empty();
     }
 
-    /** Empty if its containers are ready, or if the kubelet has not reported yet. */
+    /**
+     * Since when the pod's containers have been unready. Empty if they are ready, or if the kubelet has not reported
+     * yet.
+     */
     Optional<Instant> unreadySince() {
         return condition("ContainersReady", "False")
                 .map(unready -> timeOrCreation(Optional.ofNullable(unready.getLastTransitionTime())));
@@ -84,14 +93,17 @@ record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, in
                         !LockHolders.runs(container) && Objects.requireNonNullElse(container.getRestartCount(), 0) > 0);
     }
 
-    /** Whether its program starts only with a term, so that its readiness as a standby says nothing. */
+    /**
+     * Whether the pod's program starts only when it gets the lock, so that its readiness as a standby is meaningless.
+     */
     boolean runsOnlyAsHolder(String lock) {
         return waitsToStart() || LockHolders.isSupervised(lock, pod);
     }
 
     /**
-     * Since when it could have worked. The condition {@code Ready} would not do, because a readiness gate keeps it false.
-     * With {@code WhenHeld}, the application cannot be ready before its pod holds the lock, so the sidecar's start counts.
+     * Since when the pod has been able to work, which is normally when its containers became ready. The condition
+     * {@code Ready} is of no use here, because a readiness gate keeps it false. With {@code WhenHeld}, the application
+     * cannot be ready before the pod holds the lock, so the start time of the sidecar is used.
      */
     Instant readySince() {
         Optional<String> time = waitsToStart()
@@ -100,7 +112,10 @@ record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, in
         return timeOrCreation(time);
     }
 
-    /** The API server requires no times in a status. */
+    /**
+     * Parses a timestamp from the pod's status. Falls back on the pod's creation time, because such timestamps are
+     * optional.
+     */
     Instant timeOrCreation(Optional<String> time) {
         return time.or(() -> Optional.ofNullable(pod.getMetadata().getCreationTimestamp()))
                 .map(Instant::parse)
@@ -108,7 +123,8 @@ record RankedPod(Pod pod, Cordon cordon, boolean isOutdated, String workload, in
     }
 
     /**
-     * Why it would do harm to take the lock from this pod while it lives on, as the end of a sentence. A rollout asks all the same. See {@link IgnoredHandovers}.
+     * Why it would be harmful to take the lock from this pod while it keeps running, as the end of a sentence. Empty if
+     * a hand-over is harmless. A rollout requests one regardless; see {@link IgnoredHandovers}.
      */
     Optional<String> bond() {
         boolean stops = PodContract.STOP_ON_LOSS.equals(annotation(PodContract.ON_LOST_ANNOTATION));

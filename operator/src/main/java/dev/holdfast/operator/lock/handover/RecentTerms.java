@@ -13,10 +13,16 @@ import java.util.Optional;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** When pods have held a lock, according to its history. A pod's condition does not tell, because a restarted sidecar writes a new time. */
+/**
+ * Looks up in a lock's history when its pods held it. A pod's condition is no reliable source for that, because a
+ * restarted sidecar writes a new transition time.
+ */
 record RecentTerms(List<Turn> history, Instant now) {
 
-    /** For this time after a term, the kubelet may still report a probe that passed because of the lock. */
+    /**
+     * How long after a term the kubelet may still report a readiness probe that passed only because the pod held the
+     * lock.
+     */
     private static final Duration PROBE_DELAY = Duration.ofSeconds(15);
 
     static List<Turn> historyOf(DistributedLock lock) {
@@ -25,7 +31,7 @@ record RecentTerms(List<Turn> history, Instant now) {
                 .orElse(List.of());
     }
 
-    /** Empty until the status shows the term. */
+    /** When the holder's current term started. Empty until the lock's status shows the term. */
     Optional<Instant> start(Hold hold) {
         return termsOf(hold.pod().getMetadata().getName())
                 .filter(term -> term.fencingToken() == hold.token())
@@ -33,7 +39,10 @@ record RecentTerms(List<Turn> history, Instant now) {
                 .findAny();
     }
 
-    /** The end of a ready standby's last term. Empty if it turned ready without the lock, because then its probe needs none. */
+    /**
+     * When a ready standby's last term ended, if the pod turned ready while it held the lock. Empty if it turned ready
+     * without the lock, which shows that its readiness probe does not depend on the lock.
+     */
     Optional<Instant> endIfReadyAsHolder(RankedPod pod) {
         Instant ready = pod.readySince();
         boolean turnedReadyAsHolder = termsOf(pod.name())
@@ -48,7 +57,7 @@ record RecentTerms(List<Turn> history, Instant now) {
         return history.stream().filter(term -> pod.equals(term.pod()));
     }
 
-    /** Now, if the text is absent or no time. */
+    /** Parses a timestamp. Returns the current time if it is absent or malformed. */
     private Instant time(@Nullable String text) {
         try {
             return text == null ? now : Instant.parse(text);

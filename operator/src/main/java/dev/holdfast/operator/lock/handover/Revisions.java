@@ -12,24 +12,28 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Which pods of a lock a rollout is about to replace. Only Deployments and StatefulSets have revisions.
+ * The workload revisions of a lock's pods, which show the pods that a rollout is about to replace. Only pods of
+ * Deployments and StatefulSets have revisions.
  *
- * @param byPod by the pod's name
- * @param areKnown false if the API server did not show the pods' owners
+ * @param byPod the revisions by pod name
+ * @param areKnown false if the pods' owners could not be read from the API server
  */
 record Revisions(Map<String, PodRevision> byPod, boolean areKnown) {
 
-    /** No pod is outdated. */
+    /** The result in which no pod counts as outdated. */
     static final Revisions NONE = new Revisions(Map.of(), true);
 
-    /** Every pod may be outdated, so only a cordon moves the lock. */
+    /**
+     * The result when the pods' owners cannot be read. Every pod counts as outdated, so neither a rollout nor a
+     * preference moves the lock.
+     */
     static final Revisions UNREADABLE = new Revisions(Map.of(), false);
 
     private static final String REVISION = "deployment.kubernetes.io/revision";
     private static final String REVISION_HASH = "controller-revision-hash";
 
     /**
-     * The template of a pod.
+     * The revision of the template from which a pod was created.
      *
      * @param workload the uid of its Deployment or StatefulSet
      * @param number greater for a newer template
@@ -37,8 +41,8 @@ record Revisions(Map<String, PodRevision> byPod, boolean areKnown) {
     record PodRevision(String workload, long number) {}
 
     /**
-     * Reads the owners from the API server each time, so that the operator need not watch all workloads. Makes no call if
-     * all pods have the same template.
+     * Determines the pods' revisions from their owners. Reads the owners from the API server each time, so that the
+     * operator need not watch all workloads. Makes no request if all pods have the same template.
      */
     static Revisions read(KubernetesClient client, List<Pod> pods) {
         if (pods.stream().map(Revisions::template).distinct().count() < 2) {
@@ -55,7 +59,7 @@ record Revisions(Map<String, PodRevision> byPod, boolean areKnown) {
         return new Revisions(byPod, true);
     }
 
-    /** Whether another pod of its workload has a newer revision. */
+    /** Whether another pod of the same workload has a newer revision than this pod. */
     boolean isOutdated(String pod) {
         PodRevision own = byPod.get(pod);
         if (own == null) {
@@ -65,7 +69,7 @@ record Revisions(Map<String, PodRevision> byPod, boolean areKnown) {
                 .anyMatch(other -> other.workload.equals(own.workload) && other.number > own.number);
     }
 
-    /** Empty text for a pod without revisions. */
+    /** The uid of the pod's Deployment or StatefulSet, or an empty string if the pod has no known revision. */
     String workload(String pod) {
         PodRevision own = byPod.get(pod);
         return own == null ? "" : own.workload;
@@ -79,7 +83,10 @@ record Revisions(Map<String, PodRevision> byPod, boolean areKnown) {
         };
     }
 
-    /** Compares the uid, because another object may have the owner's name now. */
+    /**
+     * Reads the pod's owner. Checks its uid, because the owner may have been replaced by another object of the same
+     * name.
+     */
     private static Optional<HasMetadata> find(
             KubernetesClient client, Class<? extends HasMetadata> type, OwnerReference reference, Pod pod) {
         HasMetadata found = client.resources(type)
@@ -102,7 +109,7 @@ record Revisions(Map<String, PodRevision> byPod, boolean areKnown) {
                 .map(deployment -> new PodRevision(deployment.getUid(), Long.parseLong(number)));
     }
 
-    /** It is the same for all pods of a ReplicaSet, or of one revision of a StatefulSet. */
+    /** A key for the pod's template. It is equal for all pods of a ReplicaSet, or of one revision of a StatefulSet. */
     private static List<String> template(Pod pod) {
         return List.of(controller(pod).map(OwnerReference::getUid).orElse(""), revisionHash(pod));
     }

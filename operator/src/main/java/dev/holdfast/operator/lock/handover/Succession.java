@@ -25,26 +25,45 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * Decides which holders of a lock hand over, and to whom. It has no memory and calls no server.
+ * Decides which holders of a lock should hand over, and to which pods. An instance is an immutable plan for one moment.
+ * It keeps no state between reconciliations and makes no remote calls; the backoffs are stored in pod annotations.
  *
- * <p>The rules of each {@link HandoverCause} are in its {@link HandoverPolicy}. This class has the rules that all causes share.
+ * <p>The rules of each {@link HandoverCause} are in its {@link HandoverPolicy}. This class has the rules that all
+ * causes share. For each holder, it proceeds as follows:
  *
- * <p>The kubectl plugin has a copy of some rules in {@code clients/kubectl/internal/rules/succession.go}, so that it requests no
- * hand-over that the operator would undo. The table {@code clients/kubectl/testdata/succession.json} tests both copies, here
- * through {@code SuccessionTableTest}.
+ * <ol>
+ *   <li>If the successor of the operator's pending request has failed, it names another one.
+ *   <li>Otherwise it tries the causes that apply to the holder, the most urgent first.
+ *   <li>For each cause, it considers the pods that can work and that the policy finds better than the holder, in
+ *       {@link RankedPod#ORDER}.
+ *   <li>It picks the first of them whose delays and backoffs have passed, that the policy does not exclude, and that is
+ *       not already the successor for another slot.
+ * </ol>
  *
- * @param ranked the living pods, in {@link RankedPod#ORDER}
+ * <p>The kubectl plugin has a copy of some rules in {@code clients/kubectl/internal/rules/succession.go}, so that it
+ * can tell when the operator would undo a hand-over. The table {@code clients/kubectl/testdata/succession.json} tests
+ * both copies, this one through {@code SuccessionTableTest}.
+ *
+ * @param ranked the lock's pods that have not terminated, in {@link RankedPod#ORDER}
  */
 public record Succession(
         DistributedLockSpec spec, LockHolders pods, RecentTerms terms, List<RankedPod> ranked, Instant now) {
 
-    /** Before a lock moves for a better rank, the holder has held it and the successor has been ready for this time. */
+    /**
+     * How long a state must last to count as stable. Before a lock moves to a preferred pod, the holder must have held
+     * it, and the successor must have been ready, for this long. It is also the initial backoff of a pod that has
+     * failed.
+     */
     static final Duration SETTLING = Duration.ofMinutes(5);
 
-    /** The counts of failures start afresh this long after the last back-off of any pod has ended. */
+    /** The failure counts of all pods are reset this long after the last backoff of any pod has ended. */
     private static final Duration FAILURE_EXPIRY = Duration.ofHours(1);
 
-    /** @param revisions is asked only if they can matter, because it may call the API server */
+    /**
+     * Ranks the lock's pods and creates the plan.
+     *
+     * @param revisions called only if the revisions can affect the result, because it may query the API server
+     */
     static Succession of(
             DistributedLockSpec spec,
             LockHolders pods,
@@ -77,7 +96,10 @@ public record Succession(
                 .toList();
     }
 
-    /** Whether a pod's sidecar hands the lock over by itself, because its application has never asked and another one does. */
+    /**
+     * Returns a test for whether a pod's sidecar would yield the lock by itself, because its application has never
+     * requested the lock while the application of another pod is requesting it.
+     */
     public static Predicate<Pod> wouldYield(DistributedLockSpec spec, LockHolders pods) {
         boolean isWanted = spec.idleUntil().equals(Optional.of(IdleUntil.Asked))
                 && pods.living().stream()
@@ -85,7 +107,7 @@ public record Succession(
         return pod -> isWanted && LockHolders.message(pods.lock(), pod).has(Flag.NEVER_ASKED);
     }
 
-    /** At most one for each holder, and each to another pod. */
+    /** The hand-overs that are due now: at most one for each holder, and each to a different pod. */
     List<Transfer> transfers() {
         List<Transfer> transfers = new ArrayList<>();
         Map<Integer, String> named = new HashMap<>();
@@ -117,8 +139,9 @@ public record Succession(
     }
 
     /**
-     * Replaces a successor that has failed while the holder waits for its validity to end. A request cannot be withdrawn. If it
-     * names the holder itself, the lock is reserved for no pod, and the sidecars' priorities decide.
+     * Replaces the successor of a pending request, if that pod has failed while the holder waits for its granted
+     * validity to expire. A request cannot be withdrawn, so if no other pod qualifies, the new request names the holder
+     * itself. The lock is then reserved for no pod, and the sidecars' priorities decide.
      */
     private Optional<Transfer> redirection(Hold hold, Predicate<RankedPod> isFree) {
         Optional<RankedPod> failed = request(hold)
@@ -145,7 +168,7 @@ public record Succession(
         return UnreadyPolicy.whyHolderStays(this, hold);
     }
 
-    /** The pods whose {@link PodFailure} the operator should remove. */
+    /** The pods whose {@link PodFailure} annotation has expired, so that the operator should remove it. */
     List<Pod> withExpiredFailure() {
         List<Pod> failed = pods.living().stream()
                 .filter(pod -> PodFailure.of(pods.lock(), pod).isPresent())
@@ -156,7 +179,7 @@ public record Succession(
         return haveExpired ? failed : List.of();
     }
 
-    /** When the mere passing of time makes a hand-over due. */
+    /** The next time at which a hand-over becomes due even if no pod changes. */
     Optional<Instant> nextDue() {
         return movable().stream()
                 .flatMap(hold ->
@@ -165,6 +188,9 @@ public record Succession(
                 .min(Comparator.naturalOrder());
     }
 
+    /**
+     * The leases that the operator may hand over. There are none unless the lock has mode Leader and is not suspended.
+     */
     private List<Hold> holds() {
         return spec.mode() != Mode.Leader || spec.suspends() ? List.of() : pods.holds();
     }
@@ -173,7 +199,9 @@ public record Succession(
         return holds().stream().filter(hold -> !isEnding(hold)).toList();
     }
 
-    /** A pod that is being deleted releases the lock by itself, when its application has finished. */
+    /**
+     * Whether the holder is being deleted. Such a pod releases the lock by itself when its application has finished.
+     */
     private static boolean isEnding(Hold hold) {
         return hold.pod().getMetadata().getDeletionTimestamp() != null;
     }
@@ -188,7 +216,7 @@ public record Succession(
         return request(hold).isPresent() || holder(hold).bond().isPresent() ? all.filter(isMandatory) : all;
     }
 
-    /** The pods that can work and are better than the holder in this respect, the best first. */
+    /** The pods that can work and that this cause favors over the holder, the best first. */
     Stream<RankedPod> candidates(Hold hold, HandoverCause cause) {
         RankedPod holder = holder(hold);
         HandoverPolicy policy = HandoverPolicy.of(cause);
@@ -201,7 +229,7 @@ public record Succession(
         return !due(hold, pod, cause).isAfter(now) && !HandoverPolicy.of(cause).isExcluded(this, hold, pod);
     }
 
-    /** From when on the pod may be named. */
+    /** The earliest time at which the pod may be named as successor for this cause, after all delays and backoffs. */
     Instant due(Hold hold, RankedPod pod, HandoverCause cause) {
         HandoverPolicy policy = HandoverPolicy.of(cause);
         List<Instant> waits = new ArrayList<>(List.of(Instant.EPOCH));
@@ -220,17 +248,19 @@ public record Succession(
                 .map(PodFailure::again);
     }
 
-    /** The last time that the pod was named, if that did not give it the lock for long. */
+    /**
+     * The pod's last nomination as successor, if it was for an earlier term and the pod did not take and keep the lock.
+     */
     Optional<Nomination> failure(Hold hold, RankedPod pod) {
         return Nomination.of(pods.lock(), pod.pod()).filter(named -> named.token() != hold.token());
     }
 
-    /** The request that the holder has yet to carry out. */
+    /** The pending hand-over request for this lease, whether it came from the operator or from a user. */
     Optional<ResignRequest> request(Hold hold) {
         return HandoverCause.lastRequest(pods.lock(), hold.pod()).filter(request -> request.token() == hold.token());
     }
 
-    /** The cause of the operator's request that the holder has yet to carry out. */
+    /** The cause of the pending hand-over request for this lease. Empty unless the operator has requested one. */
     private Optional<HandoverCause> underWay(Hold hold) {
         return request(hold).flatMap(_ -> HandoverCause.noted(pods.lock(), hold.pod(), hold.token()));
     }

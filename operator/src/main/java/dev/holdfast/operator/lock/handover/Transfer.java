@@ -11,15 +11,18 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * A hand-over that the operator should request, and the annotations that do so.
+ * A hand-over that the operator should request. It builds the pod annotations that make the request.
  *
- * @param failed the pod that gets a {@link PodFailure}: the holder, or the successor of an earlier request
+ * @param failed the pod on which to record a {@link PodFailure}: the holder, or the successor of an earlier request
  */
 record Transfer(Hold hold, RankedPod successor, HandoverCause cause, Optional<RankedPod> failed) {
 
     record Patch(Pod pod, Map<String, String> annotations) {}
 
-    /** The operator keeps a copy of its request, because a person may name another pod for the same token. */
+    /**
+     * The name of the annotation in which the operator keeps a copy of its own request. The copy identifies the author,
+     * because a user may overwrite the request and name another pod for the same token.
+     */
     private static String copyAnnotation(String lock) {
         return "requested.holdfast.dev/" + lock;
     }
@@ -32,12 +35,15 @@ record Transfer(Hold hold, RankedPod successor, HandoverCause cause, Optional<Ra
         return new ResignRequest(hold.token(), successor.name());
     }
 
-    /** The successor of an earlier request, which has failed since. */
+    /** The failed successor of an earlier request, if this hand-over replaces one. */
     Optional<RankedPod> replaced() {
         return failed.filter(pod -> !pod.has(hold));
     }
 
-    /** The request comes last, so that no attempt goes uncounted. */
+    /**
+     * The annotation patches, in the order in which to apply them. The request itself comes last, so that the failure
+     * and the attempt are already counted if the operator stops halfway.
+     */
     List<Patch> patches(String lock, Instant now) {
         List<Patch> patches = new ArrayList<>();
         failed.map(RankedPod::pod).ifPresent(pod -> {
