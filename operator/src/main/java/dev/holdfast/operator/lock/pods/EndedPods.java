@@ -8,21 +8,23 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Remembers the leases of pods that end, until their kubelet reports that no container runs any more. The application cannot work after
- * that, but the sidecar has ended too. What this class misses or forgets only expires later. Thread-safe.
+ * Tracks the leases of terminating pods, so that the operator can release them once the kubelet reports that all
+ * containers have exited. By then the application can no longer work, but the sidecar can no longer release anything
+ * either. This is best effort: a lease that is missed or evicted here simply expires later. Thread-safe.
  */
 public final class EndedPods {
     private static final int MOST = 256;
 
-    /** The oldest first. */
+    /** The tracked leases by pod and lock, the least recently updated first. */
     private final LinkedHashMap<Id, LastLeases> known = new LinkedHashMap<>();
 
     private record Id(String namespace, String lock, String podUid) {}
 
     /**
-     * What a pod held last. Its sidecar has usually released it.
+     * The leases that a terminating pod held last. Usually its sidecar has already released them.
      *
-     * @param tokens by slot or shard
+     * @param tokens the fencing tokens by slot or shard
+     * @param hasEnded whether all containers of the pod have exited
      */
     public record LastLeases(String pod, Map<Integer, Long> tokens, boolean hasEnded) {}
 
@@ -49,7 +51,10 @@ public final class EndedPods {
         }
     }
 
-    /** Returns the leases of a lock's pods that have ended, once. They may belong to a deleted lock of the same name. */
+    /**
+     * Removes and returns the leases of those pods of a lock whose containers have all exited. The leases may belong to
+     * a deleted lock of the same name.
+     */
     public synchronized List<LastLeases> take(String namespace, String lock) {
         List<Id> ended = known.entrySet().stream()
                 .filter(it -> it.getValue().hasEnded

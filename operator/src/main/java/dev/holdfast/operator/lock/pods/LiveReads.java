@@ -15,12 +15,12 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Reads from the API server instead of the caches, which can be stale although their watches respond. Each read blocks for
- * round trips, and throws a {@link KubernetesClientException} if it fails. Thread-safe.
+ * Reads objects directly from the API server, because the informer caches can be stale even while their watches
+ * respond. Each read blocks, and throws a {@link KubernetesClientException} if it fails. Thread-safe.
  */
 public class LiveReads {
 
-    /** Limits the requests for one lock. It exceeds the number of holders that a lock can have. */
+    /** The maximum number of pods that are read for one lock. It exceeds the number of holders that a lock can have. */
     private static final int MAX_PODS = 64;
 
     private static final int MAX_NODES = 16;
@@ -31,17 +31,17 @@ public class LiveReads {
         this.client = client;
     }
 
-    /** Empty if the lock was deleted. */
+    /** Reads the current version of the lock. Empty if it was deleted. */
     public Optional<DistributedLock> lock(DistributedLock cached) {
         return Optional.ofNullable(client.resource(cached).get());
     }
 
-    /** The pod with the same name, or empty. */
+    /** Reads the pod that now has this pod's name. Empty if there is none. */
     protected Optional<Pod> pod(Pod cached) {
         return Optional.ofNullable(client.resource(cached).get());
     }
 
-    /** Empty if there is none, or if the operator has no right to list Kubernetes nodes. */
+    /** Reads a Kubernetes node. Empty if it does not exist, or if the operator lacks the permission to list nodes. */
     public Optional<Node> node(String name) {
         try {
             return client.nodes().withField("metadata.name", name).list().getItems().stream()
@@ -54,7 +54,10 @@ public class LiveReads {
         }
     }
 
-    /** Reads the living pods again, the holders first. A pod is left out if it is gone, or if another one has its name. */
+    /**
+     * Reads the lock's non-terminated pods again, the holders first. A pod is left out if it was deleted, was replaced
+     * by another one of the same name, or no longer names the lock.
+     */
     public final LockHolders pods(LockHolders cached) {
         List<Pod> current = new ArrayList<>(cached.all());
         cached.living().stream()
@@ -72,7 +75,10 @@ public class LiveReads {
         return cached.withPods(current);
     }
 
-    /** The names of those Kubernetes nodes of these pods whose kubelets Kubernetes counts as lost. */
+    /**
+     * Returns the names of these pods' Kubernetes nodes that are unreachable, which means that their {@code Ready}
+     * condition is {@code Unknown}.
+     */
     public final Set<String> lostNodes(List<Pod> pods) {
         return pods.stream()
                 .flatMap(pod -> Stream.ofNullable(pod.getSpec().getNodeName()))

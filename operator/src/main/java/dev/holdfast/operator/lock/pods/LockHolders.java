@@ -36,17 +36,20 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The pods that hold a lock and the pods that campaign for it, according to the pods' conditions. The sidecars decide,
- * and the operator only shows the result. If several pods claim the same slot, the pod with the greatest token acquired
- * it last.
+ * A snapshot of a lock's pods: which of them hold the lock and which campaign for it, according to their conditions.
+ * The sidecars decide who holds the lock, and the operator only shows the result. If several pods claim the same slot,
+ * the one with the greatest fencing token acquired it last.
  *
- * @param holds the pods that hold, by slot
- * @param claims pods whose condition wrongly says that they hold; they are superseded, or their sidecar is gone
- * @param living the lock's pods that have not ended
- * @param all also those that have ended
- * @param contradicted what pods still report, although Redis has shown its end
- * @param silent the names of pods that have a lease on Redis, and do not report it
- * @param renewing those of them that this replica has seen renew that lease within the last lease duration
+ * @param lock the name of the lock
+ * @param holds the current leases, ordered by slot
+ * @param claims the pods whose condition wrongly claims the lock, because they are superseded or their sidecar has
+ *     exited
+ * @param living the lock's pods that have not terminated
+ * @param all all pods of the lock, including those that have terminated
+ * @param contradicted the leases that pods still report, although Redis has shown that they have ended
+ * @param silent the names of the pods that have a lease on Redis but do not report it
+ * @param renewing those pods of {@code silent} that this replica has seen renew the lease within the last lease
+ *     duration
  */
 public record LockHolders(
         String lock,
@@ -68,15 +71,16 @@ public record LockHolders(
     public static final Duration HANDOVER = Duration.ofSeconds(2);
 
     /**
-     * A pod whose condition says that it holds, and its fencing token.
+     * A lease that a pod reports in its condition.
      *
-     * @param slot which of several holders it is
-     * @param since when it acquired the lock; null if the condition has no time, because the API server requires none
+     * @param slot the slot of a lock with several holders, or the shard
+     * @param token the fencing token; 0 if it is unknown
+     * @param since when the pod acquired the lease; null if the condition has no transition time, which is optional
      */
     public record Hold(
             Pod pod, int slot, long token, @Nullable String since) {}
 
-    /** The pods' reports, before a comparison with Redis. */
+    /** Creates a snapshot from the pods' reports alone, before any comparison with Redis. */
     LockHolders(String lock, List<Hold> holds, List<Pod> claims, List<Pod> living, Collection<Pod> all) {
         this(lock, holds, claims, living, all, List.of(), Set.of(), Set.of());
     }
@@ -100,7 +104,10 @@ public record LockHolders(
                 pods);
     }
 
-    /** The same pods, after a pod of another cluster has acquired the lock with this token. */
+    /**
+     * Returns a copy in which the leases with a smaller token are stale, because a pod of another cluster holds this
+     * token.
+     */
     public LockHolders supersededBy(long token) {
         Stream<Pod> superseded =
                 holds.stream().filter(hold -> hold.token < token).map(Hold::pod);
@@ -115,7 +122,10 @@ public record LockHolders(
                 renewing);
     }
 
-    /** The same pods, after Redis has shown that some of their leases have ended, and that some pods hold in silence. */
+    /**
+     * Returns a copy with the results of a check against Redis: which reported leases have ended, and which pods hold a
+     * lease without reporting it.
+     */
     public LockHolders contradictedBy(Predicate<Hold> hasEnded, Set<String> silentPods, Set<String> renewingPods) {
         return new LockHolders(
                 lock,
@@ -129,7 +139,10 @@ public record LockHolders(
                 Set.copyOf(renewingPods));
     }
 
-    /** The same lock with newer versions of its pods. What Redis has shown still counts for the pods whose report is unchanged. */
+    /**
+     * Returns a snapshot of newer versions of the pods. The results of the check against Redis are kept for the pods
+     * whose condition has not changed.
+     */
     LockHolders withPods(Collection<Pod> current) {
         Set<String> unchanged = current.stream()
                 .filter(pod -> pod(pod.getMetadata().getName())
@@ -144,7 +157,10 @@ public record LockHolders(
                         renewing.stream().filter(unchanged::contains).collect(toSet()));
     }
 
-    /** The contradicted pods that hold nothing. The condition of a pod that keeps other shards is right. */
+    /**
+     * The pods for which Redis contradicts every reported lease. A pod that still owns other shards is left out,
+     * because its condition is still correct.
+     */
     public List<Pod> contradictedInFull() {
         return living.stream()
                 .filter(pod -> isAmong(contradicted, pod) && !isAmong(holds, pod))
@@ -158,7 +174,10 @@ public record LockHolders(
                 .isPresent();
     }
 
-    /** The names of the pods whose last report Redis contradicts, in order. A pod that is being deleted needs no restart. */
+    /**
+     * The sorted names of the pods whose last report Redis contradicts. Users are advised to restart these pods, so
+     * pods that are already being deleted are left out.
+     */
     public List<String> notReporting() {
         return living.stream()
                 .filter(pod -> pod.getMetadata().getDeletionTimestamp() == null)
@@ -178,7 +197,7 @@ public record LockHolders(
                         .equals(pod.getMetadata().getName()));
     }
 
-    /** The fencing tokens that a pod reports, by slot or shard. The map is new, and may be changed. */
+    /** The fencing tokens that a pod reports, by slot or shard. Returns a new, mutable map. */
     public static Map<Integer, Long> tokens(String lock, Pod pod) {
         Map<Integer, Long> tokens = new TreeMap<>();
         hold(lock, pod).ifPresent(hold -> tokens.put(hold.slot(), hold.token()));
@@ -188,24 +207,24 @@ public record LockHolders(
         return tokens;
     }
 
-    /** The pod of this name, even if it has ended. */
+    /** The pod with this name, even if it has terminated. */
     public Optional<Pod> pod(String name) {
         return all.stream()
                 .filter(pod -> pod.getMetadata().getName().equals(name))
                 .findAny();
     }
 
-    /** The pods that hold, by slot. */
+    /** The pods that hold the lock, ordered by slot. */
     public List<Pod> pods() {
         return holds.stream().map(Hold::pod).toList();
     }
 
-    /** How many pods take part, the holder included. */
+    /** The number of pods that take part in the election, including the holders. */
     public int candidates() {
         return (int) living.stream().filter(LockHolders::isCandidate).count();
     }
 
-    /** What the user must do if the lock has no candidates. */
+    /** Advice for the user on what to do if the lock has no candidates. */
     public String howToGetCandidates() {
         return living.stream()
                 .filter(LockHolders::runsWithoutInjection)
@@ -260,8 +279,8 @@ public record LockHolders(
     }
 
     /**
-     * Since when the lock has had no holder, if none of its sidecars reaches a quorum now. Otherwise empty, also if no
-     * sidecar runs.
+     * Since when all running sidecars of the lock have reported that they reach no quorum. Empty if any of them reports
+     * something else, or if no sidecar runs.
      */
     public Optional<Instant> withoutQuorumSince() {
         List<Optional<PodCondition>> said = living.stream()
@@ -281,11 +300,11 @@ public record LockHolders(
     }
 
     /**
-     * Whether a sidecar may use another node set for this lock. That is a sidecar that has run since before this set was
-     * created, or one whose pod names another set. The latter counts even if it has not started, because its pod may
-     * have the old configuration already.
+     * Whether any sidecar may be using a different node set for this lock. That applies if a pod is older than this
+     * node set and its sidecar has run, or if the pod's annotation names another set. The latter counts even if the
+     * sidecar has not started, because the pod may already have the old configuration.
      *
-     * @param made when this set was created
+     * @param made when this node set was created
      */
     public boolean runsSidecarOfAnother(String nodeSet, Instant made) {
         return living.stream()
@@ -295,17 +314,17 @@ public record LockHolders(
                                         .isBefore(made)));
     }
 
-    /** The pods that the webhook gave another node set for this lock. */
+    /** The non-terminated pods to which the webhook assigned a different node set for this lock. */
     public Stream<Pod> livingOnAnother(String nodeSet) {
         return living.stream().filter(pod -> isOnAnother(nodeSet, pod));
     }
 
-    /** Whether the webhook gave the pod this node set for this lock. */
+    /** Whether the webhook assigned this node set to the pod for this lock. */
     public boolean isOn(String nodeSet, Pod pod) {
         return annotation(pod, PodContract.NODE_SETS_ANNOTATION).anyMatch((lock + '=' + nodeSet)::equals);
     }
 
-    /** Reads the annotation in which the webhook recorded the node sets. */
+    /** Whether the webhook assigned a different node set to the pod for this lock. */
     private boolean isOnAnother(String nodeSet, Pod pod) {
         return annotation(pod, PodContract.NODE_SETS_ANNOTATION)
                 .anyMatch(note -> note.startsWith(lock + '=') && !note.equals(lock + '=' + nodeSet));
@@ -318,8 +337,8 @@ public record LockHolders(
     }
 
     /**
-     * The locks that a pod names. The webhook's limit applies again, because a user may have changed the annotation
-     * since.
+     * The names of the locks in the pod's annotation. The webhook's limit on their number is applied again, because a
+     * user may have edited the annotation since admission.
      */
     public static Set<String> locksOf(Pod pod) {
         return annotation(pod, PodContract.LOCKS_ANNOTATION)
@@ -340,7 +359,7 @@ public record LockHolders(
                 condition(lock, pod).map(PodCondition::getMessage).orElse(""));
     }
 
-    /** Why the pod says that it does not hold the lock. */
+    /** The cause that the pod's condition gives for not holding the lock. */
     public static Optional<Cause> cause(String lock, Pod pod) {
         return condition(lock, pod)
                 .flatMap(it -> ConditionMessage.parse(it.getMessage()).cause(it.getReason()));
@@ -352,8 +371,9 @@ public record LockHolders(
     }
 
     /**
-     * On a lost Kubernetes node, all that the kubelet and the sidecar have written stays. Kubernetes only sets {@code Ready} to
-     * false, and unlike a kubelet it gives no reason.
+     * Whether the pod's status shows that its Kubernetes node is unreachable. Kubernetes then keeps everything that the
+     * kubelet and the sidecar wrote, and only sets {@code Ready} to false. Unlike a kubelet, it sets no reason, which
+     * identifies this case.
      */
     public static boolean isOnLostKubernetesNode(Pod pod) {
         return Stream.ofNullable(pod.getStatus())
@@ -363,7 +383,10 @@ public record LockHolders(
                         Objects.requireNonNullElse(ready.getReason(), "").isEmpty());
     }
 
-    /** Whether all workers of the pod have ended or fallen silent. A holder says so only if no other pod takes over. */
+    /**
+     * Whether the pod reports that all its workers have exited or stopped polling. A holder reports this only if no
+     * other pod takes over.
+     */
     public static boolean lacksWorker(String lock, Pod pod) {
         return message(lock, pod).has(Flag.WITHOUT_WORKER);
     }
@@ -372,13 +395,13 @@ public record LockHolders(
         return condition(lock, pod)
                 .filter(condition -> condition.getStatus().equals("True"))
                 .map(condition -> hold(lock, pod, condition))
-                // The owner of shards holds no slot. See ShardClaims.
+                // The condition of a shard owner is true as well, but names no slot. ShardClaims handles those pods.
                 .filter(hold -> hold.token != 0 || ShardClaims.report(lock, pod).isEmpty());
     }
 
     /**
-     * Takes the greater token, because an annotation that could not be replaced is outdated. Users can write any text
-     * into both.
+     * Reads the slot and the token from the pod's annotation and from the condition's message. The greater token wins,
+     * because the annotation is stale if the sidecar could not replace it. Users can write arbitrary text into both.
      */
     private static Hold hold(String lock, Pod pod, PodCondition condition) {
         String since = condition.getLastTransitionTime();
@@ -409,13 +432,17 @@ public record LockHolders(
                         .isPresent();
     }
 
-    /** Whether the pod is Ready only while it holds this lock. */
+    /** Whether the pod has this lock's readiness gate, so that it is Ready only while it holds the lock. */
     public static boolean hasGate(String lock, Pod pod) {
         return pod.getSpec().getReadinessGates().stream()
                 .anyMatch(gate -> PodContract.conditionType(lock).equals(gate.getConditionType()));
     }
 
-    /** The kubelet first writes the condition before it starts the sidecar, so such containers have never been ready. */
+    /**
+     * Whether the pod's containers have never been ready. The kubelet first sets {@code ContainersReady} to false
+     * before it starts the sidecar, so a transition time that is not after the sidecar's start means that the condition
+     * has never changed.
+     */
     public static boolean wasNeverReady(Pod pod) {
         return Stream.ofNullable(pod.getStatus())
                 .flatMap(status -> status.getConditions().stream())
@@ -448,14 +475,16 @@ public record LockHolders(
         return "Succeeded".equals(phase) || "Failed".equals(phase);
     }
 
-    /** Whether the kubelet has seen all containers end. The phase alone is also set for the pods of a machine that is cut off. */
+    /**
+     * Whether the kubelet has seen all containers of the pod exit. The phase alone does not prove that, because it is
+     * also set for the pods of an unreachable Kubernetes node.
+     */
     static boolean hasStopped(Pod pod) {
         return isOver(pod)
                 && sidecar(pod).anyMatch(container -> endedSince(Instant.EPOCH.toString(), container.getState()))
                 && pod.getStatus().getContainerStatuses().stream().noneMatch(LockHolders::runs);
     }
 
-    /** Whether a container runs. */
     public static boolean runs(ContainerStatus container) {
         return container.getState() != null && container.getState().getRunning() != null;
     }
@@ -505,9 +534,9 @@ public record LockHolders(
     }
 
     /**
-     * Whether the sidecar that acquired the lock has certainly ended. A container that does not run yet according to
-     * its status proves nothing, because its sidecar may be faster than the kubelet. Both times come from the clock of
-     * the pod's machine.
+     * Whether the sidecar that acquired this lease has certainly exited. A container status that is not running yet
+     * proves nothing, because the sidecar may report faster than the kubelet. The compared times both come from the
+     * clock of the pod's Kubernetes node.
      */
     private static boolean isGone(Hold hold) {
         return isOver(hold.pod) || hasSidecarEndedSince(hold.since, hold.pod);
@@ -533,8 +562,8 @@ public record LockHolders(
     }
 
     /**
-     * False if a time is missing or both are in the same second, because times are whole seconds. A restarted sidecar
-     * soon corrects its condition.
+     * Whether the first timestamp is later than the second. False if one is missing, or if both are in the same second,
+     * because they have no fractions. That is harmless, because a restarted sidecar soon corrects its condition.
      */
     private static boolean isAfter(@Nullable String time, @Nullable String other) {
         return time != null && other != null && Instant.parse(time).isAfter(Instant.parse(other));

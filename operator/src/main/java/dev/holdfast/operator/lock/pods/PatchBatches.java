@@ -13,12 +13,15 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends one patch of a pod at a time, and merges those that arrive meanwhile. All locks of a pod are reconciled at once. The API server
- * applies a patch again whenever another one was faster, so its work would grow with the square of their number. Thread-safe.
+ * Coalesces concurrent patches of a pod: sends one request at a time, and merges the patches that arrive while it is in
+ * flight. Thread-safe.
+ *
+ * <p>All locks of a pod are reconciled at the same time, and the API server retries a patch whenever a concurrent one
+ * wins. Without batching, its work would grow with the square of the number of locks.
  */
 final class PatchBatches {
 
-    /** The latest batch for each set of preconditions, until it has its response. Guarded by this. */
+    /** The latest batch for each pod uid and resource version, until its response has arrived. Guarded by this. */
     private final Map<String, Batch> latest = new HashMap<>();
 
     private static final class Batch {
@@ -28,7 +31,7 @@ final class PatchBatches {
     }
 
     /**
-     * Returns when a request with this patch has succeeded, or throws what that request has thrown.
+     * Sends the patch, possibly merged with others. Blocks until that request has succeeded, or rethrows its exception.
      *
      * @param patch a strategic merge patch with the pod's uid, whose only list is that of the conditions
      */
@@ -71,7 +74,7 @@ final class PatchBatches {
         }
     }
 
-    /** The later value counts, as it would with two requests. */
+    /** Merges two patches. On a conflict the later value wins, as it would with two separate requests. */
     private static Map<?, ?> merge(Map<?, ?> earlier, Map<?, ?> later) {
         Map<Object, @Nullable Object> merged = new LinkedHashMap<>(earlier);
         later.forEach((name, value) -> {

@@ -20,8 +20,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Writes to pods. The operator sets the holder's label, requests hand-overs, and corrects the condition of a pod whose
- * sidecar is gone, superseded or contradicted by Redis.
+ * Patches pods: sets the holder label, writes annotations such as hand-over requests, and corrects the condition of a
+ * pod whose sidecar has exited, is superseded, or is contradicted by Redis.
  */
 public final class PodPatches {
 
@@ -29,7 +29,10 @@ public final class PodPatches {
     private static final int CHANGED = 409;
     private static final int INVALID = 422;
     private static final String DELETION_COST = "controller.kubernetes.io/pod-deletion-cost";
-    /** No user writes this number by hand, so the operator can remove it from any pod. */
+    /**
+     * The pod deletion cost of a holder. No user would choose this value, so the operator can safely remove it from any
+     * pod.
+     */
     private static final String HOLDERS_COST = "1000000007";
 
     private final Logger log = LoggerFactory.getLogger(PodPatches.class);
@@ -56,15 +59,19 @@ public final class PodPatches {
         }
     }
 
-    /** With the uid, the API server refuses the patch if another pod has the name now. */
+    /**
+     * Creates the metadata of a patch, with the pod's uid as a precondition. The API server then rejects the patch if
+     * the pod has been replaced by another one of the same name.
+     */
     private static Map<String, @Nullable Object> metadata(Pod pod) {
         return object("uid", pod.getMetadata().getUid());
     }
 
     /**
-     * With this annotation, a ReplicaSet that scales down removes the holder last. A value that a user wrote stays.
+     * Returns the change to the pod's deletion cost annotation, or an empty map if it needs none. The annotation makes
+     * a ReplicaSet remove the holder last when it scales down. A value that a user has set is kept.
      *
-     * <p>The annotation may be wrong even if the label is right. If a pod loses two locks at once, each reconciliation
+     * <p>The annotation may be wrong even if the label is right: if a pod loses two locks at once, each reconciliation
      * still sees the other lock's label.
      */
     private static Map<String, @Nullable Object> deletionCost(Pod pod, String label, boolean holds) {
@@ -78,7 +85,7 @@ public final class PodPatches {
         return !isHolder && HOLDERS_COST.equals(cost) ? object(DELETION_COST, null) : object();
     }
 
-    /** Sets an annotation. False if the pod is gone or another pod has its name now. */
+    /** Sets an annotation. Returns false if the pod was deleted, or replaced by another one of the same name. */
     public boolean annotate(Pod pod, String name, String value) {
         return annotate(pod, Map.of(name, value));
     }
@@ -97,9 +104,11 @@ public final class PodPatches {
     }
 
     /**
-     * Corrects a pod whose condition wrongly says that it holds. Writes nothing if the pod has changed since it was
-     * read. With the readiness gate, the pod also gets {@code Ready=False}. Its kubelet does the same, but not if the
-     * machine is dead, and Kubernetes notices that only after about a minute.
+     * Sets the condition of a pod that wrongly claims the lock to false. Writes nothing if the pod has changed since it
+     * was read.
+     *
+     * <p>A pod with the readiness gate also gets {@code Ready=False}. Its kubelet would do the same, but not if the
+     * Kubernetes node is down, which Kubernetes notices only after about a minute.
      */
     public void withdraw(String lock, Pod pod) {
         withdraw(lock, pod, "the sidecar has ended, or another pod has a later fencing token");
@@ -141,13 +150,15 @@ public final class PodPatches {
     }
 
     /**
-     * False if the pod is gone, if it has changed, or if another pod has its name now. The subresource {@code status}
-     * also accepts labels and annotations, and never changes the spec. So the operator needs no right to patch the pods
-     * themselves.
+     * Patches the pod through its {@code status} subresource. That subresource also accepts labels and annotations but
+     * never changes the spec, so the operator needs no permission to patch the pods themselves.
+     *
+     * @return false if the pod was deleted, was replaced by another one of the same name, or no longer has the patch's
+     *     resource version
      */
     private boolean patch(Pod pod, Map<String, @Nullable Object> patch) {
         try {
-            // By name instead of by pod, the client would read the pod first.
+            // Pass the pod object: given only a name, the client would read the pod first.
             batches.send(
                     patch,
                     text -> client.resource(pod)

@@ -21,18 +21,20 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
- * Reads from the pods of a Shards lock who owns which shard. If several pods claim a shard, the one with the greatest token
- * acquired it last.
+ * Determines the owner of each shard from the reports of a lock's pods. If several pods claim a shard, the one with the
+ * greatest fencing token acquired it last.
  */
 public final class ShardClaims {
 
     private ShardClaims() {}
 
     /**
-     * A hold for each shard that has an owner. A pod counts as a wrong claim only when it has no shard left. Until then its
-     * condition is right, and its sidecar may be about to report the rest.
+     * Returns a snapshot with one lease for each shard that has an owner. A pod's claim counts as stale only when the
+     * pod has no shard left. Until then its condition is correct, and its sidecar may be about to report the shards
+     * that it has lost.
      *
-     * @param count the number of shards in force. The shards of a pod with another number are other parts of the work
+     * @param count the shard count in effect. Pods that report another count are ignored, because their shards divide
+     *     the work differently
      */
     public static LockHolders of(DistributedLock resource, int count, Collection<Pod> pods) {
         String lock = resource.getMetadata().getName();
@@ -67,7 +69,10 @@ public final class ShardClaims {
                 pods);
     }
 
-    /** What the pod says that it owns. The annotation counts only with the condition, which a copy of the pod lacks. */
+    /**
+     * The shards that the pod reports in its annotation. The annotation counts only while the pod's condition is true,
+     * because a copy of the pod would have the annotation but not the condition.
+     */
     public static Optional<ShardReport> report(String lock, Pod pod) {
         return LockHolders.condition(lock, pod)
                 .filter(condition -> condition.getStatus().equals("True"))
@@ -75,15 +80,19 @@ public final class ShardClaims {
                 .flatMap(ShardReport::inAnnotation);
     }
 
-    /** The names decide between equal tokens, which only users write, so that the status stays the same. */
+    /**
+     * Returns the lease with the greater token. Equal tokens occur only if users write them; the pod name then breaks
+     * the tie, so that the status is deterministic.
+     */
     private static Hold later(Hold one, Hold other) {
         Comparator<Hold> order = Comparator.comparingLong(Hold::token).thenComparing(hold -> name(hold.pod()));
         return order.compare(one, other) >= 0 ? one : other;
     }
 
     /**
-     * A pod that is cut off goes on claiming a shard after its successor has released it. The times count too, because
-     * tokens may begin lower on other nodes.
+     * Whether the lock's history has a later term for this shard. A disconnected pod keeps claiming a shard even after
+     * its successor has released it. Start times are compared as well as tokens, because tokens may restart lower on
+     * other Redis nodes.
      */
     private static boolean isSuperseded(OwnedShard owned, List<Turn> history) {
         return history.stream()
@@ -92,7 +101,10 @@ public final class ShardClaims {
                         && turn.since().compareTo(owned.since().toString()) >= 0);
     }
 
-    /** The condition keeps its time while shards come and go, so the report is as new as its newest part. */
+    /**
+     * Whether the sidecar that wrote this report has exited since. The condition's transition time does not change when
+     * shards come and go, so the report is dated by the latest of that time and its shards' acquisition times.
+     */
     private static boolean isGone(String lock, Pod pod, ShardReport report) {
         String written = Stream.concat(
                         LockHolders.condition(lock, pod)

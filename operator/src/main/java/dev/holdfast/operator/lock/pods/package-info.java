@@ -1,4 +1,4 @@
-/** Who holds a lock or its shards, as its pods report it, and the operator's writes to those pods. */
+/** Reads from the pods' conditions which pods hold a lock or its shards, and patches those pods. */
 @NullMarked
 package dev.holdfast.operator.lock.pods;
 
