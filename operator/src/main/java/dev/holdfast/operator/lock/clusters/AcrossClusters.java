@@ -12,12 +12,12 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What a lock's status says about other clusters.
+ * The part of a lock's status that concerns other clusters.
  *
- * @param cluster the name of this cluster; absent unless it shares the lock
+ * @param cluster the name of this cluster; empty unless it shares the lock
  * @param elsewhere the holder, if it runs in another cluster
- * @param pausing the other clusters that pause the lock
- * @param notNamed why the lock may be meant for a shared set that it does not name
+ * @param pausing the other clusters that have paused the lock
+ * @param notNamed present if the lock may be meant for a shared node set that it does not name
  */
 public record AcrossClusters(
         Optional<String> cluster,
@@ -28,9 +28,10 @@ public record AcrossClusters(
         Optional<LockNodes.Waiting> notNamed) {
 
     /**
-     * Combines this cluster's pods with what the nodes show of the others.
+     * Combines this cluster's pods with what the Redis nodes show of the other clusters.
      *
-     * @param pods without those that a holder {@linkplain #tokenElsewhere elsewhere} has superseded
+     * @param pods this cluster's pods, without the leases that a {@linkplain #tokenElsewhere holder in another cluster}
+     *     has superseded
      */
     public static AcrossClusters of(
             DistributedLock lock,
@@ -56,7 +57,10 @@ public record AcrossClusters(
         handover.ifPresent(it -> conditions.set(ClusterHandover.TYPE, it.isDone(), it.reason(), it.message()));
     }
 
-    /** The token of a holder in another cluster, or 0. A pod of this one with a smaller token holds no more. */
+    /**
+     * The fencing token of the holder if it runs in another cluster, or else 0. A pod of this cluster with a smaller
+     * token no longer holds the lock.
+     */
     public static long tokenElsewhere(Optional<SharedLock> seen) {
         return leaseElsewhere(seen).map(SharedLock.Renewed::token).orElse(0L);
     }
@@ -66,13 +70,19 @@ public record AcrossClusters(
                 it.lease().filter(lease -> !lease.cluster().equals(it.sharing().cluster())));
     }
 
-    /** A token is the holder's wall time in microseconds, unless an earlier holder's clock was ahead. */
+    /**
+     * Builds the status entry for a holder in another cluster. Its start time is derived from the fencing token, which
+     * is the holder's wall time in microseconds unless an earlier holder's clock was ahead.
+     */
     private static Holder holder(SharedLock.Renewed lease) {
         Instant since = Instant.ofEpochSecond(lease.token() / 1_000_000);
         return new Holder(Sharing.podOf(lease.holder()), null, null, lease.token(), since.toString(), lease.cluster());
     }
 
-    /** A holder elsewhere under its name on the nodes, so that it differs from its namesake here. Empty for any other. */
+    /**
+     * Qualifies the pod name of a holder in another cluster with that cluster's name, as on the Redis nodes. This
+     * distinguishes it from a local pod of the same name. Empty for a holder in this cluster.
+     */
     public static Optional<Holder> withFullName(Holder holder) {
         return Optional.ofNullable(holder.cluster())
                 .filter(_ -> holder.uid() == null)

@@ -17,9 +17,12 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How far the request in a lock's annotation {@code holdfast.dev/hand-over} has come. The operator that sees the
- * annotation ties it to the present holder's token, in the status and in its {@link LockNote}. The holder's own operator
- * then asks the pod. So a request works from any cluster, and only once, even if the annotation stays in Git.
+ * The progress of a hand-over to another cluster, which a user requests with the lock's annotation
+ * {@code holdfast.dev/hand-over}.
+ *
+ * <p>The operator that sees the annotation binds the request to the current holder's fencing token, and records that in
+ * the status and in its {@link LockNote}. The operator of the holder's cluster then passes the request to the pod. A
+ * request therefore works from any cluster, and takes effect only once, even if the annotation stays in Git.
  */
 public record ClusterHandover(HandOverRequest request, String reason, String message) {
 
@@ -29,22 +32,21 @@ public record ClusterHandover(HandOverRequest request, String reason, String mes
     private static final String FAILED = "HandOverFailed";
     private static final String AGAIN = "; to ask again, change the annotation, for example by a word after the name";
 
-    /** In characters. */
     private static final int LONGEST = 300;
 
     boolean isDone() {
         return reason.equals(TYPE);
     }
 
-    /** Whether the holder must be asked, and the lock's status does not say so yet. */
+    /** Whether a hand-over is now requested, and the lock's status has not recorded that yet. */
     public boolean isNewFor(DistributedLock lock) {
         return reason.equals(REQUESTED) && !shown(lock).equals(Optional.of(this));
     }
 
     /**
-     * The next state; empty without the annotation.
+     * Computes the state for the lock's next status. Empty if the lock does not have the annotation.
      *
-     * @param isShared whether clusters share the lock's set
+     * @param isShared whether clusters share the lock's node set
      */
     static Optional<ClusterHandover> next(DistributedLock lock, boolean isShared, Optional<SharedLock> seen) {
         String text = lock.getMetadata()
@@ -131,7 +133,7 @@ public record ClusterHandover(HandOverRequest request, String reason, String mes
                 .flatMap(request -> condition.map(it -> new ClusterHandover(request, it.getReason(), it.getMessage())));
     }
 
-    /** The request that the lock's status has recorded, until it is over. */
+    /** The request that the lock's status records as pending. Empty once it has succeeded or failed. */
     static Optional<MoveTo> pending(DistributedLock lock) {
         return shown(lock)
                 .filter(it -> it.reason.equals(REQUESTED))
@@ -139,7 +141,10 @@ public record ClusterHandover(HandOverRequest request, String reason, String mes
                         .map(token -> new MoveTo(token, target(it.request.request()))));
     }
 
-    /** What the holder must be asked, because a cluster pauses the lock or wants it moved. Its token says who that is. */
+    /**
+     * The request to send to the holder, because another cluster has paused the lock or because any cluster has
+     * requested a hand-over. The request's fencing token identifies the holder.
+     */
     public static Optional<ResignRequest> toHolder(DistributedLock lock, SharedLock seen) {
         if (!seen.pausingElsewhere().isEmpty()) {
             return seen.lease().map(lease -> new ResignRequest(lease.token(), PodContract.SUSPENDING_SUCCESSOR));

@@ -4,7 +4,10 @@ import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** What the operator of one cluster tells the others about a lock, through a set that they share. */
+/**
+ * What the operator of one cluster reports to the other clusters about a lock. The reports are stored on their shared
+ * node set.
+ */
 sealed interface LockNote {
 
     Pattern SHARED = Pattern.compile("(\\d{1,9})(?:,(\\d{1,16}),([-a-z0-9]{1,63}))?");
@@ -12,17 +15,17 @@ sealed interface LockNote {
     /** The cluster has no lock of this name, or one that none of its pods can hold. */
     record None() implements LockNote {}
 
-    /** Pods of the cluster may hold a lock of this name on other nodes. */
+    /** Pods of the cluster may hold a lock of this name on Redis nodes other than the shared node set. */
     record Outside() implements LockNote {}
 
     /**
-     * The lock is on the shared set.
+     * The cluster has the lock on the shared node set.
      *
      * @param candidates how many of the cluster's pods have a running sidecar
      */
     record Inside(int candidates, Optional<MoveTo> request) implements LockNote {}
 
-    /** A person has asked that the holder with this token hands over to a cluster. */
+    /** A user's request that the holder with this fencing token hand the lock over to a cluster. */
     record MoveTo(long token, String cluster) {}
 
     default String text() {
@@ -36,7 +39,10 @@ sealed interface LockNote {
         };
     }
 
-    /** A text of a later version counts as {@link None}. */
+    /**
+     * Parses the result of {@link #text}. An unknown format, as a later version may write it, is parsed as
+     * {@link None}.
+     */
     static LockNote parse(String text) {
         Matcher found = SHARED.matcher(text);
         if (!found.matches()) {

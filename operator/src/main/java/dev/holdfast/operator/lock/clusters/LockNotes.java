@@ -20,11 +20,11 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Writes this cluster's {@link LockNote}s. It reads the cache from which locks are reconciled, so it knows each lock that
- * has a configuration.
+ * Builds the {@link LockNote} of each lock in this cluster. It reads the same cache as the reconciler, so it knows
+ * every lock that has a configuration.
  *
- * @param locks those of a namespace
- * @param pods the injected ones of a namespace
+ * @param locks returns the locks of a namespace
+ * @param pods returns the pods of a namespace that have a sidecar injected
  */
 public record LockNotes(
         Function<String, Stream<DistributedLock>> locks,
@@ -47,13 +47,13 @@ public record LockNotes(
         Map<String, List<Pod>> podsByLock = new HashMap<>();
         pods.apply(set.getMetadata().getNamespace())
                 .forEach(pod -> LockHolders.locksOf(pod).stream()
-                        // Users can write any text into the annotation.
+                        // Skip invalid lock names, because users can write arbitrary text into the annotation.
                         .filter(lock -> lock.matches("[-a-z0-9]{1,63}"))
                         .forEach(lock -> podsByLock
                                 .computeIfAbsent(lock, _ -> new ArrayList<>())
                                 .add(pod)));
         Map<String, LockNote> notes = new HashMap<>();
-        // Pods go on when their lock is deleted.
+        // Start from the pods, because they keep running after their lock is deleted.
         podsByLock.forEach((lock, its) -> notes.put(
                 lock,
                 LockHolders.of(lock, its).livingOnAnother(name).findAny().isPresent()

@@ -21,16 +21,19 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * Keeps a lock from running on a shared set in one cluster and on other nodes in another. No node could see that, and
- * each cluster would have a holder. The rules withhold a lock's first configuration, without which no pod starts:
+ * Prevents a lock from running on a shared node set in one cluster and on other Redis nodes in another cluster. No
+ * Redis node could detect that split brain, and each cluster would have its own holder. The rules withhold a lock's
+ * first configuration, without which no pod starts:
  *
  * <ol>
- *   <li>A lock that comes after the shared set of its namespace must name a set. It must be a shared one if another
- *       cluster has the lock there.
- *   <li>A lock on the shared set waits while another cluster reports one of its name on other nodes. This covers the locks
- *       that came before the set.
- *   <li>Each lock tells the other clusters where it runs, before it reads what they say. This covers locks that come at the same time.
- *   <li>A name that was shared stays so after the set is deleted here, because the other clusters go on.
+ *   <li>A lock that is created after a shared node set of its namespace must name its node set explicitly. It must name
+ *       a shared one if another cluster has the lock there.
+ *   <li>A lock on the shared set waits while another cluster reports a lock of the same name on other Redis nodes. This
+ *       covers the locks that are older than the set.
+ *   <li>Each cluster publishes where its lock runs before it reads the reports of the others. This covers locks that
+ *       are created at the same time.
+ *   <li>A lock name that was shared still counts as shared after the set is deleted in this cluster, because the other
+ *       clusters may continue to use it.
  * </ol>
  */
 public final class SharingRules {
@@ -39,7 +42,7 @@ public final class SharingRules {
 
     private SharingRules() {}
 
-    /** Whether the lock's author has named no set. */
+    /** Whether the lock's author left {@code nodeSet} unset, even if the webhook has filled it in since. */
     public static boolean namesNoSet(DistributedLock lock) {
         boolean isBoundByWebhook =
                 PodContract.OWN_NODE_SET.equals(lock.getSpec().nodeSet())
@@ -49,10 +52,10 @@ public final class SharingRules {
     }
 
     /**
-     * Rule 1.
+     * Returns why the lock must wait if it should name a shared node set and does not (rule 1 of this class).
      *
-     * @param sets those of the lock's namespace
-     * @param notes what the other clusters of a set say about this lock
+     * @param sets the node sets of the lock's namespace
+     * @param notes returns what the other clusters of a set report about this lock
      */
     public static Optional<Waiting> notNamed(
             DistributedLock lock, List<RedisNodeSet> sets, Function<RedisNodeSet, Stream<String>> notes) {
@@ -83,7 +86,10 @@ public final class SharingRules {
         return "true".equals(lock.getMetadata().getAnnotations().get(PodContract.THIS_CLUSTER_ONLY_ANNOTATION));
     }
 
-    /** Rule 3, for a lock on other nodes than this shared set. */
+    /**
+     * Makes a lock that does not use this shared node set wait until this cluster has published that fact on the set
+     * (rule 3 of this class).
+     */
     public static Optional<Waiting> unpublished(RedisNodeSet set, Optional<String> published) {
         return published
                         .map(LockNote::parse)
@@ -98,7 +104,7 @@ public final class SharingRules {
                                 + PodContract.THIS_CLUSTER_ONLY_ANNOTATION + "=true"));
     }
 
-    /** Rule 4. */
+    /** The reason to wait for a lock whose shared node set was deleted in this cluster (rule 4 of this class). */
     public static Waiting afterDeletion(String lock, String set) {
         return new Waiting(
                 "SharedSetDeleted",
@@ -107,7 +113,10 @@ public final class SharingRules {
                         + SharedLockRecords.secretOf(lock));
     }
 
-    /** A lock that runs already keeps its nodes. A lock that waits to move keeps that reason. */
+    /**
+     * Withholds the Redis nodes from a lock that should name a shared node set and does not. A lock that already has a
+     * configuration keeps its nodes, and a lock that waits for a node set migration keeps that reason.
+     */
     public static LockNodes checkNamed(LockNodes nodes, Optional<Waiting> notNamed, Optional<String> configuration) {
         boolean waitsToMove =
                 nodes instanceof Waiting waiting && waiting.reason().equals(Waiting.NODE_SET_REPLACED);
@@ -115,9 +124,9 @@ public final class SharingRules {
     }
 
     /**
-     * The nodes that a lock may use, or why it may not use a shared set.
+     * Returns the given Redis nodes, or the reason why the lock may not use them if they are a shared node set.
      *
-     * @param configuration what its sidecars read last
+     * @param configuration the configuration that the lock's sidecars read last
      */
     public static LockNodes check(
             DistributedLock lock, LockNodes nodes, Optional<SharedLock> seen, Optional<String> configuration) {
@@ -161,7 +170,10 @@ public final class SharingRules {
                 : Optional.empty();
     }
 
-    /** Rule 2. */
+    /**
+     * Makes a lock wait for its first configuration on a shared node set while the other clusters' reports are
+     * unavailable, or while one of them has the lock on other Redis nodes (rule 2 of this class).
+     */
     private static Optional<Waiting> beforeFirst(Ready ready, Optional<SharedLock> seen) {
         String set = NodeSetNames.inMessages(ready.nodes().name());
         if (seen.filter(SharedLock::hasName).isEmpty()) {
@@ -171,7 +183,8 @@ public final class SharingRules {
         Sharing sharing = seen.orElseThrow().sharing();
         for (String cluster : sharing.others()) {
             String note = seen.orElseThrow().notes().get(cluster);
-            // A set that votes has started, so this cluster was added since, or its report was lost with a memory.
+            // A missing report blocks only until the set has a quorum. After that, it means that the other cluster was
+            // added later, or that the Redis nodes lost its report with their data.
             if (note == null && !ready.quorum()) {
                 return Optional.of(new Waiting(
                         "NodeSetStarting",
@@ -185,7 +198,7 @@ public final class SharingRules {
         return Optional.empty();
     }
 
-    /** Says that a cluster reports {@link LockNote.Outside}, and what to do. */
+    /** The message for a cluster that reports {@link LockNote.Outside}, with advice on what to do. */
     static String outside(String cluster, String set) {
         return "cluster " + cluster
                 + " has a lock of this name on other Redis nodes; there, scale its pods to zero, delete it,"

@@ -11,9 +11,9 @@ import java.util.Objects;
 import java.util.stream.Collectors;
 
 /**
- * Whether each cluster of a shared lock could take it over, for the condition {@code StandbyReady}.
+ * The condition {@code StandbyReady} of a shared lock: whether each cluster has a pod that could take the lock over.
  *
- * @param clusters empty if too few nodes have answered
+ * @param clusters the state of each cluster; empty if too few Redis nodes have responded
  */
 public record Standby(List<ClusterShare> clusters, String reason, String message) {
 
@@ -31,7 +31,7 @@ public record Standby(List<ClusterShare> clusters, String reason, String message
         if (seen.pods().isEmpty()) {
             return UNKNOWN;
         }
-        // Only pods that campaign stand in the queue on the nodes.
+        // The wait queue on the Redis nodes lists only pods that campaign, so otherwise use the operators' reports.
         boolean hasQueue =
                 lock.getSpec().mode() == Mode.Leader && seen.pausing().isEmpty();
         List<ClusterShare> clusters = seen.sharing().clusters().stream()
