@@ -28,10 +28,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Checks the pods' claims against Redis, because a sidecar that cannot patch its pod leaves its last report there. Thread-safe.
+ * Verifies against Redis the leases that pods claim, because a sidecar that cannot patch its pod leaves a stale report
+ * there. Thread-safe.
  *
- * <p>Each node set is read on a thread of its own, and all its locks that are due share the reading. A reconciliation never waits for
- * that. {@link ClaimWatch} has the rules. The pod's condition and the lock's history record a withdrawal for later leaders.
+ * <p>Each node set is read on its own thread, and one read covers all of its locks that are due. A reconciliation never
+ * waits for a read. {@link ClaimWatch} has the rules. A withdrawn claim is recorded in the pod's condition and in the
+ * lock's history, where later leaders of the operator find it.
  */
 final class ClaimCheck extends SimpleInboundEventSource<DistributedLock> {
 
@@ -39,7 +41,10 @@ final class ClaimCheck extends SimpleInboundEventSource<DistributedLock> {
 
     private static final Duration TICK = Duration.ofMillis(250);
 
-    /** Limits the memory of one reading. A tenant can make each entry a kilobyte long. */
+    /**
+     * The number of slots at which a batch of locks is read. This limits memory use, because a tenant can make each
+     * entry a kilobyte long.
+     */
     private static final int SLOTS_AT_A_TIME = 5000;
 
     private final NodeBars nodes;
@@ -48,7 +53,10 @@ final class ClaimCheck extends SimpleInboundEventSource<DistributedLock> {
     private final Function<ResourceID, Optional<RedisNodeSet>> sets;
     private final Poller ticks = new Poller("claim-check", TICK, this::startReadings);
 
-    /** By lock. Only the leader has any, because only it reconciles. */
+    /**
+     * The verification state of each lock. It is empty except on the operator's leader, because only the leader
+     * reconciles.
+     */
     private final Map<ResourceID, ClaimWatch> watches = new ConcurrentHashMap<>();
 
     private final Set<ResourceID> setsBeingRead = ConcurrentHashMap.newKeySet();
@@ -56,8 +64,11 @@ final class ClaimCheck extends SimpleInboundEventSource<DistributedLock> {
     private record Asked(ResourceID lock, ClaimWatch watch, ClaimWatch.Reports reports) {}
 
     /**
+     * Creates the event source.
+     *
      * @param nanoClock monotonic, in nanoseconds
-     * @param lockExists reads a cache, as {@code sets} does
+     * @param lockExists checks in the cache whether a lock exists
+     * @param sets looks up a node set in the cache
      */
     ClaimCheck(
             NodeBars nodes,
@@ -72,7 +83,8 @@ final class ClaimCheck extends SimpleInboundEventSource<DistributedLock> {
     }
 
     /**
-     * Returns the pods without the claims that Redis has contradicted, and has the others checked from now on. Does not block.
+     * Returns the pods without the claims that Redis has contradicted, and registers the remaining claims for
+     * verification in the background. Does not block.
      *
      * @param slots how many holders or shards the lock has
      */
@@ -95,8 +107,9 @@ final class ClaimCheck extends SimpleInboundEventSource<DistributedLock> {
     }
 
     /**
-     * The pods with what the operator's leader has recorded of its checks. A token that the lock's history shows as contradicted is
-     * never valid again. A pod that has the holder's label, although it does not report, was routed to because of Redis.
+     * Applies the results of earlier checks, as the operator's leader recorded them in the lock's status and the pods'
+     * labels. A token that the history shows as contradicted never becomes valid again. A pod that the status lists as
+     * not reporting, but that has the holder label, got its traffic because Redis showed it as the holder.
      */
     static LockHolders asRecorded(DistributedLock lock, LockHolders pods) {
         Set<String> routed = new HashSet<>(DegradedCondition.namedAsNotReporting(lock));
@@ -149,7 +162,7 @@ final class ClaimCheck extends SimpleInboundEventSource<DistributedLock> {
             }
             read(set, asked);
         } catch (IllegalArgumentException | KubernetesClientException e) {
-            // The set's status says what is wrong with its addresses or credentials.
+            // Debug level suffices, because the node set's status reports invalid addresses or credentials.
             log.atDebug()
                     .addKeyValue("name", set.getName())
                     .addKeyValue("reason", String.valueOf(e.getMessage()))
@@ -184,7 +197,10 @@ final class ClaimCheck extends SimpleInboundEventSource<DistributedLock> {
         }
     }
 
-    /** An external server votes only if the others record it too. The inspection of its set has checked that. */
+    /**
+     * Whether a read of this node set can have a quorum. An external Redis server votes only if the other servers also
+     * record it as a member. The node set's reconciler has checked that, so its status is used here.
+     */
     private static boolean mayHaveQuorum(RedisNodeSet set) {
         return set.getSpec().external() == null
                 || (set.getStatus() != null

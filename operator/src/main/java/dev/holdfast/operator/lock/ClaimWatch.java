@@ -19,43 +19,61 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * Compares what the pods of one lock report with what its nodes show. A report is always a little late, so only a contradiction that a
- * second reading still shows counts. It calls no server. Times are monotonic, in nanoseconds. Thread-safe.
+ * Compares the leases that the pods of one lock report with the leases on its Redis nodes. Reports always lag a little,
+ * so a mismatch counts only if a later read confirms it. This class makes no remote calls. Times are monotonic, in
+ * nanoseconds. Thread-safe.
  *
- * <p>A reading follows each half lease, and the second one a lease after the first. So a stale claim is found within two leases, or within
- * four seconds if that is longer.
+ * <p>Redis is read every half lease duration, and the confirming read comes one lease duration after the first
+ * mismatch. A stale claim is therefore detected within two lease durations, or within four seconds if that is longer.
  */
 final class ClaimWatch {
 
     private static final Duration LEAST_INTERVAL = Duration.ofMillis(500);
 
-    /** A sidecar that lacks CPU waits for two seconds between its reports. */
+    /**
+     * The minimum time between the read that contradicts a claim and the read that confirms it. A sidecar that is short
+     * of CPU waits two seconds between its reports.
+     */
     private static final Duration LEAST_GRACE = Duration.ofMillis(2500);
 
-    /** The first report of a new sidecar needs a TLS connection and a RoleBinding. The pod gets no traffic meanwhile. */
+    /**
+     * The minimum time that a pod gets to report a lease that Redis shows. The first report of a new sidecar needs a
+     * TLS connection and a RoleBinding. The pod gets no traffic in the meantime.
+     */
     private static final Duration LEAST_GRACE_FOR_SILENCE = Duration.ofSeconds(10);
 
-    /** A reading takes five seconds if one Redis node does not respond, and a route must not end between two readings. */
+    /**
+     * The minimum time for which an observed renewal keeps traffic routed to a pod. A read takes five seconds if one
+     * Redis node is unresponsive, and the route must not expire between two reads.
+     */
     private static final Duration MIN_RENEWAL_LIFETIME = Duration.ofSeconds(6);
 
     final UsedNodes nodes;
 
     private Reports reports = new Reports(Duration.ofSeconds(1), 0, Set.of(), Map.of());
 
-    /** When the last reading began; empty before the first one. */
+    /** When the last read of Redis started; empty before the first one. */
     private Optional<Long> lastReading = Optional.empty();
 
-    /** When a second reading may confirm each claim as ended. */
+    /**
+     * The claims that a read has contradicted, each with the time from which another read can confirm that it has
+     * ended.
+     */
     private final Map<Claimed, Long> doubted = new HashMap<>();
 
+    /** The claims whose end a second read has confirmed. */
     private final Set<Claimed> ended = new HashSet<>();
 
-    /** By the name of a pod that the nodes show as a holder, although it does not report that. */
+    /** The leases that Redis shows but that their pods do not report, by pod name. */
     private final Map<String, Silence> suspected = new HashMap<>();
 
+    /** The names of the pods that are confirmed to hold a lease without reporting it. */
     private final Set<String> silent = new HashSet<>();
 
-    /** When a reading has last shown that such a pod has renewed its lease. The nodes also name a holder that has crashed. */
+    /**
+     * When a read last showed that a pod renewed its unreported lease, by pod name. Only a renewal proves that the pod
+     * is alive, because Redis also names a holder that has crashed.
+     */
     private final Map<String, Long> renewedAt = new HashMap<>();
 
     private record Claimed(String pod, int slot, long token) {
@@ -64,25 +82,36 @@ final class ClaimWatch {
         }
     }
 
-    /** @param tokens by slot or shard */
+    /**
+     * The leases that one pod reports.
+     *
+     * @param tokens the fencing tokens by slot or shard
+     */
     private record Said(String uid, Map<Integer, Long> tokens) {}
 
-    /** @param operations the sum for the leases that the pod does not report, so it changes with each renewal */
+    /**
+     * The state of a pod that Redis shows as a holder although it does not report that.
+     *
+     * @param due the time from which a read can confirm the missing report
+     * @param operations the sum of the sequence numbers of the pod's unreported leases, which changes with each renewal
+     */
     private record Silence(long due, long operations) {}
 
     /**
-     * What the pods have reported. It keeps no pods, because they would outlive their versions in the cache.
+     * A snapshot of the pods' reports. It references no pod objects, so that it does not keep versions in memory that
+     * the cache has replaced.
      *
-     * @param slots how many to read
-     * @param said by name, of the pods that would report a lease
+     * @param slots the number of slots to read
+     * @param said the reports by pod name, for the pods that are expected to report any lease that they hold
      */
     record Reports(Duration lease, int slots, Set<Claimed> claims, Map<String, Said> said) {}
 
     /**
-     * Continues the work of the operator's last leader.
+     * Creates the state for one lock, continuing from what the operator's previous leader recorded.
      *
-     * @param silent the pods that the status names, so that the status stays the same
-     * @param routed those of them that get traffic. They keep it for one lease, in which this replica can see a renewal
+     * @param silent the pods that the status lists as not reporting, so that the status does not change
+     * @param routed those of them that get traffic. They keep it for one lease duration, in which this replica can
+     *     observe a renewal
      */
     ClaimWatch(UsedNodes nodes, Set<String> silent, Set<String> routed, long now) {
         this.nodes = nodes;
@@ -91,13 +120,13 @@ final class ClaimWatch {
     }
 
     /**
-     * Takes the pods' present reports, and returns them without what the nodes have contradicted.
+     * Stores the pods' current reports, and returns them without the claims that Redis has contradicted.
      *
      * @param slots how many holders or shards the lock has
      */
     synchronized LockHolders compare(LockHolders pods, Duration lease, int slots) {
         Set<Claimed> claims = pods.holds().stream()
-                // The token 0 stands for an unknown one, and a pod can report any slot.
+                // Skip unknown tokens (0) and out-of-range slots, because a pod can report any slot number.
                 .filter(hold -> hold.token() != 0 && hold.slot() < LockFile.MOST_SHARDS)
                 .map(Claimed::of)
                 .collect(toUnmodifiableSet());
@@ -124,12 +153,18 @@ final class ClaimWatch {
         return silent.stream().filter(renewedAt::containsKey).collect(toUnmodifiableSet());
     }
 
-    /** Forgets the renewals that are older than a lease. Returns whether {@link #compare} has another result now. */
+    /**
+     * Discards the renewals that are older than a lease duration. Returns whether the result of {@link #compare} has
+     * changed.
+     */
     synchronized boolean expireRenewals(long now) {
         return renewedAt.values().removeIf(at -> now - at >= atLeast(MIN_RENEWAL_LIFETIME, reports.lease));
     }
 
-    /** Such a pod leaves the Service at once, but keeps its lease until its application has stopped. */
+    /**
+     * Whether the pod is terminating or reports {@code NotHeld}. Such a pod leaves the Service at once but keeps its
+     * lease until its application has stopped, so it is not expected to report the lease.
+     */
     private static boolean isLeaving(String lock, Pod pod) {
         return pod.getMetadata().getDeletionTimestamp() != null
                 || LockHolders.condition(lock, pod)
@@ -137,7 +172,10 @@ final class ClaimWatch {
                         .isPresent();
     }
 
-    /** Whether to read the nodes now. Locks with the same nodes and lease are due together, and other sets at other times. */
+    /**
+     * Whether Redis should be read now. Locks with the same node set and lease duration become due together, so that
+     * they share a read. Different node sets are staggered.
+     */
     synchronized boolean isDue(long now) {
         if (lastReading.isEmpty()) {
             return true;
@@ -155,17 +193,20 @@ final class ClaimWatch {
                 .anyMatch(due -> due > after && due <= now);
     }
 
-    /** Call it before the nodes are read. A lease that a pod reports later may be newer than what they show. */
+    /**
+     * Records the start of a read, and returns the reports to compare it with. Call it before reading Redis, because a
+     * lease that a pod reports later may be newer than the result of the read.
+     */
     synchronized Reports beginReading(long now) {
         lastReading = Optional.of(now);
         return reports;
     }
 
     /**
-     * Takes a reading with a quorum.
+     * Processes the result of a read that reached a quorum.
      *
-     * @param before from {@link #beginReading}
-     * @return whether {@link #compare} has another result now
+     * @param before the result of {@link #beginReading}
+     * @return whether the result of {@link #compare} has changed
      */
     synchronized boolean endReading(Reports before, NodeEntries.OfLock shown, long now) {
         long began = lastReading.orElseThrow();
@@ -183,7 +224,7 @@ final class ClaimWatch {
         suspected.keySet().retainAll(unreported.keySet());
         renewedAt.keySet().retainAll(unreported.keySet());
         hasChanged |= silent.retainAll(unreported.keySet());
-        // A holder renews three times in a lease.
+        // A holder renews three times per lease duration, so half of that duration includes a renewal.
         long due = now + atLeast(LEAST_GRACE_FOR_SILENCE, before.lease.dividedBy(2));
         for (var pod : unreported.entrySet()) {
             Silence last = suspected.getOrDefault(pod.getKey(), new Silence(due, pod.getValue()));
@@ -198,7 +239,10 @@ final class ClaimWatch {
         return hasChanged || !renewed.equals(renewing());
     }
 
-    /** The {@link Silence#operations} of each pod with a lease that it reported neither before the reading nor since. */
+    /**
+     * Finds the pods with a lease on Redis that they reported neither before the read nor since. Returns their
+     * {@link Silence#operations} by pod name.
+     */
     private Map<String, Long> unreported(Reports before, NodeEntries.OfLock shown) {
         Map<String, String> podsByHolder = new HashMap<>();
         before.said.keySet().forEach(pod -> podsByHolder.put(nodes.holder(pod), pod));

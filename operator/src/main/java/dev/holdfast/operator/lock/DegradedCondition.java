@@ -22,10 +22,18 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The condition {@code Degraded}, which a lock has only while it is true. Holdfast can neither stop the containers of a {@code WhenHeld}
- * pod nor keep them from restarting, so it reports when they do not run exactly while the pod holds the lock. It also
- * reports a holder of any kind that keeps the lock without a worker, pods whose reports Redis contradicts, an
- * {@link Outage}, and pods that lack the readiness gate.
+ * The condition {@code Degraded}, which is present in a lock's status only while it is true. It reports the first of
+ * these problems that applies:
+ *
+ * <ul>
+ *   <li>The containers of a {@code WhenHeld} pod run without the lock. Holdfast can neither stop them nor keep them
+ *       from restarting.
+ *   <li>Redis contradicts what a pod reports.
+ *   <li>The containers of a {@code WhenHeld} holder do not run.
+ *   <li>A holder keeps the lock without a worker.
+ *   <li>The lock has an {@link Outage}.
+ *   <li>Pods lack the readiness gate.
+ * </ul>
  *
  * @param pods the value of {@code status.degradedPods}
  */
@@ -33,7 +41,10 @@ record DegradedCondition(String reason, String message, List<String> pods) {
     private static final String RUNS_WITHOUT_LOCK = "RunsWithoutLock";
     private static final String NOT_REPORTING = "PodNotReporting";
 
-    /** The names follow up to the next semicolon. Version 0.0.6 of the operator and the plugin parses them, so the words stay. */
+    /**
+     * The start of the {@code PodNotReporting} message; pod names follow, up to the next semicolon. Do not change the
+     * wording, because version 0.0.6 of the operator and the plugin parses it.
+     */
     private static final String RESTART = "Redis contradicts what these pods report: ";
 
     private static final Set<String> STARTING = Set.of("ContainerCreating", "PodInitializing");
@@ -42,12 +53,16 @@ record DegradedCondition(String reason, String message, List<String> pods) {
         pods = pods.stream().limit(DistributedLockStatus.MOST_DEGRADED_PODS).toList();
     }
 
-    /** For a fault that is not one of particular pods. */
+    /** Creates a condition for a problem that concerns no particular pods. */
     DegradedCondition(String reason, String message) {
         this(reason, message, List.of());
     }
 
-    /** @param outage one that has outlasted its grace period */
+    /**
+     * Computes the condition. Empty if the lock is not degraded.
+     *
+     * @param outage the lock's outage, if it has outlasted its grace period
+     */
     static Optional<DegradedCondition> of(DistributedLockSpec spec, LockHolders pods, Optional<Outage> outage) {
         List<String> withoutLock = pods.living().stream()
                 .filter(pod -> SuspendedCondition.keepsItsLocks(pod)
@@ -73,13 +88,19 @@ record DegradedCondition(String reason, String message, List<String> pods) {
                 .or(() -> withoutGate(spec, pods));
     }
 
-    /** Released plugins parse the pod and the fault from the message, so its form stays. */
+    /**
+     * Creates a condition for a problem of a holder. Do not change the format of the message, because released versions
+     * of the plugin parse the pod and the problem from it.
+     */
     static DegradedCondition ofHolder(String reason, Pod holder, String fault) {
         String name = holder.getMetadata().getName();
         return new DegradedCondition(reason, "pod " + name + " holds the lock, but " + fault, List.of(name));
     }
 
-    /** The gates of a pod are immutable, so only a new pod gets one. */
+    /**
+     * Reports the pods that lack the lock's readiness gate. They need a restart, because a pod's readiness gates are
+     * immutable.
+     */
     private static Optional<DegradedCondition> withoutGate(DistributedLockSpec spec, LockHolders pods) {
         if (spec.exposure().readinessGate() != ReadinessGate.Holder) {
             return Optional.empty();
@@ -100,7 +121,10 @@ record DegradedCondition(String reason, String message, List<String> pods) {
                         names));
     }
 
-    /** The only reason that a lock with shards has. */
+    /**
+     * Reports the pods whose reports Redis contradicts. This is the only reason for which a lock with shards can be
+     * degraded.
+     */
     static Optional<DegradedCondition> notReporting(LockHolders pods) {
         return Optional.of(pods.notReporting())
                 .filter(names -> !names.isEmpty())
@@ -125,7 +149,10 @@ record DegradedCondition(String reason, String message, List<String> pods) {
                 .collect(Collectors.toSet());
     }
 
-    /** Version 0.0.6 writes no {@code degradedPods}, and its definition of the resource prunes the field. */
+    /**
+     * Parses the pod names from a {@code PodNotReporting} message. This fallback is for version 0.0.6, which writes no
+     * {@code degradedPods} and whose CRD prunes that field.
+     */
     private static Stream<String> namesInMessage(String message) {
         return message.startsWith(RESTART)
                 ? Stream.of(message.substring(RESTART.length())
@@ -135,12 +162,13 @@ record DegradedCondition(String reason, String message, List<String> pods) {
     }
 
     /**
-     * Records an Event when another pod needs a restart.
+     * Records an Event if a pod is newly listed as not reporting, and so needs a restart.
      *
-     * @param lock with the status from before the change
+     * @param lock the lock with its previous status
      */
     void announce(EventRecorder events, DistributedLock lock) {
-        // Only the pods in the message count, because the others would always seem new if the field is pruned.
+        // Compare only the pods that the message names. If the CRD prunes degradedPods, the others would always seem
+        // new.
         if (reason.equals(NOT_REPORTING)
                 && !pods.stream().limit(ShardStatus.NAMED).allMatch(namedAsNotReporting(lock)::contains)) {
             events.warning(lock, reason, lock.getMetadata().getResourceVersion(), message);
@@ -180,7 +208,10 @@ record DegradedCondition(String reason, String message, List<String> pods) {
                                 + " silent, and no other pod takes over; read its log, then delete the pod"));
     }
 
-    /** Empty without {@code WhenHeld}, because other pods hand the lock over if their application fails. */
+    /**
+     * The container statuses of a pod with {@code WhenHeld}. Empty for any other pod, which hands the lock over by
+     * itself if its application fails.
+     */
     private static Stream<ContainerStatus> containers(Pod pod) {
         boolean startsWhenHeld =
                 Start.WhenHeld.name().equals(pod.getMetadata().getAnnotations().get(PodContract.START_ANNOTATION));

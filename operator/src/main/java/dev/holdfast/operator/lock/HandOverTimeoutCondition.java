@@ -6,8 +6,8 @@ import dev.holdfast.operator.lock.pods.LockHolders;
 import java.util.List;
 
 /**
- * The condition of a lock with {@code handOverTimeout} or {@code shardHandOverTimeout}. It names the pods whose sidecars do
- * not confirm that setting.
+ * The condition {@code HandOverTimeoutApplied} of a lock with {@code handOverTimeout} or {@code shardHandOverTimeout}.
+ * It names the pods whose sidecars have not confirmed that they apply the setting.
  */
 final class HandOverTimeoutCondition {
 
@@ -16,7 +16,7 @@ final class HandOverTimeoutCondition {
     private HandOverTimeoutCondition() {}
 
     /**
-     * Adds the condition. It judges only the pods that hold the lock or campaign, because no others report the flag.
+     * Adds the condition. Only pods that hold the lock or campaign are checked, because no others report the flag.
      *
      * @param field the name of the setting in the lock's mode
      */

@@ -12,7 +12,7 @@ import dev.holdfast.operator.lock.pods.LockHolders;
 import java.util.List;
 import java.util.Optional;
 
-/** The status of a lock without shards. Each acquisition and each release has an Event. */
+/** The mode-specific status of a lock without shards. It records an Event for each acquisition and each release. */
 record HolderStatus(
         DistributedLock lock,
         LockHolders pods,

@@ -25,24 +25,34 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Shows the holders of all locks in Services and labels, from the caches of loops that do not reconcile. It calls no
- * Redis node and writes no status. Not thread-safe.
+ * Points the Services and holder labels of all locks at their holders, using the caches of a controller that is not
+ * reconciling. It makes no calls to Redis and writes no status. Not thread-safe.
  */
 public final class HolderSweep {
 
     private static final Logger log = LoggerFactory.getLogger(HolderSweep.class);
 
-    /** As many as the loops reconcile at a time, so that a sweep needs no more memory than they do. */
+    /**
+     * The maximum number of locks per call. It equals the number of concurrent reconciliations, so that it needs no
+     * more memory than they do.
+     */
     private static final int AT_A_TIME = 32;
 
     private final Controller<DistributedLock> locks;
     private final LockReconciler reconciler;
-    /** The versions of the pods that each lock had when it was last shown, by the lock's uid. */
+    /** The resource versions of each lock's pods at its last successful sync, by lock uid. */
     private final Map<String, Set<String>> shown = new HashMap<>();
-    /** How often each lock could not be shown. Such locks must not keep the others waiting. */
+    /**
+     * The number of consecutive failed syncs, by lock uid. Failing locks go last, so that they do not starve the
+     * others.
+     */
     private final Map<String, Integer> failures = new HashMap<>();
 
-    /** @param hasMoved whether the labels name other pods than those that hold */
+    /**
+     * A lock whose pods have changed since its last sync.
+     *
+     * @param hasMoved whether the pods with the holder label differ from the pods that hold the lock
+     */
     private record Change(DistributedLock lock, Set<String> versions, boolean hasMoved) {
 
         String uid() {
@@ -50,23 +60,27 @@ public final class HolderSweep {
         }
     }
 
-    /** @param locks the controller of that reconciler, with filled caches */
+    /**
+     * Creates an instance that has synced no lock yet.
+     *
+     * @param locks the reconciler's controller, whose caches must have synced
+     */
     public HolderSweep(Controller<DistributedLock> locks, LockReconciler reconciler) {
         this.locks = locks;
         this.reconciler = reconciler;
     }
 
     /**
-     * Shows some of the locks whose pods have changed since they were last shown, and first those with a new holder.
-     * Blocks until the API server has answered.
+     * Syncs one batch of the locks whose pods have changed since their last sync, starting with those that have a new
+     * holder. Blocks until the API server has responded.
      *
-     * @return false if a lock could not be shown; a later call tries it again
+     * @return false if a lock could not be synced; a later call retries it
      */
     public boolean showChanges() throws InterruptedException {
         List<Change> changes = locks.getEventSourceManager()
                 .getControllerEventSource()
                 .list()
-                // No label and no Service shows the owners of shards.
+                // Shard owners have neither a holder label nor a Service.
                 .filter(lock -> lock.getSpec().mode() != Mode.Shards)
                 .flatMap(lock -> change(lock).stream())
                 .sorted(Comparator.comparing((Change change) -> failures.getOrDefault(change.uid(), 0))
@@ -94,7 +108,7 @@ public final class HolderSweep {
         return isWell;
     }
 
-    /** Empty if the lock's pods are as they were when it was last shown. */
+    /** Detects a change of the lock's pods since its last sync. Empty if there is none. */
     private Optional<Change> change(DistributedLock lock) {
         String name = lock.getMetadata().getName();
         List<Pod> pods = context(lock).getSecondaryResourcesAsStream(Pod.class).toList();

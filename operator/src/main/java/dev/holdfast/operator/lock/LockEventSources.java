@@ -31,7 +31,10 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The changes of pods, machines, node sets, Redis and other clusters that start a lock's reconciliation, and their caches. Thread-safe. */
+/**
+ * The event sources that trigger a lock's reconciliation, and their caches: pods, Kubernetes nodes, node sets, Redis
+ * and other clusters. Thread-safe.
+ */
 final class LockEventSources {
 
     final CordonedMachines cordoned;
@@ -41,7 +44,7 @@ final class LockEventSources {
     private final NodeSetChoice choice;
     private final SharedSets sharedSets;
 
-    /** Null before event sources are prepared. */
+    /** The informer for pods with an injected sidecar. Null before {@link #prepare}. */
     private volatile @Nullable InformerEventSource<Pod, DistributedLock> injectedPods;
 
     private volatile @Nullable InformerEventSource<RedisNodeSet, DistributedLock> knownSets;
@@ -75,7 +78,8 @@ final class LockEventSources {
                         .withLabelSelector(PodContract.INJECT_LABEL + "=true")
                         .withInformerListLimit(ManagedResources.PAGE_SIZE)
                         .withSecondaryToPrimaryMapper(LockEventSources::locksOf)
-                        // An ended pod is deleted before a reconciliation could see it.
+                        // Record terminating pods here, because they are deleted before a reconciliation could see
+                        // them.
                         .withOnUpdateFilter((now, before) -> {
                             ended.onUpdate(before, now);
                             return true;
@@ -105,7 +109,7 @@ final class LockEventSources {
         return List.of(pods, cordoned, sets, otherClusters, claims);
     }
 
-    /** Call it only after {@link #prepare}. */
+    /** The cache of node sets. Call it only after {@link #prepare}. */
     ResourceCache<RedisNodeSet> nodeSets() {
         return Objects.requireNonNull(knownSets);
     }
@@ -115,7 +119,7 @@ final class LockEventSources {
         return cache == null || !cache.isRunning() ? Stream.empty() : cache.list();
     }
 
-    /** The cached pods that name a lock; none while the cache is not filled. */
+    /** The cached pods that name this lock; none until the cache has synced. */
     List<Pod> podsOf(String namespace, String lock) {
         InformerEventSource<Pod, DistributedLock> cache = injectedPods;
         return cache == null || !cache.isRunning()
@@ -124,7 +128,10 @@ final class LockEventSources {
                         .toList();
     }
 
-    /** Reads the pods and not the condition Degraded, in which another reason may come first. */
+    /**
+     * Whether a holder of the lock has no worker. Reads the pods instead of the condition {@code Degraded}, because
+     * that condition may show a different reason.
+     */
     boolean hasHolderWithoutWorker(DistributedLock lock) {
         InformerEventSource<Pod, DistributedLock> cache = injectedPods;
         if (cache == null || !cache.isRunning() || lock.getStatus() == null) {

@@ -14,8 +14,8 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Folds the present holders of a lock into its history. The status is the only memory, so each replica of the operator
- * goes on where another stopped. The same holders and pods give the same history again, so a steady lock causes no write.
+ * Merges the current holders of a lock into its history of terms. The status is the only state, so any replica of the
+ * operator can continue where another stopped. The merge is idempotent, so an unchanged lock causes no write.
  */
 final class LockHistory {
 
@@ -30,10 +30,11 @@ final class LockHistory {
     }
 
     /**
-     * The history for the next status.
+     * Computes the history for the next status.
      *
-     * @param known the holders in the status that has the history {@code before}
-     * @param holders the present holders
+     * @param before the history in the previous status
+     * @param known the holders in the previous status
+     * @param holders the current holders
      */
     static List<Turn> next(List<Turn> before, List<Holder> known, List<Holder> holders, TurnEnds ends) {
         LockHistory history = new LockHistory(before, known, ends);
@@ -47,8 +48,8 @@ final class LockHistory {
     }
 
     /**
-     * The holders whose lease no earlier status has shown. A sidecar that resumes a lease reports a new time, but the same
-     * token. See {@link #next} for the parameters.
+     * The holders whose lease no earlier status has shown. Leases are compared by token, because a sidecar that resumes
+     * a lease reports a new time but the same token. See {@link #next} for the parameters.
      */
     static List<Holder> acquisitions(List<Turn> before, List<Holder> known, List<Holder> holders) {
         return holders.stream()
@@ -57,7 +58,7 @@ final class LockHistory {
                 .toList();
     }
 
-    /** The token 0 stands for an unknown one. */
+    /** Whether the history has a term for this holder's lease. The token 0 means unknown, and never matches. */
     private static boolean isRecorded(Holder holder, List<Turn> turns) {
         return holder.fencingToken() != 0 && turns.stream().anyMatch(turn -> isOf(holder, turn));
     }
@@ -65,7 +66,7 @@ final class LockHistory {
     private void begin(List<Holder> holders) {
         int slots = ends.isSharded() ? LockFile.MOST_SHARDS : DistributedLockSpec.MOST_HOLDERS;
         holders.stream()
-                // A pod can report any slot.
+                // Skip out-of-range slots, because a pod can report any slot number.
                 .filter(holder -> slot(holder.slot()) < slots)
                 .sorted(Comparator.comparing(holder -> ends.time(holder.since())))
                 .forEach(this::begin);
@@ -74,12 +75,12 @@ final class LockHistory {
     private void begin(Holder holder) {
         int last = lastIn(slot(holder.slot()));
         if (last >= 0 && isOf(holder, turns.get(last))) {
-            // The turn goes on. It may have seemed to end, until a restarted sidecar resumed the lease.
+            // The term continues. It may have appeared to end before a restarted sidecar resumed the lease.
             turns.set(last, running(holder, turns.get(last).since()));
             return;
         }
         if (isRecorded(holder, turns)) {
-            return; // An earlier holder's condition is outdated, and shows since its successor is gone.
+            return; // The stale condition of a former holder, visible now that its successor is gone.
         }
         Instant since = ends.time(holder.since());
         if (last >= 0) {
@@ -88,7 +89,7 @@ final class LockHistory {
                 previous = ends.end(previous, holderOf(previous), Optional.of(since));
                 turns.set(last, previous);
             }
-            // The clocks of two machines differ, but the turns of a slot never overlap.
+            // The terms of a slot must not overlap, even if the clocks of two Kubernetes nodes differ.
             Instant free = ends.time(previous.until());
             since = since.isBefore(free) ? free : since;
         }
@@ -107,8 +108,9 @@ final class LockHistory {
     }
 
     /**
-     * Removes the turns that ended first. One that began long ago may be the one that has just ended. A turn stays while it is the
-     * record against its pod's claim; no turn runs in its slot then.
+     * Trims the history by removing the terms that ended earliest. They are ordered by end time, because a term that
+     * began long ago may have only just ended. A term that Redis contradicted is kept while its pod still claims it,
+     * because it is the record that refutes the claim; its slot has no running term then.
      */
     private void shorten() {
         List<Turn> ended = turns.stream()

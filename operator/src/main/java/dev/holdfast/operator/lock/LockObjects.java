@@ -26,7 +26,10 @@ import java.util.Optional;
 import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 
-/** Writes what {@link LockResources} builds, and the labels of the holders. Thread-safe for different locks. */
+/**
+ * Applies the Kubernetes objects that {@link LockResources} builds, and sets the holder labels. Thread-safe for
+ * different locks.
+ */
 final class LockObjects {
 
     private final OwnNodeSet ownNodeSet;
@@ -35,7 +38,7 @@ final class LockObjects {
     private final String sidecarImage;
     private final ManagedResources<Secret, DistributedLock> secrets = new ManagedResources<>(Secret.class);
     private final ManagedResources<Service, DistributedLock> services =
-            // An orphan of another name may be a user's copy.
+            // Do not treat an ownerless Service of another name as the lock's, because it may be a user's copy.
             new ManagedResources<>(
                     Service.class,
                     (_, service) -> LockResources.isHolderService(service) && !Orphans.isOrphan(service));
@@ -44,7 +47,7 @@ final class LockObjects {
     private final ManagedResources<RoleBinding, DistributedLock> roleBindings =
             new ManagedResources<>(RoleBinding.class, LockResources::isSidecarBinding);
 
-    /** See {@link LockReconciler} for the parameters. */
+    /** Creates the applier. The constructor of {@link LockReconciler} describes the parameters. */
     LockObjects(
             OwnNodeSet ownNodeSet, PodPatches patches, BiConsumer<String, List<Secret>> cover, String sidecarImage) {
         this.cover = cover;
@@ -73,7 +76,8 @@ final class LockObjects {
                     "RedisNodeSet", () -> ownNodeSet.create(lock.getMetadata().getNamespace()));
         }
         if (division.nodes() instanceof LockNodes.Ready ready) {
-            // Without nodes, the sidecars keep their old configuration.
+            // The Secret is written only if Redis nodes are available. Otherwise the sidecars keep their old
+            // configuration.
             SidecarVersions sidecars = isOnCluster(lock) && lock.getSpec().maxLeaseDuration() != null
                     ? present.map(wanted::sidecarVersions)
                             .orElse(SidecarVersions.ANY)
@@ -97,7 +101,10 @@ final class LockObjects {
         errors.collect("Service", () -> services.apply(lock, wanted.services(), context));
     }
 
-    /** The webhook keeps the pods of a cloned cluster from a shared lock because its Secret has no owner. */
+    /**
+     * Refuses to adopt the ownerless Secret of a lock that clusters share. The missing owner is what makes the webhook
+     * keep the pods of a cloned cluster away from the shared lock.
+     */
     private static void checkNotShared(LockResources lock, Secret orphan, LockFile.Nodes nodes) {
         if (nodes.sharing().isPresent() || lock.wasShared(orphan)) {
             throw new IllegalArgumentException(orphan.getMetadata().getName()
@@ -110,14 +117,16 @@ final class LockObjects {
         return lock.getSpec().nodeSet() == null;
     }
 
-    /** Corrects the pods that wrongly say that they hold. */
+    /** Corrects the conditions of the pods that wrongly claim the lock. */
     void withdrawClaims(LockHolders holders, ApplyErrors errors) {
         holders.claims().forEach(pod -> errors.applyOrThrow("Pod", () -> patches.withdraw(holders.lock(), pod)));
         holders.contradictedInFull()
                 .forEach(pod -> errors.applyOrThrow("Pod", () -> patches.withdrawContradicted(holders.lock(), pod)));
     }
 
-    /** Leads the Service to some of the lock's pods, and labels them as holders. */
+    /**
+     * Points the lock's Service at the target pods, sets the holder label on them, and removes it from the other pods.
+     */
     void expose(
             DistributedLock lock,
             LockHolders pods,
@@ -130,7 +139,10 @@ final class LockObjects {
                         errors.applyOrThrow("Pod", () -> patches.label(pods.lock(), pod, targets.contains(pod))));
     }
 
-    /** Empty if the lock does not own the Service of that name. The holders would get traffic that is not for them. */
+    /**
+     * The desired EndpointSlices. Empty if the lock does not own the Service of that name, because the holders would
+     * otherwise receive the traffic of an unrelated Service.
+     */
     private static List<EndpointSlice> endpoints(
             DistributedLock lock, List<Pod> holders, Context<DistributedLock> context) {
         LockResources wanted = new LockResources(lock);

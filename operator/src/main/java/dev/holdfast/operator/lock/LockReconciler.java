@@ -41,12 +41,13 @@ import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 
 /**
- * Creates what a lock needs in its namespace, and shows which pods hold it. Sidecars acquire and release locks without
- * the operator. {@link LockReconciliation} has the steps.
+ * Reconciles DistributedLocks: creates the objects that a lock needs in its namespace, and reports which pods hold it.
+ * Sidecars acquire and release locks without the operator. {@link LockReconciliation} has the steps.
  */
 @ControllerConfiguration(
         name = "distributedlock",
-        // The cache may show the wanted status while the API server has another, and no event follows.
+        // Resync periodically: the cache may show the desired status while the API server has a different one, and no
+        // event would correct that.
         maxReconciliationInterval = @MaxReconciliationInterval(interval = 2, timeUnit = TimeUnit.MINUTES),
         generationAwareEventProcessing = false,
         informer = @Informer(onUpdateFilter = SpecChanged.class, informerListLimit = ManagedResources.PAGE_SIZE))
@@ -61,17 +62,18 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     private final Watches watches;
 
     /**
-     * Reconciles all locks, on many threads.
+     * Creates the reconciler, which serves all locks and is called from many threads.
      *
-     * @param wallClock for times in a status
+     * @param wallClock for the timestamps in a status
      * @param nanoClock monotonic, in nanoseconds
-     * @param watches knows which caches are current
+     * @param watches tracks which caches are current
      * @param nodeSets the settings of the node sets
      * @param clusterNodes returns a namespace's nodes on the cluster's Redis; may block
-     * @param cover prepares a set on the cluster's Redis, by its uid, for the old and the new Secret of a lock; may block
-     * @param ownNodeSet creates the set of a namespace that asks for its own nodes
-     * @param bars makes the nodes refuse suspended locks, and reads who holds
-     * @param sharedSets knows what other clusters do with a lock
+     * @param cover called before a lock's Secret changes, with the uid of its logical set on the cluster's Redis and
+     *     the old and new Secret, to make the set's quarantine long enough for both; may block
+     * @param ownNodeSet creates the node set of a namespace that requests its own Redis nodes
+     * @param bars sets pause markers on the Redis nodes, and reads the holders from them
+     * @param sharedSets provides the state of a lock in other clusters
      */
     public LockReconciler(
             KubernetesClient client,
@@ -125,17 +127,23 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                         .anyMatch(it -> ShardMigration.MIGRATING.contains(it.getReason()));
     }
 
-    /** How many locks have a holder whose workers have all ended or are silent. 0 on a standby. */
+    /**
+     * The number of locks with a holder whose workers have all exited or stopped polling. It is 0 on a standby replica
+     * of the operator.
+     */
     public int locksWithoutWorker() {
         return withoutWorker.count();
     }
 
-    /** How many locks have a {@code WhenHeld} pod that runs without them. 0 on a standby. */
+    /**
+     * The number of locks with a {@code WhenHeld} pod that runs without holding the lock. It is 0 on a standby replica
+     * of the operator.
+     */
     public int locksWithUnguardedPods() {
         return runWithoutLock.count();
     }
 
-    /** How many pods name locks, and run without their sidecar. */
+    /** The number of pods that name a lock but run without their sidecar. */
     public int podsWithoutSidecar() {
         return Math.toIntExact(sources.pods()
                 .filter(pod -> !LockHolders.locksOf(pod).isEmpty() && LockHolders.lacksSidecar(pod))
@@ -144,7 +152,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
 
     @Override
     public UpdateControl<DistributedLock> reconcile(DistributedLock lock, Context<DistributedLock> context) {
-        // Only here, because the cache cannot be read before it has started.
+        // The gauges get the cache here instead of in the constructor, because it cannot be read before it has started.
         withoutWorker.follow(context.getPrimaryCache()::list);
         runWithoutLock.follow(context.getPrimaryCache()::list);
         UpdateControl<DistributedLock> done = UpdateControl.noUpdate();
@@ -160,8 +168,9 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     }
 
     /**
-     * Does only that part of a reconciliation which leads traffic to the holders. A lock without a holder keeps the last
-     * one, because only the status says for how long it has had none. It reads no Redis node, so it keeps the routes that came from one.
+     * Runs only the part of a reconciliation that points the Service and the labels at the holders. A lock without a
+     * holder keeps its last endpoint, because only the status records how long it has had none. This method does not
+     * read Redis, so it preserves the routes that the leader derived from Redis.
      */
     void showHolders(DistributedLock lock, Context<DistributedLock> context) {
         LockHolders holders = ClaimCheck.asRecorded(
@@ -181,14 +190,14 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                 .toList();
     }
 
-    /** The pods with a sidecar; none while the cache is not filled. Thread-safe. */
+    /** The cached pods that have a sidecar injected; none until the cache has synced. Thread-safe. */
     public Stream<Pod> cachedPods() {
         return sources.pods();
     }
 
     /**
-     * Whether a lock of this name has pods, and the webhook gave all of them the cluster's Redis. The lock need not
-     * exist. Reads only the cache, so it is false while the cache is not filled. Thread-safe.
+     * Whether a lock of this name has pods, and the webhook assigned the cluster's Redis to all of them. The lock need
+     * not exist. Reads only the cache, so it returns false until the cache has synced. Thread-safe.
      */
     public boolean hasPodsOnClusterRedis(String namespace, String lock) {
         List<Pod> living = LockHolders.of(lock, sources.podsOf(namespace, lock)).living();

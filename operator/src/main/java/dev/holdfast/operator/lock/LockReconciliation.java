@@ -42,25 +42,27 @@ import java.util.function.BiConsumer;
 import java.util.function.Supplier;
 
 /**
- * One reconciliation of one lock. {@link #run} lists its steps. Their order keeps three rules:
+ * One reconciliation of one lock. {@link #run} lists the steps. Their order maintains three invariants:
  *
  * <ul>
- *   <li>The status records a pause before the nodes refuse the lock, so that another replica knows what to lift.
- *   <li>Pods are read again after the calls to Redis, which may take seconds. An older holder would undo a {@link HolderSweep}.
- *   <li>The status stops saying that the lock is suspended before the nodes grant it again.
+ *   <li>The status records a pause before the pause marker is set on the Redis nodes, so that another replica knows
+ *       that it must remove the marker.
+ *   <li>The pods are read again after the calls to Redis, which may take seconds. Routing to an outdated holder would
+ *       undo the work of {@link HolderSweep}.
+ *   <li>The status stops reporting the lock as suspended before the Redis nodes grant it again.
  * </ul>
  */
 final class LockReconciliation {
 
     /**
-     * Reconcile again after this time if no event will follow. Examples are a refused object, a lock that waits to
-     * move, and nodes that start.
+     * The requeue delay for states whose end triggers no event, such as a rejected object, a pending migration, or
+     * Redis nodes that are starting.
      */
     private static final Duration POLL_INTERVAL = Duration.ofSeconds(10);
 
     private static final Duration STALE_CACHE_RETRY = Duration.ofSeconds(5);
 
-    /** What the reconciliations of all locks share. */
+    /** The collaborators that the reconciliations of all locks share. */
     record Tools(
             Clock wallClock,
             NodeSetChoice choice,
@@ -86,18 +88,21 @@ final class LockReconciliation {
     private final Optional<RedisNodeSet> set;
     private final Optional<Secret> secret;
 
-    /** What the lock's sidecars read last. */
+    /** The lock file in the Secret, which is the configuration that the lock's sidecars read last. */
     private final Optional<String> configuration;
 
-    /** The same, unless it was restored. Rules for a lock's first configuration apply to a restored lock too. */
+    /**
+     * Like {@link #configuration}, but empty if the Secret has no owner, as after a restore from a backup. The rules
+     * for a lock's first configuration therefore apply to a restored lock too.
+     */
     private final Optional<String> published;
 
-    /** What other clusters do with the lock. */
+    /** The state of the lock on a node set that clusters share. Empty if none is known. */
     private final Optional<SharedLock> shared;
 
     private final ApplyErrors errors = new ApplyErrors();
 
-    /** Each step adds when it needs another reconciliation. */
+    /** The requeue delays that the steps have requested. The shortest one is used. */
     private final List<Duration> requeues = new ArrayList<>();
 
     LockReconciliation(Tools tools, DistributedLock lock, Context<DistributedLock> context) {
@@ -115,13 +120,14 @@ final class LockReconciliation {
         this.shared = set.flatMap(it -> tools.sharedSets.find(it, name));
     }
 
-    /** Returns when to reconcile again; empty to wait for an event. */
+    /** Runs all steps. Returns the delay until the next reconciliation, or empty to wait for an event. */
     Optional<Duration> run(ResourceCache<RedisNodeSet> knownSets) {
         Optional<Waiting> notNamed = tools.choice.notNamed(lock, published.isEmpty(), knownSets);
         LockHolders earlier = LockHolders.of(name, readPods());
         Division division = chooseNodes(earlier, notNamed);
         if (LockReconciler.isMigrating(lock) && !division.isMigrating()) {
-            // Even a current cache can lack the newest pod, which would be a second holder with the old configuration.
+            // Before a migration completes, list the pods from the API server. Even a current cache can lack the newest
+            // pod, which could become a second holder with the old configuration.
             division = chooseNodes(LockHolders.of(name, listPods()), notNamed);
         }
         LockNodes nodes = division.nodes();
@@ -129,7 +135,8 @@ final class LockReconciliation {
         boolean isPaused = lock.getSpec().suspends() || division.resize().pauses();
         Optional<Finding> pause = tools.suspension.bar(lock, isPaused, set, nodes, earlier);
         if (lock.getSpec().mode() == Mode.Shards) {
-            // The sidecars move shards by themselves. Such a lock has no Service and no other cluster.
+            // The sidecars rebalance shards by themselves. A lock with shards has no Service, and clusters cannot share
+            // it.
             Division now = pause.filter(Finding::isBarred).isPresent() ? division.whileBarred() : division;
             LockHolders owners =
                     checkClaims(ShardClaims.of(lock, now.shards(), readPods()), now.shards(), nodes, knownSets);
@@ -162,8 +169,9 @@ final class LockReconciliation {
     }
 
     /**
-     * Takes only the steps that keep a holder reachable and show it, which need no caches but those of {@code Watches.canRoute}.
-     * They use the Redis nodes that were last known. Returns when to reconcile again.
+     * Runs only the steps that route traffic to the holders, hand the lock over, and update the holders in the status.
+     * This is for when some caches are stale: it needs only those that {@code Watches.canRoute} checks, and uses the
+     * last known Redis nodes. Returns the delay until the next reconciliation.
      */
     Duration routeOnly(ResourceCache<RedisNodeSet> knownSets) {
         LockNodes unknown = new Waiting("Unknown", "a cache is stale");
@@ -213,7 +221,7 @@ final class LockReconciliation {
                 .toList();
     }
 
-    /** Decides which nodes and which number of shards the sidecars may use now. */
+    /** Decides which Redis nodes and which shard count the sidecars may use now. */
     private Division chooseNodes(LockHolders pods, Optional<Waiting> notNamed) {
         LockNodes nodes = tools.choice.nodes(lock, set, pods, configuration);
         nodes = SharingRules.checkNamed(nodes, notNamed, published);
@@ -225,7 +233,7 @@ final class LockReconciliation {
         return division;
     }
 
-    /** Frees what the sidecars of ended pods could not release. */
+    /** Releases the leases that the sidecars of terminated pods could not release. */
     private void releaseEnded(LockNodes nodes) {
         if (nodes instanceof LockNodes.Ready ready && ready.quorum() && set.isPresent()) {
             tools.ended
@@ -234,7 +242,7 @@ final class LockReconciliation {
         }
     }
 
-    /** Leaves out the claims that Redis has contradicted. */
+    /** Returns the reported holders without the claims that Redis has contradicted. */
     private LockHolders checkClaims(
             LockHolders reported, int slots, LockNodes nodes, ResourceCache<RedisNodeSet> knownSets) {
         Optional<UsedNodes> used = UsedNodes.of(lock, nodes, configuration, reported, knownSets, tools.nodeSets);
@@ -246,7 +254,12 @@ final class LockReconciliation {
         tools.objects.withdrawClaims(holders, errors);
     }
 
-    /** @param isChangingHands whether the last holder keeps its endpoint for a moment, unless there is a new one */
+    /**
+     * Points the lock's Service and holder label at the right pods.
+     *
+     * @param isChangingHands whether a hand-over is in progress, so that the previous holder keeps its endpoint briefly
+     *     while there is no new one
+     */
     private void route(LockHolders holders, Optional<Traffic.Marker> marker, boolean isChangingHands) {
         BiConsumer<LockHolders, List<Pod>> expose = (pods, targets) -> {
             if (isChangingHands && targets.isEmpty()) {
@@ -264,10 +277,13 @@ final class LockReconciliation {
         }
     }
 
-    /** Marks never go to the nodes that the lock's Secret names, because users can edit that. */
+    /**
+     * Returns a writer of unreachable marks for the chosen Redis nodes, if they have a quorum. The nodes are never
+     * taken from the lock's Secret, because users can edit it.
+     */
     private Optional<Traffic.Marker> marker(LockNodes nodes) {
         NodeBars bars = tools.bars;
-        String lockName = name; // The marker outlives this reconciliation, and must not keep it in memory.
+        String lockName = name; // Copied so that the long-lived lambda does not capture this object.
         return nodes instanceof LockNodes.Ready ready && ready.quorum()
                 ? set.map(it -> (pod, ttl) -> bars.markUnreachable(it, ready.nodes(), lockName, pod, ttl))
                 : Optional.empty();
@@ -279,14 +295,17 @@ final class LockReconciliation {
         errors.applyOrThrow("Pod", () -> requestHandover(succession));
         pause.ifPresent(it -> errors.applyOrThrow("Pod", () -> tools.suspension.askHolders(lock, it, holders)));
         tools.handover.untilNextStep(succession).ifPresent(requeues::add);
-        // A request is carried out only when the status has recorded it.
+        // A cross-cluster request is acted on only after the status has recorded it, so reconcile again soon.
         if (across.handover().filter(it -> it.isNewFor(lock)).isPresent()) {
             requeues.add(LockStatus.CACHE_DELAY);
         }
         return PreferredCondition.of(succession);
     }
 
-    /** What people ask for comes before what the operator would choose. */
+    /**
+     * Requests a hand-over if one is due. A pause in another cluster or a user's cross-cluster request takes precedence
+     * over the operator's own plan.
+     */
     private void requestHandover(Succession succession) {
         LockHolders holders = succession.pods();
         Optional<ResignRequest> asked =
@@ -314,7 +333,9 @@ final class LockReconciliation {
         return DegradedCondition.of(lock.getSpec(), succession.pods(), outage.filter(_ -> grace.isEmpty()));
     }
 
-    /** Returns false if the lock has changed since it was read. */
+    /**
+     * Writes the lock's status. Returns false on a conflict, which means that the lock has changed since it was read.
+     */
     private boolean writeStatus(LockNodes nodes, LockHolders holders, AcrossClusters across, ModeStatus mode) {
         LockNodes shown = errors.isEmpty() ? nodes : withRefusals(nodes);
         boolean isWritten = tools.status.write(lock, secret, shown, holders, across, mode);
@@ -328,7 +349,10 @@ final class LockReconciliation {
         return isWritten;
     }
 
-    /** Keeps the reasons that another replica reads in the status. */
+    /**
+     * Returns the state to report when the API server has rejected some of the lock's objects. The reason of a
+     * migration is preserved, because another replica reads it from the status to continue the migration.
+     */
     private LockNodes withRefusals(LockNodes nodes) {
         String refusals = errors.text(() -> AdoptionRight.of(lock, tools.nodeSets.operatorNamespace()));
         return nodes instanceof Waiting(var reason, var message)
@@ -343,7 +367,10 @@ final class LockReconciliation {
         }
     }
 
-    /** Lets the nodes grant the lock again, unless it is still suspended. */
+    /**
+     * Removes the pause marker so that the Redis nodes grant the lock again. If the lock is still paused, schedules the
+     * next step of the pause instead.
+     */
     private void resume(
             LockNodes nodes, LockHolders holders, boolean isPaused, Optional<Finding> pause, boolean isStatusWritten) {
         if (isPaused) {

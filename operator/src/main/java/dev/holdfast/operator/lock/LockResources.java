@@ -43,13 +43,13 @@ final class LockResources {
     /** The ClusterRole of sidecars. A RoleBinding grants it to the service accounts of a lock's pods. */
     static final String SIDECAR_ROLE = "holdfast-sidecar";
 
-    /** This label marks the Service of the holders, because users choose its name. */
+    /** The label that identifies the holders' Service. Its name cannot do that, because users choose it. */
     private static final String COMPONENT = "app.kubernetes.io/component";
 
-    /** An annotation of the Secret; see {@link Division#longestLease}. */
+    /** The Secret's annotation that stores {@link Division#longestLease}. */
     private static final String LONGEST_LEASE = "holdfast.dev/longest-lease";
 
-    /** An annotation of the Secret; see {@link SidecarVersions#older}. */
+    /** The Secret's annotation that stores {@link SidecarVersions#older}. */
     private static final String OLDER_SIDECAR = "holdfast.dev/older-sidecar";
 
     private static final String HOLDER = "holder";
@@ -80,7 +80,7 @@ final class LockResources {
                         division.shards() == 0
                                 ? Map.of()
                                 : Map.of(LONGEST_LEASE, DurationText.format(division.longestLease())))
-                // Also if it is empty, because an update removes no annotation.
+                // Write the annotation even if it is empty, because an update never removes an annotation.
                 .addToAnnotations(
                         spec.maxLeaseDuration() == null
                                 ? Map.of()
@@ -94,21 +94,24 @@ final class LockResources {
                 .build();
     }
 
-    /** What {@link #configuration} was given for this Secret. */
+    /** Reads back the sidecar compatibility state that {@link #configuration} stored in this Secret. */
     SidecarVersions sidecarVersions(Secret secret) {
         return new SidecarVersions(
                 LockFile.requiresLeaseLimit(Json.fieldsOf(SecretStore.value(secret, LockFile.name(name)))),
                 Optional.of(SecretStore.annotation(secret, OLDER_SIDECAR)).filter(image -> !image.isEmpty()));
     }
 
-    /** Whether this Secret names nodes that clusters share; see {@link NodeSetNames#uid}. */
+    /** Whether this Secret names a node set that clusters share; see {@link NodeSetNames#uid}. */
     boolean wasShared(Secret secret) {
         return LockFile.uidIn(Json.fieldsOf(SecretStore.value(secret, LockFile.name(name))))
                 .filter(uid -> uid.startsWith("shared."))
                 .isPresent();
     }
 
-    /** What {@link #configuration} has recorded in this Secret. */
+    /**
+     * Reads back the maximum lease duration that {@link #configuration} stored in this Secret. Empty if it is absent or
+     * invalid.
+     */
     static Optional<Duration> longestLease(Secret secret) {
         return Optional.ofNullable(secret.getMetadata().getAnnotations().get(LONGEST_LEASE))
                 .flatMap(DurationText::ofResource)
@@ -224,7 +227,10 @@ final class LockResources {
                 .build());
     }
 
-    /** An EndpointSlice needs port numbers. A named port is looked up in the holders' containers. */
+    /**
+     * Resolves a port of the Service to the port number that an EndpointSlice needs. A named target port is looked up
+     * in the holders' containers. Empty if none of them has it.
+     */
     static Optional<EndpointPort> endpointPort(DistributedLockSpec.Port port, List<Pod> holders) {
         IntOrString target = port.targetPort() == null ? new IntOrString(port.port()) : port.targetPort();
         Optional<Integer> number = target.getIntVal() != null
@@ -247,7 +253,10 @@ final class LockResources {
                 .findFirst();
     }
 
-    /** Lets the sidecars of the lock's pods publish their condition. */
+    /**
+     * The RoleBinding that allows the sidecars of the lock's pods to publish their condition. Empty if there are no
+     * service accounts.
+     */
     List<RoleBinding> roleBindings(SortedSet<String> serviceAccounts) {
         if (serviceAccounts.isEmpty()) {
             return List.of();
@@ -266,7 +275,10 @@ final class LockResources {
                 .build());
     }
 
-    /** Also true for the name in format 0. Otherwise service accounts would keep a right that they no longer need. */
+    /**
+     * Whether this is the lock's RoleBinding for sidecars. The name from format 0 matches too, so that such a binding
+     * is deleted and service accounts do not keep a permission that they no longer need.
+     */
     static boolean isSidecarBinding(DistributedLock lock, RoleBinding binding) {
         String name = lock.getMetadata().getName();
         return List.of(PodContract.lockObject(name), "holdfast-lock-" + name)

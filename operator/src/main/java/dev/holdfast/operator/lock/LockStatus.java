@@ -29,12 +29,15 @@ import java.util.stream.Stream;
 final class LockStatus {
 
     /**
-     * The status reports unreachable nodes only after this time. A sidecar has no quorum for a moment after its start,
-     * and the known state of the nodes may be outdated.
+     * How long all sidecars must lack a quorum before the status reports the Redis nodes as unreachable. A sidecar
+     * briefly has no quorum after it starts, and the operator's view of the nodes may be stale.
      */
     static final Duration CUT_OFF = Duration.ofSeconds(10);
 
-    /** The cache usually shows a new status within this time. A new status starts no reconciliation by itself. */
+    /**
+     * The time within which the cache usually reflects a status write. It serves as a requeue delay, because a status
+     * change triggers no reconciliation.
+     */
     static final Duration CACHE_DELAY = Duration.ofMillis(200);
 
     private static final DistributedLockStatus NO_STATUS =
@@ -50,7 +53,7 @@ final class LockStatus {
         this.wallClock = wallClock;
     }
 
-    /** For a lock without a Secret. */
+    /** Updates the status of a lock that has no Secret. */
     boolean write(DistributedLock lock, LockNodes nodes, LockHolders pods, AcrossClusters across, ModeStatus mode) {
         return write(lock, Optional.empty(), nodes, pods, across, mode);
     }
@@ -58,8 +61,8 @@ final class LockStatus {
     /**
      * Updates the status if it has changed.
      *
-     * @param secret with the configuration of the lock's sidecars
-     * @return false if the lock has changed since it was read. Then its status stays, because it may be newer
+     * @param secret the Secret with the configuration of the lock's sidecars
+     * @return false if the lock has changed since it was read. The stored status is then kept, because it may be newer
      */
     boolean write(
             DistributedLock lock,
@@ -78,7 +81,10 @@ final class LockStatus {
                         nodes, pods, mode.flaw().or(across::notNamed), mode.advice(), restart, conditions));
     }
 
-    /** Updates only what the status says about the holders. It keeps a status that a pause or a change of the spec would outdate. */
+    /**
+     * Updates only the holder information in the status, and keeps the readiness conditions. Writes nothing if the lock
+     * is paused or its spec has changed, because that needs a full reconciliation.
+     */
     void writeHolders(DistributedLock lock, LockHolders pods, AcrossClusters across, ModeStatus mode) {
         DistributedLockStatus before = Objects.requireNonNullElse(lock.getStatus(), NO_STATUS);
         if (before.observedGeneration() == lock.getMetadata().getGeneration()
@@ -159,8 +165,9 @@ final class LockStatus {
     }
 
     /**
-     * An older definition of the resource prunes {@code degradedPods}. So its absence alone is no reason to write, or each
-     * reconciliation would write again. Readers then fall back on the message.
+     * Whether the stored status already matches, so that no write is needed. A missing {@code degradedPods} is ignored,
+     * because an older CRD prunes that field and each reconciliation would write again. Readers then fall back on the
+     * condition's message.
      */
     static boolean isStored(DistributedLockStatus status, DistributedLockStatus stored) {
         return status.equals(stored) || withoutDegradedPods(status).equals(stored);
@@ -188,7 +195,11 @@ final class LockStatus {
                 .toList();
     }
 
-    /** @param lock with the status from before the change */
+    /**
+     * Records an Event if the lock was suspended or resumed, or if its pause is no longer confirmed.
+     *
+     * @param lock the lock with its previous status
+     */
     private void announce(DistributedLock lock, Optional<SuspendedCondition> now) {
         String occasion = Long.toString(wallClock.millis());
         if (now.isEmpty()) {
@@ -201,7 +212,10 @@ final class LockStatus {
         }
     }
 
-    /** Format 1 wrote either {@code holders} or {@code holder}. */
+    /**
+     * The holders in a status. Falls back on {@code holder}, because format 1 wrote either {@code holders} or
+     * {@code holder}.
+     */
     static List<Holder> holders(DistributedLockStatus status) {
         if (status.holders() != null) {
             return status.holders();
@@ -214,10 +228,10 @@ final class LockStatus {
     }
 
     /**
-     * Sets Ready and NodeSetReady.
+     * Sets the conditions {@code Ready} and {@code NodeSetReady}.
      *
-     * @param flaw why the lock is not ready, although its pods work
-     * @param restart names the pods that need a restart, if there are any
+     * @param flaw why the lock is not Ready, although its pods work
+     * @param restart a message suffix that names the pods that need a restart; empty if there are none
      */
     private void describeNodes(
             LockNodes nodes,

@@ -10,32 +10,38 @@ import java.util.Optional;
 /** The part of a lock's next status, and of its Events, that depends on the mode. {@link LockStatus} writes it. */
 sealed interface ModeStatus permits HolderStatus, ShardStatus {
 
-    /** The leases that have begun since the last status, and those whose slots have no holder now. */
+    /**
+     * The changes since the last status: the newly acquired leases, and the former leases whose slots now have no
+     * holder.
+     */
     record Moved(List<Holder> acquired, List<Holder> released) {}
 
     /** The holders in this cluster, by slot. */
     List<Holder> holders();
 
-    /** The text of {@code heldBy}, for at least one holder of any cluster. */
+    /** Formats {@code status.heldBy} from a non-empty list of holders, which may be in any cluster. */
     String heldBy(List<Holder> everywhere);
 
-    /** Sets the condition Held, and those that explain it. */
+    /** Sets the condition {@code Held} and the related conditions, such as {@code Degraded}. */
     void describeHolders(Conditions conditions);
 
-    /** Empty unless the lock has the condition Degraded. */
+    /** The condition {@code Degraded}, or empty if the lock is not degraded. */
     Optional<DegradedCondition> degraded();
 
-    /** The number of shards in force; 0 if there is none. */
+    /** The shard count in effect; 0 if there is none. */
     default int shards() {
         return 0;
     }
 
-    /** Why the lock is not ready, although its pods work. */
+    /**
+     * A mode-specific reason why the lock is not Ready although its pods work, such as a pending change of the shard
+     * count.
+     */
     default Optional<LockNodes.Waiting> flaw() {
         return Optional.empty();
     }
 
-    /** The end of the message of a lock that is ready. */
+    /** Advice to append to the message of the condition {@code Ready} when it is true; empty if there is none. */
     default String advice() {
         return "";
     }
@@ -44,9 +50,11 @@ sealed interface ModeStatus permits HolderStatus, ShardStatus {
         return Suspension.Shown.NOTHING;
     }
 
-    /** Records the Events that are right even if the write fails. */
+    /** Called before the status is written. Records the Events that are correct even if the write fails. */
     default void beforeWrite(EventRecorder events, Moved moved) {}
 
-    /** Records the Events that are right only if the last status was current. */
+    /**
+     * Called after a successful write. Records the Events that are correct only if the previous status was up to date.
+     */
     default void afterWrite(EventRecorder events, Moved moved) {}
 }

@@ -23,7 +23,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
 
-/** Decides which nodes the sidecars of a lock may use, or says why there are none. Thread-safe. */
+/** Decides which Redis nodes the sidecars of a lock may use, or why they may use none. Thread-safe. */
 final class NodeSetChoice {
 
     private static final String WITHOUT_CLUSTER =
@@ -36,7 +36,7 @@ final class NodeSetChoice {
     private final SharedSets sharedSets;
     private final NodeSetMigration migration;
 
-    /** See {@link LockReconciler} for the parameters. */
+    /** Creates the selector. The constructor of {@link LockReconciler} describes the parameters. */
     NodeSetChoice(
             KubernetesClient client,
             NodeSetSettings nodeSets,
@@ -51,9 +51,10 @@ final class NodeSetChoice {
     }
 
     /**
-     * Applies all rules but {@link SharingRules}. May block for the cluster's Redis.
+     * Returns the Redis nodes that the lock may use, or the reason to wait. Applies all rules except
+     * {@link SharingRules}. May block if the lock uses the cluster's Redis.
      *
-     * @param configuration what the lock's sidecars read last
+     * @param configuration the configuration that the lock's sidecars read last
      */
     LockNodes nodes(
             DistributedLock lock, Optional<RedisNodeSet> set, LockHolders holders, Optional<String> configuration) {
@@ -62,7 +63,7 @@ final class NodeSetChoice {
         return migration.check(lock, configuration, nodes(lock, set), made, holders);
     }
 
-    /** The nodes that the lock's spec asks for. */
+    /** The Redis nodes that the lock's spec requests, regardless of any migration. */
     private LockNodes nodes(DistributedLock lock, Optional<RedisNodeSet> set) {
         Optional<String> unknown = UnknownValues.in(lock).or(() -> set.flatMap(UnknownValues::in));
         if (unknown.isPresent()) {
@@ -88,7 +89,8 @@ final class NodeSetChoice {
         LockNodes nodes = isOnCluster
                 ? clusterNodes.apply(lock.getMetadata().getNamespace())
                 : LockNodes.of(set.get(), nodeSets.clusterName());
-        // These come from the set in this cache, because its changes start the lock's reconciliation.
+        // Take the cluster IPs from this controller's cached node set, because its changes trigger the lock's
+        // reconciliation.
         return nodes instanceof LockNodes.Ready(var told, var quorum, var summary)
                 ? new LockNodes.Ready(told.withClusterIps(NodeSetNames.clusterIps(set.get())), quorum, summary)
                 : nodes;
@@ -108,8 +110,9 @@ final class NodeSetChoice {
     }
 
     /**
-     * Before a lock's first configuration, this asks the API server and not the cache. If that has no shared set, the lock is
-     * older than any, and so is in the first report of {@link LockNotes}.
+     * Checks whether the lock should name a shared node set and does not. Before the lock's first configuration, the
+     * node sets are listed from the API server instead of the cache. If that list has no shared set, the lock is older
+     * than any such set, so the first report of {@link LockNotes} will include it.
      */
     Optional<LockNodes.Waiting> notNamed(DistributedLock lock, boolean isNew, ResourceCache<RedisNodeSet> known) {
         String namespace = lock.getMetadata().getNamespace();
@@ -125,7 +128,10 @@ final class NodeSetChoice {
                 lock, sets, set -> sharedSets.notes(set, lock.getMetadata().getName()));
     }
 
-    /** Rules 3 and 4 of {@link SharingRules}, before the first configuration of a lock. Blocks for the API server. */
+    /**
+     * Before a lock on unshared Redis nodes gets its first configuration, checks that no other cluster has it on a
+     * shared node set (rules 3 and 4 of {@link SharingRules}). Blocks on the API server.
+     */
     LockNodes beforeFirst(DistributedLock lock, LockNodes nodes) {
         if (nodeSets.clusterName().isEmpty()
                 || SharingRules.isForThisCluster(lock)

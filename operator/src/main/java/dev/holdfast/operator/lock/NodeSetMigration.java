@@ -18,14 +18,14 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * Keeps a lock on its nodes while pods use them. The nodes of a lock change if its node set is deleted and created
- * again, if the lock is applied again with another {@code nodeSet}, or by a restore. Running sidecars stay on the old
- * nodes, so a pod on the new nodes could be a second holder. Therefore a lock moves only when all its pods are gone and
- * all their leases have expired. Thread-safe.
+ * Keeps a lock on its current Redis nodes while pods use them. A lock's Redis nodes change if its node set is deleted
+ * and created again, if the lock is created again with another {@code nodeSet}, or after a restore. Running sidecars
+ * stay on the old nodes, so a pod on the new nodes could become a second holder. A lock therefore migrates only when
+ * all its pods are gone and all their leases have expired. Thread-safe.
  */
 final class NodeSetMigration {
 
-    /** For the locks that must move, by their uid. */
+    /** The waits for old leases to expire, by the uid of each lock that must migrate. */
     private final LeaseExpiryWait moving;
 
     NodeSetMigration(LeaseExpiryWait moving) {
@@ -33,13 +33,13 @@ final class NodeSetMigration {
     }
 
     /**
-     * The nodes that the lock may use now, or the reason why it cannot use them yet.
+     * Returns the Redis nodes that the lock may use now, or the reason why it cannot use them yet.
      *
-     * @param lock shows in its status whether it had to move before
+     * @param lock the lock, whose status shows whether a migration was already pending
      * @param configuration the configuration that the lock's sidecars read last; empty if there was none, or if it was
      *     deleted
-     * @param found the nodes that the lock's spec asks for
-     * @param made when their node set was created; in the future if there is none yet
+     * @param found the Redis nodes that the lock's spec requests
+     * @param made when their node set was created; in the future if it does not exist yet
      */
     LockNodes check(
             DistributedLock lock,
@@ -71,7 +71,8 @@ final class NodeSetMigration {
                             + lockHolders.living().size() + ") to zero to move it to "
                             + NodeSetNames.inMessages(set));
         }
-        // The new set does not know the longest lease on the old nodes.
+        // Use the old configuration's limit, because the new node set's maxLeaseDuration says nothing about the old
+        // leases.
         Duration longest = configuration
                 .map(Json::fieldsOf)
                 .flatMap(LockFile::maxLeaseIn)
@@ -85,13 +86,13 @@ final class NodeSetMigration {
         if (!(found instanceof Ready)) {
             moving.end(uid);
         }
-        // Otherwise the wait stays over until the configuration names the new nodes, because writing it may fail.
+        // Otherwise keep the completed wait until the configuration names the new nodes, because writing it may fail.
         return found;
     }
 
     /**
-     * Whether the configuration was restored from another namespace, and no pod of this one is known to have had it. Its
-     * leases belong to another lock then, and the webhook has refused new pods.
+     * Whether the configuration was restored from another namespace, and no pod of this namespace is known to have used
+     * it. No migration is needed then: its leases belong to another lock, and the webhook has rejected new pods.
      */
     private boolean isUnusedCopy(DistributedLock lock, String configuration, LockHolders pods) {
         return Json.fieldsOf(configuration).get("namespace") instanceof String original
@@ -101,7 +102,10 @@ final class NodeSetMigration {
                 && !hadToMove(lock);
     }
 
-    /** Has the same reason while the new nodes are not ready, but says what they wait for. */
+    /**
+     * Builds the waiting state of a migration. If the new Redis nodes are not ready yet, it uses their message, but
+     * keeps the migration's reason.
+     */
     private static Waiting waiting(LockNodes found, String message) {
         return new Waiting(Waiting.NODE_SET_REPLACED, found instanceof Waiting nodes ? nodes.message() : message);
     }

@@ -20,18 +20,21 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * Evidence that a Leader lock's Service or readiness gate leads to no pod, or that a worker waits while none works. A
- * missing report is no evidence. Each start and each hand-over is such an outage for a moment, so {@link OutageTimers}
- * delays the report.
+ * An outage of a Leader lock: its Service or readiness gate leads to no pod, or a worker is waiting while no worker is
+ * active. A missing report alone does not count as one. Every startup and every hand-over causes a brief outage, so
+ * {@link OutageTimers} delays the report.
  *
- * @param grace for how long a healthy workload may be in this state
+ * @param grace how long a healthy workload may be in this state
  */
 record Outage(DegradedCondition condition, Duration grace) {
 
-    /** An unready holder keeps the lock for 15 s, and its hand-over takes up to 10 s more. */
+    /**
+     * The grace period for an outage that a hand-over may resolve. An unready holder keeps the lock for 15 s (see
+     * {@code UnreadyPolicy}), and its hand-over takes up to 10 s more.
+     */
     private static final Duration HAND_OVER = Duration.ofSeconds(30);
 
-    /** The kubectl plugin gives a new pod the same time. */
+    /** The grace period for a pod that is starting. The kubectl plugin uses the same value. */
     private static final Duration START = Duration.ofMinutes(1);
 
     private static final String HOLDER_NOT_READY = "HolderNotReady";
@@ -40,7 +43,11 @@ record Outage(DegradedCondition condition, Duration grace) {
     private static final String HOLDER_IDLE = "HolderIdle";
     static final Set<String> REASONS = Set.of(HOLDER_NOT_READY, PORT_MISSING, NO_HEALTHY_POD, HOLDER_IDLE);
 
-    /** @param whyItStays says why the operator leaves the lock with a holder whose containers are not ready */
+    /**
+     * Detects the lock's current outage, if it has one.
+     *
+     * @param whyItStays explains why the operator leaves the lock with a holder whose containers are not ready
+     */
     static Optional<Outage> of(
             DistributedLockSpec spec,
             LockHolders pods,
@@ -53,7 +60,7 @@ record Outage(DegradedCondition condition, Duration grace) {
         if (ofPrograms.isPresent()) {
             return ofPrograms;
         }
-        // A pod keeps its gate when the lock no longer asks for one.
+        // Existing pods keep their readiness gate after it is removed from the lock's spec.
         boolean isExposed = !spec.exposure().equals(Exposure.NONE)
                 || pods.living().stream().anyMatch(pod -> LockHolders.hasGate(pods.lock(), pod));
         if (pods.holds().isEmpty()) {
@@ -66,11 +73,15 @@ record Outage(DegradedCondition condition, Duration grace) {
         return missingPort(spec, pods).or(() -> idleHolder(pods));
     }
 
-    /** Under holdfast-run, each term starts the program anew, so the lock always has a holder that seems to be starting. */
+    /**
+     * Detects that the program under holdfast-run becomes ready in no pod. This needs its own check, because each term
+     * starts the program again, so the lock always has a holder that appears to be starting.
+     */
     private static Optional<Outage> noProgramStarts(DistributedLockSpec spec, LockHolders pods) {
         List<Pod> candidates =
                 pods.living().stream().filter(LockHolders::isCandidate).toList();
-        // A pod does not name holdfast-run while it hands over because of appHealth.
+        // One supervised pod suffices, because a pod omits the holdfast-run flag while it hands over because of
+        // appHealth.
         boolean failEverywhere = spec.appHealth() != null
                 && candidates.stream().anyMatch(pod -> LockHolders.isSupervised(pods.lock(), pod))
                 && candidates.stream()
@@ -134,7 +145,10 @@ record Outage(DegradedCondition condition, Duration grace) {
                 .map(condition -> new Outage(condition, HAND_OVER));
     }
 
-    /** A healthy pod that campaigns waits only for a lease, {@code lockDelay} or its {@code standDown}. */
+    /**
+     * Detects that the lock has no holder because all candidates are unhealthy or blocked. One healthy candidate rules
+     * that out, because it only waits for a lease to expire, for {@code lockDelay}, or for its {@code standDown}.
+     */
     private static Optional<Outage> noHealthyPod(LockHolders pods) {
         List<Pod> candidates =
                 pods.living().stream().filter(LockHolders::isCandidate).toList();
@@ -149,7 +163,10 @@ record Outage(DegradedCondition condition, Duration grace) {
                 .map(message -> new Outage(new DegradedCondition(NO_HEALTHY_POD, message), START));
     }
 
-    /** The condition {@code Ready} already reports pods without a quorum. */
+    /**
+     * Why the pod cannot take the lock, as the end of a sentence. A missing quorum is left out, because the lock's
+     * condition {@code Ready} already reports it.
+     */
     private static Optional<String> fault(String lock, Pod pod) {
         Optional<Cause> cause = LockHolders.cause(lock, pod);
         if (cause.equals(Optional.of(Cause.UNHEALTHY))) {

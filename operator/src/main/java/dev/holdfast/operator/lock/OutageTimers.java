@@ -8,12 +8,15 @@ import java.util.Optional;
 import java.util.function.LongSupplier;
 
 /**
- * Measures how long each lock's {@link Outage} has lasted. The pods' conditions cannot say that, because a new message
- * has no time, and an outage may outlast several holders. Thread-safe.
+ * Measures how long each lock's {@link Outage} has lasted. The pods' conditions do not show that, because a change of
+ * their message has no timestamp, and an outage may span several holders. Thread-safe.
  */
 final class OutageTimers {
 
-    /** Each lock is reconciled more often, so the timer is that of a deleted lock. */
+    /**
+     * A timer that has not been read for this long is discarded. It belongs to a deleted lock, because existing locks
+     * are reconciled more often.
+     */
     private static final Duration ABANDONED = Duration.ofMinutes(10);
 
     private record Timer(long started, long read) {}
@@ -25,7 +28,9 @@ final class OutageTimers {
         this.nanoClock = nanoClock;
     }
 
-    /** Returns the rest of the outage's grace period. It is empty if there is no outage, or if its report is due. */
+    /**
+     * Returns the remaining grace period of the outage. Empty if there is no outage, or if it should be reported now.
+     */
     synchronized Optional<Duration> remainingGrace(DistributedLock lock, Optional<Outage> outage) {
         String uid = lock.getMetadata().getUid();
         Timer before = byUid.remove(uid);
@@ -36,7 +41,7 @@ final class OutageTimers {
         long started = before == null ? now : before.started;
         byUid.values().removeIf(timer -> now - timer.read > ABANDONED.toNanos());
         byUid.put(uid, new Timer(started, now));
-        // Neither a new leader of the operator nor another cause takes a report back.
+        // An outage that the status already shows stays reported, even if its cause or the operator's leader changes.
         return DegradedCondition.isShown(lock, Outage.REASONS)
                 ? Optional.empty()
                 : Optional.of(outage.get().grace().minusNanos(now - started)).filter(Duration::isPositive);

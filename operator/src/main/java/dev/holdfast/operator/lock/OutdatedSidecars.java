@@ -9,14 +9,18 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * Finds the sidecars that may run with other nodes than their lock has. No sidecar reports its nodes. But one that is older
- * than the lock's Secret has started with another Secret, for example a restored one that a user has deleted since.
+ * Finds the sidecars that may be using different Redis nodes than their lock's Secret names. Sidecars do not report
+ * their Redis nodes. But a sidecar that is older than the Secret must have started with an earlier one, such as a
+ * restored Secret that a user has since deleted.
  */
 final class OutdatedSidecars {
 
     private OutdatedSidecars() {}
 
-    /** The end of a message about a lock whose nodes vote; empty if all those sidecars reach them. */
+    /**
+     * Returns a message suffix that advises a restart of the pods whose sidecar is older than the Secret and reaches no
+     * quorum. Empty if there are none. It applies to a lock whose Redis nodes have a quorum.
+     */
     static String advice(Secret secret, LockHolders pods) {
         Instant created = Instant.parse(secret.getMetadata().getCreationTimestamp());
         List<Pod> outdated = pods.living().stream()

@@ -17,36 +17,48 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Makes kubelets bring a change of {@code suspend} to their sidecars now. A kubelet updates the files of a Secret only
- * about once a minute, but at once when an annotation of the pod changes. It may not know the new Secret by then, so
- * the operator tries a few times. An older sidecar never says that it has the change.
+ * Makes kubelets refresh the Secret volume of a lock's pods, so that a pause, a resume or a new shard count reaches the
+ * sidecars quickly. A kubelet refreshes such a volume only about once a minute, but immediately when an annotation of
+ * the pod changes.
+ *
+ * <p>The kubelet may not have the new Secret yet, so the operator makes several attempts. Their number is limited,
+ * because an older sidecar never confirms the change.
  */
 record PodNudges(PodPatches patches, Clock wallClock) {
 
-    /** A sidecar has read its files and reported by then. */
+    /** The delay between attempts. By then, a sidecar has read its files and reported. */
     private static final Duration AGAIN = Duration.ofSeconds(3);
 
     private static final int TRIES = 3;
 
-    /** Other pods follow when these have the change, or get it within a minute. */
+    /**
+     * The maximum number of pods that are annotated at a time. The others follow once these have the change, or get it
+     * from the kubelet's periodic sync within a minute.
+     */
     private static final int AT_A_TIME = 20;
 
-    /** The lock's generation, the number of the try, and its time in seconds. */
+    /**
+     * The format of the annotation: the lock's generation, the number of the attempt, and its time in epoch seconds.
+     */
     private static final Pattern NUDGE = Pattern.compile("(\\d{1,18}) (\\d) (\\d{1,12})");
 
     /**
-     * Call it after the Secret is written.
+     * Triggers a refresh in the pods that have not yet seen the lock's pause or resume. Call it after the Secret is
+     * written.
      *
-     * @return when to call again; empty if nothing is left to try
+     * @return the delay until the next call; empty if no attempt is left
      */
     Optional<Duration> send(DistributedLock lock, LockHolders pods, boolean isPausedElsewhere) {
         boolean isPaused = lock.getSpec().suspends() || isPausedElsewhere;
-        // Another cluster's pause changes no generation here.
+        // A pause in another cluster does not change this lock's generation, so it uses the placeholder 0.
         long generation = isPausedElsewhere ? 0 : lock.getMetadata().getGeneration();
         return send(pods, pod -> isPaused ? pods.isCampaigning(pod) : pods.isSuspended(pod), generation);
     }
 
-    /** The same for shards, whose owners also learn of a pause from their files. Each step of a resize has its own tries. */
+    /**
+     * Triggers a refresh in the pods of a lock with shards that have not yet seen a pause, a resume, or the current
+     * step of a resize. Each step has its own attempts.
+     */
     Optional<Duration> send(DistributedLock lock, LockHolders pods, ShardResize resize) {
         boolean isPaused = lock.getSpec().suspends() || resize.pauses();
         int step = resize.pauses() ? 2 : resize.next() > 0 ? 1 : 0;
@@ -76,7 +88,10 @@ record PodNudges(PodPatches patches, Clock wallClock) {
         return isAnyLeft ? Optional.of(AGAIN) : Optional.empty();
     }
 
-    /** A sidecar that could not report a pause would otherwise learn of its end only a minute later. */
+    /**
+     * Whether the pod was refreshed before and has not reported since the operator withdrew its claim. Such a sidecar
+     * may be paused without being able to report it, and would otherwise learn of the resume up to a minute late.
+     */
     private static boolean mayNotReport(LockHolders pods, Pod pod) {
         return pod.getMetadata().getAnnotations().containsKey(PodContract.nudgeAnnotation(pods.lock()))
                 && LockHolders.condition(pods.lock(), pod)
@@ -84,7 +99,7 @@ record PodNudges(PodPatches patches, Clock wallClock) {
                         .isPresent();
     }
 
-    /** Returns whether a try is left. */
+    /** Updates the pod's annotation if an attempt is due. Returns whether any attempts remain. */
     private boolean send(Pod pod, String annotation, long generation) {
         Matcher last = NUDGE.matcher(pod.getMetadata().getAnnotations().getOrDefault(annotation, ""));
         int tries = last.matches() && Long.parseLong(last.group(1)) == generation ? Integer.parseInt(last.group(2)) : 0;

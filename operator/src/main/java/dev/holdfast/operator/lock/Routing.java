@@ -19,27 +19,38 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where the traffic of a lock goes, and which pods should leave the lock to others. {@link #decide} implements the table
- * "Where traffic goes" of {@code docs/how-it-works.md}. It has no memory and calls no server.
+ * The decision on which pods of a lock get traffic, and which are marked as unreachable so that they yield the lock.
+ * {@link #decide} implements the table "Where traffic goes" in {@code docs/how-it-works.md}. It keeps no state and
+ * makes no remote calls.
  *
- * @param targets the pods that get the Service's traffic and the holder's label
- * @param unreachable the pods to mark in Redis. A marked holder hands over if a pod without a mark waits
- * @param doubtsHolder whether a holder may be on a lost Kubernetes node, so that the nodes are worth reading
- * @param needsTimer whether the result can change although no pod does
+ * @param targets the pods that get the Service's traffic and the holder label
+ * @param unreachable the pods to mark in Redis. A marked holder hands over if an unmarked pod is waiting
+ * @param doubtsHolder whether a holder may be on a lost Kubernetes node, so that the caller should read the Kubernetes
+ *     nodes
+ * @param needsTimer whether the result can change even if no pod does
  */
 record Routing(List<Pod> targets, List<Pod> unreachable, boolean doubtsHolder, boolean needsTimer) {
 
-    /** A kubelet that works has removed a terminating pod this long after its grace period. */
+    /**
+     * A terminating pod that still exists this long after its grace period counts as unreachable, because a healthy
+     * kubelet would have removed it.
+     */
     private static final Duration OVERDUE = Duration.ofSeconds(30);
 
-    /** How long a holder may be unready. A kubelet that works has opened a readiness gate by then. */
+    /**
+     * How long a holder may be unready before it is suspected to be unreachable. A healthy kubelet has applied the
+     * readiness gate by then.
+     */
     private static final Duration UNREADY_GRACE = Duration.ofSeconds(15);
 
-    /** A former holder that reaches the API server has replaced a withdrawn report after this time. */
+    /**
+     * How long a former holder gets to replace a report that the operator has withdrawn. A sidecar that can reach the
+     * API server has done so by then.
+     */
     private static final Duration REPORT_TIMEOUT = Duration.ofSeconds(10);
 
     /**
-     * Decides from the evidence, which it takes to be true.
+     * Computes the routing. It trusts its inputs, so the caller must confirm cached pods where that matters.
      *
      * @param lostNodes the Kubernetes nodes that are known to be lost
      */
@@ -53,9 +64,9 @@ record Routing(List<Pod> targets, List<Pod> unreachable, boolean doubtsHolder, b
         int unreportedSlots = Math.max(0, spec.holders() - targets.size());
         renewing.stream().filter(Routing::isReady).limit(unreportedSlots).forEach(targets::add);
 
-        // A mark outlasts the outage in a sidecar that cannot report. So a former holder gets one only while the
-        // present holders show that pods can reach the API server. The mark also makes it report again after a
-        // restore of etcd.
+        // A sidecar that cannot report would keep its mark even after an outage of the API server. So a former holder
+        // is marked only while the current holders' reports prove that pods can reach the API server. The mark also
+        // makes it report again after a restore of etcd.
         Predicate<Pod> isSuperseded =
                 pod -> unreportedSlots == 0 && supersededAt(pods, pod).isPresent();
         Predicate<Pod> isLost = pod -> LockHolders.isOnLostKubernetesNode(pod)
@@ -77,13 +88,14 @@ record Routing(List<Pod> targets, List<Pod> unreachable, boolean doubtsHolder, b
             }
         }
 
-        // Kubernetes notes a lost node only in pods that were Ready, so any holder that stays unready may be on one.
+        // Kubernetes reflects a lost node only in pods that were Ready, so any holder that stays unready may be on one.
         boolean doubtsHolder = holders.stream().anyMatch(isLost)
                 || withoutTraffic.stream().anyMatch(renewing::contains)
                 || pods.holds().stream()
                         .anyMatch(hold ->
                                 withoutTraffic.contains(hold.pod()) && isOlder(hold.since(), UNREADY_GRACE, now));
-        // A lost Kubernetes node can have standbys of many locks for days, so a marked standby is not worth a timer.
+        // A marked standby alone causes no periodic recheck, because a lost Kubernetes node can host the standbys of
+        // many locks for days.
         boolean needsTimer = doubtsHolder
                 || !renewing.isEmpty()
                 || !withoutTraffic.isEmpty()
@@ -92,8 +104,9 @@ record Routing(List<Pod> targets, List<Pod> unreachable, boolean doubtsHolder, b
     }
 
     /**
-     * Whether a standby would get the traffic that a holder without a report cannot get. Only a report opens a readiness gate,
-     * and a standby that names this holder has reached the API server since the term began.
+     * Whether a standby could receive traffic if it replaced a holder that does not report and therefore gets none.
+     * With a readiness gate, the standby must be able to report, because only a report opens the gate. A standby whose
+     * report names this holder has reached the API server since the term began.
      */
     private static boolean canRelieve(
             DistributedLockSpec spec, LockHolders pods, Pod standby, Pod holder, Instant now) {
@@ -118,7 +131,9 @@ record Routing(List<Pod> targets, List<Pod> unreachable, boolean doubtsHolder, b
                 && readiness(holder).anyMatch(unready -> isOlder(unready.getLastTransitionTime(), UNREADY_GRACE, now));
     }
 
-    /** When the operator has withdrawn the pod's claim, if the pod has not reported since. */
+    /**
+     * The time at which the operator withdrew the pod's claim. Empty if it did not, or if the pod has reported since.
+     */
     private static Optional<String> supersededAt(LockHolders pods, Pod pod) {
         return LockHolders.condition(pods.lock(), pod)
                 .filter(it -> ConditionReasons.SUPERSEDED.equals(it.getReason()))

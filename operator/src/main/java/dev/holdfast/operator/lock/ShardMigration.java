@@ -28,52 +28,64 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * Keeps a lock's work divided in one way while pods do it. Pods with 16 and with 32 shards would process the same rows, each
- * with valid leases. So would a leader beside the owner of a shard, after the lock was deleted and applied again with
- * another mode. Therefore such a change takes effect only when the old pods are gone and their leases have expired.
- * A {@link ShardResize} changes the number while pods run.
- * Thread-safe for different locks.
+ * Delays a change of a lock's shard count, or of its mode to or from Shards, until it is safe. Pods with 16 and with 32
+ * shards would process the same rows, each with valid leases. So would a leader and a shard owner, after the lock was
+ * deleted and created again with another mode.
+ *
+ * <p>Such a change therefore takes effect only when the old pods are gone and their leases have expired.
+ * {@link ShardResize} is the alternative that changes the count while pods run. Thread-safe for different locks.
  */
 final class ShardMigration {
 
     static final String COUNT_CHANGING = "ShardCountChanging";
 
-    /** Another replica reads this reason in the lock's status. */
+    /**
+     * The condition reason during a change of mode. Another replica reads it from the lock's status to continue the
+     * migration.
+     */
     static final String MODE_CHANGING = "ModeChanging";
 
-    /** The reasons with which a lock's status shows {@link Division#isMigrating}. */
+    /** The condition reasons that a lock's status has while {@link Division#isMigrating} is true. */
     static final Set<String> MIGRATING = Set.of(COUNT_CHANGING, MODE_CHANGING, Waiting.NODE_SET_REPLACED);
 
-    /** The number of shards in the other modes. */
+    /** The shard count of a lock whose mode is not Shards. */
     private static final int NONE = 0;
 
-    /** By the uid of the lock. */
+    /** The waits for old leases to expire, by lock uid. */
     private final LeaseExpiryWait waits;
 
     /**
-     * How the lock's pods divide its work now.
+     * The Redis nodes and the shard count that a lock's sidecars may use now. During a migration, they differ from the
+     * spec.
      *
-     * @param nodes not ready if the lock must get no configuration
-     * @param shards the number in force; 0 in other modes, and if there is none
-     * @param change why the lock is not ready, although its pods work
-     * @param longestLease the longest that a pod with this number may hold, because a held lease keeps its length
+     * @param nodes the Redis nodes; not ready if no configuration may be written for the lock
+     * @param shards the shard count in effect; 0 in other modes, or if none is in effect
+     * @param change the pending change because of which the lock is not Ready, although its pods work
+     * @param longestLease the longest lease that a pod with this shard count may hold. It can exceed the spec, because
+     *     a held lease keeps its duration
      */
     record Division(LockNodes nodes, int shards, Optional<Waiting> change, Duration longestLease, ShardResize resize) {
         Division(LockNodes nodes, int shards, Optional<Waiting> change, Duration longestLease) {
             this(nodes, shards, change, longestLease, ShardResize.NONE);
         }
 
-        /** The division after the nodes have shown that no lease with the old number runs, or can begin. */
+        /**
+         * The layout to use once the pause marker guarantees that no lease with the old shard count exists or can be
+         * acquired. It completes a resize that was waiting for this.
+         */
         Division whileBarred() {
             return resize.pauses() ? new Division(nodes, resize.next(), change, longestLease) : this;
         }
 
-        /** Whether the lock waits for the end of pods with other nodes, another mode or another number of shards. */
+        /** Whether the lock is waiting for pods that use other Redis nodes, another mode or another shard count. */
         boolean isMigrating() {
             return change.isPresent() || (nodes instanceof Waiting waiting && MIGRATING.contains(waiting.reason()));
         }
 
-        /** When to look again, because no event tells that the old leases have expired. */
+        /**
+         * The delay until the next check of a pending change. Polling is needed, because no event signals that the old
+         * leases have expired.
+         */
         Optional<Duration> again() {
             boolean waits = change.isPresent()
                     || (nodes instanceof Waiting waiting && waiting.reason().equals(MODE_CHANGING));
@@ -86,10 +98,10 @@ final class ShardMigration {
     }
 
     /**
-     * Decides what the lock's configuration may say.
+     * Decides which Redis nodes and which shard count the lock's configuration may contain now.
      *
-     * @param configuration what its sidecars read last; empty if there was none, or if it was deleted
-     * @param recorded the {@link Division#longestLease} that was written with that configuration
+     * @param configuration the configuration that the sidecars read last; empty if there was none, or if it was deleted
+     * @param recorded the {@link Division#longestLease} that was stored with that configuration
      */
     Division check(
             DistributedLock lock,
@@ -101,7 +113,7 @@ final class ShardMigration {
         int wanted = Objects.requireNonNullElse(lock.getSpec().shards(), NONE);
         Duration lease = lock.getSpec().leaseDuration();
         if (isSharded && wanted == NONE) {
-            // An older definition drops the field when anyone writes the lock.
+            // An older CRD prunes spec.shards whenever anyone writes the lock.
             Waiting missing = new Waiting(
                     "ShardCountMissing", "the lock has lost spec.shards, as in a rollback of Holdfast; apply it again");
             return new Division(unless(nodes, missing), reported(pods).findAny().orElse(NONE), Optional.empty(), lease);
@@ -109,7 +121,7 @@ final class ShardMigration {
         Optional<Map<?, ?>> file = configuration.<Map<?, ?>>map(Json::fieldsOf).filter(it -> it.containsKey("mode"));
         Optional<List<Pod>> ofOtherMode = ofOtherMode(lock, file, pods);
         if (ofOtherMode.isPresent()) {
-            Duration allowed = maxLease(file, nodes); // The leases of a deleted lock are unknown.
+            Duration allowed = maxLease(file, nodes); // Assume the maximum: the deleted lock's lease duration is unknown.
             Waiting waiting = new Waiting(MODE_CHANGING, modeChange(lock, ofOtherMode.get(), allowed));
             return haveExpired(lock, ofOtherMode.get(), allowed)
                     ? new Division(nodes, wanted, Optional.empty(), lease)
@@ -137,12 +149,18 @@ final class ShardMigration {
                 : new Division(nodes, used, Optional.of(change), longest, resize);
     }
 
-    /** Other reasons come first, because {@link NodeSetMigration} reads its own in the status. */
+    /**
+     * Returns the given reason to wait, unless the lock is already waiting for another one. The existing reason takes
+     * precedence, because {@link NodeSetMigration} reads its own reason back from the status.
+     */
     private static LockNodes unless(LockNodes nodes, Waiting reason) {
         return nodes instanceof Waiting ? nodes : reason;
     }
 
-    /** Present if the lock changes to or from mode Shards. The list is empty when the last old pod is gone. */
+    /**
+     * The pods that still run in the lock's previous mode. Present only during a change to or from mode Shards. The
+     * list is empty once the last old pod is gone.
+     */
     private static Optional<List<Pod>> ofOtherMode(DistributedLock lock, Optional<Map<?, ?>> file, LockHolders pods) {
         boolean isSharded = lock.getSpec().mode() == Mode.Shards;
         if (file.isPresent()) {
@@ -154,7 +172,8 @@ final class ShardMigration {
         boolean hasWaited = Stream.ofNullable(lock.getStatus())
                 .flatMap(status -> status.conditions().stream())
                 .anyMatch(condition -> condition.getReason().equals(MODE_CHANGING));
-        // The lock has had no configuration while it waited, so a sidecar that runs has an older one.
+        // The lock has had no configuration while it waited, so any sidecar that has run uses the configuration of the
+        // earlier lock.
         List<Pod> old = pods.living().stream()
                 .filter(pod -> (hasWaited && LockHolders.hasRunSidecar(pod))
                         || (isOlder(pod, lock) && count(pods.lock(), pod).isPresent() != isSharded))
@@ -162,7 +181,10 @@ final class ShardMigration {
         return hasWaited || !old.isEmpty() ? Optional.of(old) : Optional.empty();
     }
 
-    /** The number of the pods, after their configuration was deleted, alone or with their lock. */
+    /**
+     * Infers the shard count that the pods use after their configuration was deleted, alone or together with the lock.
+     * Falls back on the desired count.
+     */
     private static int used(DistributedLock lock, int wanted, LockHolders pods) {
         Optional<Integer> shown = Optional.ofNullable(lock.getStatus())
                 .map(DistributedLockStatus::shards)
@@ -184,7 +206,10 @@ final class ShardMigration {
                 .sorted();
     }
 
-    /** What the pod's sidecar reports, or else what the webhook has noted. Empty for a pod of another mode. */
+    /**
+     * The pod's shard count as its sidecar reports it, or else as the webhook recorded it. Empty for a pod of another
+     * mode.
+     */
     private static Optional<Integer> count(String lock, Pod pod) {
         String notes = pod.getMetadata().getAnnotations().getOrDefault(PodContract.SHARD_COUNTS_ANNOTATION, "");
         return ShardClaims.report(lock, pod)
@@ -202,7 +227,10 @@ final class ShardMigration {
                 .isBefore(Instant.parse(lock.getMetadata().getCreationTimestamp()));
     }
 
-    /** For a lock without a record, because an older operator wrote its configuration, or because that was deleted. */
+    /**
+     * Whether pods may hold leases of a different duration than the spec has now. This is used if the Secret records no
+     * maximum lease duration, because an older operator wrote it or because it was deleted.
+     */
     private static boolean mayHaveOtherLeases(DistributedLock lock, Optional<Map<?, ?>> file, LockHolders pods) {
         boolean wasEdited = !Objects.equals(lock.getMetadata().getGeneration(), 1L);
         return (wasEdited && file.isPresent())
@@ -218,7 +246,10 @@ final class ShardMigration {
                                 : DistributedLockSpec.LONGEST_LEASE);
     }
 
-    /** The wait stays over until the configuration has the change, because writing that may fail. */
+    /**
+     * Whether all old pods are gone and their leases have expired. The wait is not reset until the configuration
+     * contains the change, because writing it may fail.
+     */
     private boolean haveExpired(DistributedLock lock, List<Pod> old, Duration lease) {
         if (!old.isEmpty()) {
             waits.postpone(lock.getMetadata().getUid());
@@ -226,7 +257,10 @@ final class ShardMigration {
         return old.isEmpty() && waits.isOver(lock.getMetadata().getUid(), lease);
     }
 
-    /** A pod that was created in the moment of a change may still have got the old number. */
+    /**
+     * Reports the pods that run with a different shard count. A pod that was created at the moment of a change may
+     * still have received the old count.
+     */
     private static Optional<Waiting> strays(int count, LockHolders pods) {
         List<Pod> strays = pods.living().stream()
                 .filter(pod -> ShardClaims.report(pods.lock(), pod)

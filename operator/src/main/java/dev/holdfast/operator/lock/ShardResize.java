@@ -6,18 +6,22 @@ import io.fabric8.kubernetes.api.model.Pod;
 import java.util.List;
 
 /**
- * Changes the number of shards while pods run. It has no memory, so any replica can take the next step.
+ * The state of an online change of the shard count. It is derived from the pods' reports alone, so any replica can take
+ * the next step.
  *
  * <ol>
- *   <li>The configuration announces the next number, and each sidecar confirms it. An older one never does, and work goes on.
- *   <li>The lock pauses, until the nodes show that all leases have ended.
- *   <li>One write of the configuration changes the number and ends the pause. Then the nodes grant the shards again.
+ *   <li>The configuration announces the next count, and each sidecar confirms it. An older sidecar never does, so work
+ *       continues with the old count.
+ *   <li>The lock is paused until the Redis nodes show that all leases have ended.
+ *   <li>One write of the configuration changes the count and ends the pause. The Redis nodes then grant the shards
+ *       again.
  * </ol>
  *
- * <p>A pod that misses the last step stays paused. One that misses all steps is kept apart from the others by the roster.
+ * <p>A pod that misses the last step stays paused. A pod that misses all steps is kept from working alongside the
+ * others by the roster, the list of the lock's pods on the Redis nodes.
  *
- * @param next 0 if the number stays
- * @param awaited the pods that have yet to confirm it
+ * @param next the new shard count; 0 if it is not changing
+ * @param awaited the pods that have not confirmed the new count yet
  */
 record ShardResize(int next, List<Pod> awaited, boolean pauses) {
     static final ShardResize NONE = new ShardResize(0, List.of(), false);
@@ -36,7 +40,10 @@ record ShardResize(int next, List<Pod> awaited, boolean pauses) {
         return next > 0 && LockHolders.message(lock, pod).nextShards() == next;
     }
 
-    /** A pod that has lost its shards without a report is frozen or cut off, and may never respond. */
+    /**
+     * Whether the resize must wait for this pod's confirmation. A pod whose claim the operator has withdrawn is
+     * skipped, because it is frozen or disconnected and may never respond.
+     */
     private static boolean takesPart(String lock, Pod pod) {
         return pod.getMetadata().getDeletionTimestamp() == null
                 && LockHolders.condition(lock, pod)

@@ -18,13 +18,13 @@ import java.util.TreeMap;
 import java.util.stream.IntStream;
 
 /**
- * The status of a lock of mode Shards. It has one Event for each pod that has got shards, and one for each pod whose shards
- * have no owner now.
+ * The mode-specific status of a lock of mode Shards. It records one Event for each pod that has acquired shards, and
+ * one for each pod whose former shards now have no owner.
  */
 record ShardStatus(DistributedLock lock, LockHolders pods, Division division, Suspension.Shown pause)
         implements ModeStatus {
 
-    /** So many of the longest names fit into {@code heldBy}. */
+    /** The maximum number of pod names in a list. This many names of the maximum length fit into {@code heldBy}. */
     static final int NAMED = 7;
 
     @Override
@@ -54,7 +54,10 @@ record ShardStatus(DistributedLock lock, LockHolders pods, Division division, Su
         return DegradedCondition.notReporting(pods);
     }
 
-    /** An outdated status would put other shards into the same Event. */
+    /**
+     * Records the Events only after a successful write, because a stale previous status would group the wrong shards
+     * into an Event.
+     */
     @Override
     public void afterWrite(EventRecorder events, Moved moved) {
         announce(events, "Acquired", " acquired ", moved.acquired());
@@ -123,7 +126,7 @@ record ShardStatus(DistributedLock lock, LockHolders pods, Division division, Su
                 .toList());
     }
 
-    /** The first few, and how many more there are. */
+    /** Joins the first few names, followed by "and N more" if the list is longer. */
     static String some(List<String> names) {
         String named = names.stream().limit(NAMED).collect(joining(", "));
         return names.size() > NAMED ? named + " and " + (names.size() - NAMED) + " more" : named;

@@ -8,22 +8,25 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Decides whether a Mutex lock's file {@linkplain LockFile.LeaseLimit#isRequired requires} its {@code maxLeaseDuration}. Only
- * then does the limit shorten the quarantine, because older sidecars refuse such a file instead of ignoring the limit. So a
- * wrong decision never costs exclusion, and these rules only keep older sidecars working.
+ * Decides whether the file of a Mutex lock marks its {@code maxLeaseDuration} as
+ * {@linkplain LockFile.LeaseLimit#isRequired required}. Older sidecars reject such a file, whereas they would ignore an
+ * optional limit, so only a required limit shortens the quarantine. A wrong decision therefore never breaks mutual
+ * exclusion; these rules only keep older sidecars working.
  *
- * @param isLimitRequired whether no sidecar of the lock seems to be older
- * @param older the image of a sidecar that has refused the file, while pods have it or would get it
+ * @param isLimitRequired whether the limit is marked as required, because no sidecar of the lock seems too old for it
+ * @param older the image of a sidecar that has rejected the file, for as long as pods have that image or would get it
  */
 record SidecarVersions(boolean isLimitRequired, Optional<String> older) {
 
-    /** For a lock whose limit cannot shorten a quarantine. */
+    /**
+     * The state that works with sidecars of any version. It is used for a lock whose limit cannot shorten a quarantine.
+     */
     static final SidecarVersions ANY = new SidecarVersions(false, Optional.empty());
 
     /**
-     * The decision for the next file.
+     * Computes the state for the next version of the lock's file.
      *
-     * @param injected the image that new pods get
+     * @param injected the sidecar image that new pods get
      */
     SidecarVersions next(String injected, List<Pod> living) {
         List<String> images = living.stream().map(SidecarVersions::imageOf).toList();
@@ -40,7 +43,7 @@ record SidecarVersions(boolean isLimitRequired, Optional<String> older) {
         return name(pod.getMetadata().getAnnotations().getOrDefault(Trimmed.SIDECAR_IMAGE, ""));
     }
 
-    /** Without the registry, which another webhook may change. */
+    /** Returns the image's name and tag without its registry and path, which another webhook may rewrite. */
     private static String name(String image) {
         return image.substring(image.lastIndexOf('/') + 1);
     }

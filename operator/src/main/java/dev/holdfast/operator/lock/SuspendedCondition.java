@@ -17,8 +17,8 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The condition {@code Suspended} of a lock with {@code spec.suspend}. It is True only if the nodes have shown that no
- * pod holds the lock or can acquire it.
+ * The condition {@code Suspended} of a lock with {@code spec.suspend}. It is True only if the Redis nodes have
+ * confirmed that no pod holds the lock or can acquire it.
  */
 record SuspendedCondition(boolean isProven, String reason, String message) {
 
@@ -29,7 +29,7 @@ record SuspendedCondition(boolean isProven, String reason, String message) {
 
     private static final int NAMED = 5;
 
-    /** The condition in the lock's status. */
+    /** The {@code Suspended} condition in the lock's current status, if it has one. */
     static Optional<Condition> shown(DistributedLock lock) {
         return Optional.ofNullable(lock.getStatus()).flatMap(status -> Conditions.find(status.conditions(), TYPE));
     }
@@ -41,8 +41,11 @@ record SuspendedCondition(boolean isProven, String reason, String message) {
     }
 
     /**
-     * @param finding empty if the operator has not asked the nodes
-     * @param wasProven whether the status says so. The operator removes the condition before it lifts a bar
+     * Computes the condition for the lock's next status.
+     *
+     * @param finding the state of the pause on the Redis nodes; empty if the operator has not queried them
+     * @param wasProven whether the current status has the condition as True. That is still reliable, because the
+     *     operator removes the condition before it removes a pause marker
      */
     static SuspendedCondition of(LockNodes nodes, Optional<Finding> finding, LockHolders pods, boolean wasProven) {
         List<RunningLease> leases = finding.map(Finding::leases).orElse(List.of());
@@ -60,7 +63,8 @@ record SuspendedCondition(boolean isProven, String reason, String message) {
             return unproven("Suspending", "the operator begins to pause the lock" + held);
         }
         Finding found = finding.get();
-        // Nodes that do not answer, or that are in quarantine, grant nothing. So only a holder disproves the pause.
+        // Redis nodes that are unresponsive or in quarantine grant nothing, so only a holder disproves a confirmed
+        // pause.
         boolean isUndisputed = leases.isEmpty() && pods.holds().stream().allMatch(hold -> isOver(hold, found));
         if (wasProven ? isUndisputed : found.isBarred() && holders.isEmpty()) {
             return PROVEN;
@@ -98,12 +102,18 @@ record SuspendedCondition(boolean isProven, String reason, String message) {
         return unproven("HandingOver", "still held by " + names(holders) + "; the operator has requested a hand-over");
     }
 
-    /** Whether the nodes show that a pod's report is outdated, as that of a frozen pod is. */
+    /**
+     * Whether the Redis nodes prove that a reported lease has ended. A frozen pod, for example, keeps reporting its
+     * lease.
+     */
     static boolean isOver(Hold hold, Finding finding) {
         return finding.isBarred() && hold.token() <= finding.greatestToken();
     }
 
-    /** Whether the pod's containers rely on the lock for as long as they run. Nothing would stop them after a loss. */
+    /**
+     * Whether the pod must keep its locks for as long as it runs. It has {@code WhenHeld} without {@code on-lost:
+     * Stop}, so nothing would stop its containers after it lost a lock.
+     */
     static boolean keepsItsLocks(Pod pod) {
         Map<String, String> annotations = pod.getMetadata().getAnnotations();
         return !LockHolders.isOver(pod)

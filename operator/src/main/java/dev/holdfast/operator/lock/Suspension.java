@@ -30,20 +30,25 @@ import java.util.function.ToIntFunction;
 import java.util.stream.Collectors;
 
 /**
- * Pauses and resumes locks. The nodes refuse a paused lock, so sidecars of every version obey. Thread-safe for different
- * locks. Another replica goes on from the status and the nodes, and only waits again.
+ * Pauses and resumes locks. A pause marker makes the Redis nodes refuse the lock, so a pause works with sidecars of
+ * every version. Another replica can continue from the status and the Redis nodes, and only restarts the timeouts.
+ * Thread-safe for different locks.
  *
  * <ol>
- *   <li>The status records {@code barred}, so that a later replica lifts what this one sets.
- *   <li>The nodes bar the free slots, and the operator asks the holders to hand over to the bar.
- *   <li>A holder that does not is displaced, unless its containers would run on.
- *   <li>The operator repeats the bar, for nodes that lose their memory.
- *   <li>To resume, it first removes the condition, and then lifts the bar.
+ *   <li>The status records {@code barred}, so that a later replica knows that it must remove the pause marker.
+ *   <li>The operator sets the marker on the free slots, and requests that the holders hand over to the marker.
+ *   <li>A holder that does not hand over in time is displaced: the Redis nodes stop renewing its lease. A holder whose
+ *       containers would keep running without the lock is exempt.
+ *   <li>The operator sets the marker again periodically, because Redis nodes may lose their data.
+ *   <li>To resume, the operator first removes the condition {@code Suspended}, and then the marker.
  * </ol>
  */
 final class Suspension {
 
-    /** The request takes a few seconds to reach a sidecar, whose last promise then lasts for ten at most. */
+    /**
+     * How long a holder gets to hand over before it is displaced. The request takes a few seconds to reach the sidecar,
+     * and the last granted validity then lasts at most ten seconds.
+     */
     static final Duration PATIENCE = Duration.ofSeconds(20);
 
     private static final Duration DEFAULT_SHARD_HAND_OVER_TIMEOUT = Duration.ofSeconds(30);
@@ -52,27 +57,36 @@ final class Suspension {
     private static final Duration LONGEST_REST = Duration.ofSeconds(20);
     private static final Duration LIFT_AGAIN = Duration.ofSeconds(10);
 
-    /** How long a resumed lock waits for its preferred pods. They get three {@link PodNudges} in this time. */
+    /**
+     * How long the removal of the pause marker waits for the lock's preferred pods to campaign again. {@link PodNudges}
+     * makes three attempts in this time.
+     */
     private static final Duration PREFERRED_PODS = Duration.ofSeconds(12);
 
-    /** Pods acquire a free lock much sooner, and the call to the nodes must not delay their Service. */
+    /**
+     * How long pods must campaign for a lock without a holder before the operator suspects a stray pause marker. Pods
+     * acquire a free lock much sooner, and the call to Redis must not delay the update of their Service.
+     */
     private static final Duration SUSPICIOUS = Duration.ofSeconds(3);
 
-    /** A lock that exists is reconciled much more often. */
+    /**
+     * The state of a lock is discarded after this idle time. A lock that still exists is reconciled much more often.
+     */
     private static final Duration FORGET = Duration.ofMinutes(10);
 
     private final NodeBars bars;
     private final PodPatches patches;
     private final LongSupplier nanoClock;
-    /** Both by the lock's uid. */
+    /** The pauses in progress, by lock uid. */
     private final Map<String, Pause> pauses = new ConcurrentHashMap<>();
 
+    /** The scheduled removals of pause markers, by lock uid. */
     private final Map<String, Lift> lifts = new ConcurrentHashMap<>();
 
     /**
-     * What a lock's status says about its pause.
+     * The part of a lock's status that describes its pause.
      *
-     * @param isBarred whether nodes may have a bar
+     * @param isBarred whether the Redis nodes may have a pause marker for the lock
      */
     record Shown(Optional<SuspendedCondition> condition, boolean isBarred) {
         static final Shown NOTHING = new Shown(Optional.empty(), false);
@@ -80,9 +94,9 @@ final class Suspension {
 
     private static final class Pause {
         private final NodeBars.Bar bar;
-        /** Since when the nodes show each lease. */
+        /** When each lease was first seen on the Redis nodes, in monotonic nanoseconds. */
         private final Map<RunningLease, Long> leases = new HashMap<>();
-        /** The pods that were asked to hand over without a quorum of nodes. */
+        /** The pods that were sent a hand-over request while the Redis nodes had no quorum. */
         private final Set<String> asked = new HashSet<>();
 
         private volatile long seen;
@@ -93,6 +107,7 @@ final class Suspension {
         }
     }
 
+    /** When to try next to remove a pause marker, and whether all Redis nodes confirmed the last attempt. */
     private record Lift(long due, boolean isDone) {}
 
     Suspension(NodeBars bars, PodPatches patches, LongSupplier nanoClock) {
@@ -101,7 +116,10 @@ final class Suspension {
         this.nanoClock = nanoClock;
     }
 
-    /** Takes the next step on the nodes of a suspended lock. Blocks for a second while a holder may release. */
+    /**
+     * Sets or refreshes the pause marker of a paused lock, and displaces overdue holders. Blocks for up to a second
+     * while a holder may be about to release. Returns what the Redis nodes show, or empty if they were not queried.
+     */
     Optional<Finding> bar(
             DistributedLock lock, boolean isPaused, Optional<RedisNodeSet> set, LockNodes nodes, LockHolders pods) {
         if (!isPaused) {
@@ -133,9 +151,9 @@ final class Suspension {
     }
 
     /**
-     * How long a holder may keep its lease in a pause before it is displaced. The pause for another number of shards ends
-     * by itself, so it waits for the running rounds of each pod that takes part in the change. Otherwise they would run
-     * beside the work of the new shards.
+     * How long a holder may keep its lease during a pause before it is displaced. A pause for a new shard count ends
+     * automatically, so it also waits for the running rounds of each pod that has confirmed the new count. Otherwise
+     * those rounds would overlap with the work on the new shards.
      */
     static Duration patience(DistributedLock lock, Optional<Pod> holder) {
         DistributedLockSpec spec = lock.getSpec();
@@ -150,13 +168,17 @@ final class Suspension {
                 : PATIENCE;
     }
 
-    /** Whether a release may come that an older sidecar could use. A Job may keep its lock for hours. */
+    /**
+     * Whether a holder may soon release the lock, so that an older sidecar could acquire it before the pause marker is
+     * set. A pod that must keep its lock, such as that of a Job, may hold it for hours, so it counts only while a pod
+     * is campaigning.
+     */
     private static boolean isRace(List<RunningLease> leases, LockHolders pods) {
         return leases.stream()
                 .anyMatch(lease -> !lease.isDisplaced() && (!keeps(lease.pod(), pods) || isAnyCampaigning(pods)));
     }
 
-    /** Asks the holders to hand over, and corrects the conditions of pods whose leases have certainly expired. */
+    /** Requests that the holders hand over, and corrects the conditions of pods whose leases have certainly expired. */
     void askHolders(DistributedLock lock, Finding finding, LockHolders pods) {
         Map<String, Long> tokens = new HashMap<>();
         finding.leases().forEach(lease -> tokens.put(lease.pod(), lease.token()));
@@ -166,7 +188,8 @@ final class Suspension {
             if (SuspendedCondition.isOver(hold, finding)) {
                 patches.withdraw(pods.lock(), hold.pod());
             } else if (finding.hasQuorum()
-                    // Without a bar, older sidecars would pass the lock around for ever.
+                    // Without a quorum there is no pause marker, and older sidecars would pass the lock around forever.
+                    // So send one request per pod, and only if no pod campaigns.
                     || (pause != null && !isAnyCampaigning(pods) && pause.asked.add(name))) {
                 tokens.put(name, hold.token());
             }
@@ -175,7 +198,10 @@ final class Suspension {
                 .ifPresent(pod -> ask(pods.lock(), pod, new ResignRequest(token, PodContract.SUSPENDING_SUCCESSOR))));
     }
 
-    /** Sidecars hand their shards over by themselves, so this only corrects the conditions. */
+    /**
+     * Corrects the conditions of pods whose shard leases have certainly expired. No hand-over request is needed,
+     * because sidecars release their shards by themselves in a pause.
+     */
     void withdrawExpiredShards(Finding finding, LockHolders owners) {
         owners.holds().stream()
                 .filter(hold -> SuspendedCondition.isOver(hold, finding))
@@ -184,7 +210,7 @@ final class Suspension {
                 .forEach(pod -> patches.withdraw(owners.lock(), pod));
     }
 
-    /** Asks a pod to hand over, unless its containers would run on. */
+    /** Writes a hand-over request to the pod, unless its containers would keep running without the lock. */
     void ask(String lock, Pod pod, ResignRequest request) {
         String annotation = PodContract.resignAnnotation(lock);
         if (!SuspendedCondition.keepsItsLocks(pod)
@@ -193,7 +219,7 @@ final class Suspension {
         }
     }
 
-    /** What the lock's next status says. */
+    /** Computes what the lock's next status says about the pause. */
     Shown shown(DistributedLock lock, boolean isPaused, LockNodes nodes, Optional<Finding> finding, LockHolders pods) {
         if (lock.getSpec().suspends()) {
             return new Shown(
@@ -203,7 +229,7 @@ final class Suspension {
         return new Shown(Optional.empty(), isPaused || (isBarred(lock) && (lift == null || !lift.isDone)));
     }
 
-    /** When to take the next step for a suspended lock. */
+    /** The delay until the next reconciliation of a paused lock. */
     static Duration untilNextStep(LockNodes nodes, Optional<Finding> finding, LockHolders pods) {
         if (!(nodes instanceof LockNodes.Ready ready)) {
             return LONGEST_REST;
@@ -211,7 +237,8 @@ final class Suspension {
         if (finding.isEmpty()) {
             return LockStatus.CACHE_DELAY;
         }
-        // A quarantine lasts longer than maxLeaseDuration.
+        // Refresh the marker before a restarted Redis node votes again. Its quarantine lasts longer than
+        // maxLeaseDuration.
         Duration rest = Collections.min(List.of(ready.nodes().maxLeaseDuration().dividedBy(3), LONGEST_REST));
         if (finding.get().isBarred()) {
             return rest;
@@ -220,11 +247,15 @@ final class Suspension {
     }
 
     /**
-     * Lifts the bar of a lock that is not suspended. Call it only after the status has lost the condition. It also
-     * lifts a bar that the status does not know, if pods campaign in vain. A deleted lock of the same name leaves one.
+     * Removes the pause marker of a lock that is no longer paused. Call it only after the condition {@code Suspended}
+     * has been removed from the status.
      *
-     * @param seen for a shared lock, whose pods also campaign in vain while another cluster holds or pauses it
-     * @return when to call again; empty if nothing is left to do
+     * <p>If pods campaign but none gets the lock, it also removes a stray marker that the status does not record. A
+     * deleted lock of the same name can leave one behind.
+     *
+     * @param seen the state of a shared lock, which shows stray markers directly. Its pods also campaign without
+     *     success while another cluster holds or pauses it
+     * @return the delay until the next call; empty if nothing is left to do
      */
     Optional<Duration> lift(
             DistributedLock lock,
@@ -254,7 +285,10 @@ final class Suspension {
         return Optional.of(isDone && isBarred(lock) ? LockStatus.CACHE_DELAY : LIFT_AGAIN);
     }
 
-    /** Sidecars learn of the end of a pause one after another, and the first would get the lock. */
+    /**
+     * Whether no pod of the best rank is campaigning yet, although the pods' ranks differ. Sidecars learn of the end of
+     * a pause one after another, and the first one would get the lock regardless of its rank.
+     */
     private static boolean isPreferredPodStillPaused(DistributedLock lock, LockHolders pods) {
         ToIntFunction<Pod> rank = pod ->
                 Preference.rank(lock.getSpec().preferred(), pod.getMetadata().getLabels());

@@ -19,8 +19,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Carries out the {@link Routing} of a lock. Cached pods are enough to follow their own reports. Before it routes by Redis,
- * acts on an unready holder or marks a pod, it decides again with pods that it reads from the API server. Thread-safe.
+ * Applies the {@link Routing} of a lock: updates the Service and labels, and marks unreachable pods in Redis. Cached
+ * pods suffice for routing by the pods' own reports. Before it routes based on Redis, acts on an unready holder, or
+ * marks a pod, it reads the pods from the API server and decides again. Thread-safe.
  */
 final class Traffic {
 
@@ -29,21 +30,25 @@ final class Traffic {
     /** TTL of a mark in Redis. It exceeds the resync period, so the leader refreshes its marks in time, and those of a former leader expire. */
     static final Duration MARK_TTL = Duration.ofMinutes(3);
 
-    /** A mark is written again after this time, because the Redis nodes or the pod may have missed it. */
+    /**
+     * The interval at which the routing is checked again and the marks are rewritten, because the Redis nodes or the
+     * pod may have missed a mark.
+     */
     private static final Duration REPEAT = Duration.ofSeconds(10);
 
     /**
-     * After an outage of the API server, all Kubernetes nodes can count as lost, and they return one by one. The marks of the
-     * standbys then stay for this time, so that the lock does not move to the first pod that returns or reports again.
+     * How long the standbys keep their marks after all pods of a lock were unreachable. After an outage of the API
+     * server, all Kubernetes nodes can count as lost, and they recover one by one. The lock should not move to
+     * whichever pod recovers or reports first.
      */
     private static final Duration RECOVERY = Duration.ofSeconds(40);
 
-    /** Writes the mark of a pod to the lock's Redis nodes, without blocking. A TTL of zero removes the mark. */
+    /** Marks a pod as unreachable on the lock's Redis nodes, without blocking. A TTL of zero removes the mark. */
     interface Marker {
         void mark(String pod, Duration ttl);
     }
 
-    /** Times are on the monotonic clock, in nanoseconds. */
+    /** The unreachable marks that were last written for one lock. Times are on the monotonic clock, in nanoseconds. */
     private record Marks(Marker marker, Set<String> pods, long written, long keptUntil) {}
 
     private final LiveReads reads;
@@ -56,10 +61,11 @@ final class Traffic {
     }
 
     /**
-     * Returns when to call it again. May block for round trips.
+     * Updates the lock's routing and marks. May block on the API server.
      *
-     * @param marker empty to use the last one
-     * @param expose leads the lock's Service and label to some of its pods
+     * @param marker writes the marks; empty to reuse the last one
+     * @param expose points the lock's Service and holder label at the given pods
+     * @return the delay until the next call; empty if no timer is needed
      */
     Optional<Duration> update(
             DistributedLock lock,
@@ -100,7 +106,9 @@ final class Traffic {
         return routing.needsTimer() || isRecovering ? Optional.of(REPEAT) : Optional.empty();
     }
 
-    /** Returns whether a mark stays only for the {@link #RECOVERY}. */
+    /**
+     * Writes and removes the lock's marks in Redis. Returns whether any mark is kept only because of {@link #RECOVERY}.
+     */
     private synchronized boolean mark(String uid, Optional<Marker> given, Routing routing, int living) {
         long now = nanoClock.getAsLong();
         if (given.isPresent() && !byUid.containsKey(uid)) {
@@ -114,7 +122,8 @@ final class Traffic {
         Marker marker = given.orElse(last.marker);
         List<Pod> unreachable = routing.unreachable();
         long keptUntil = living > 1 && unreachable.size() == living ? now + RECOVERY.toNanos() : last.keptUntil;
-        // A holder that has returned unready needs a successor, and a marked one would pass the lock back.
+        // Drop the retained marks if a holder has recovered but is unready. It needs a successor, and a marked
+        // successor would pass the lock back.
         boolean keepsMarks = keptUntil - now > 0
                 && routing.targets().stream().allMatch(pod -> Routing.isReady(pod) || unreachable.contains(pod));
         Set<String> pods = new HashSet<>(keepsMarks ? last.pods : Set.of());

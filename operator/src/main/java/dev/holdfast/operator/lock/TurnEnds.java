@@ -25,16 +25,22 @@ import java.util.Optional;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Tells from a former holder's pod when and why its turn ended. It says only what the pod shows. */
+/** Determines when and why a term ended, for the lock's history. It reports only what the former holder's pod shows. */
 record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
 
-    /** After this time, a pod's state may be that of a later turn, and its deletion may have another cause. */
+    /**
+     * How long after the end of a term the pod's state is still trusted to explain it. Later, that state may belong to
+     * a later term, and the pod's deletion may have another cause.
+     */
     private static final Duration LATE = Duration.ofMinutes(1);
 
-    /** Conditions have whole seconds. */
+    /** The tolerance for comparing times, because the timestamps of conditions have whole seconds. */
     private static final Duration ROUNDING = Duration.ofSeconds(1);
 
-    /** A pod that keeps other shards reports no time of a release. So it counts if the operator sees it this soon. */
+    /**
+     * How soon after the end of a term the operator must see the pod's report for the shard to count as released. A pod
+     * that keeps other shards reports no release time.
+     */
     private static final Duration SHARD_REPORT = Duration.ofSeconds(5);
 
     private static final Ending SILENT = new Ending("Vanished", "it reported no release");
@@ -44,7 +50,10 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
             new Ending("Unknown", "the operator saw the end late; later terms may be missing");
     private static final Ending MOVED = new Ending("Released", "the pod kept other shards");
 
-    /** Later leaders of the operator look for this message, so that the claim does not come back. */
+    /**
+     * The end of a term that only Redis revealed. Later leaders of the operator match this message, so that they do not
+     * accept the pod's stale claim again.
+     */
     private static final Ending CONTRADICTED =
             new Ending("Unknown", "Redis showed the end, which the pod did not report");
 
@@ -68,7 +77,7 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
                 .anyMatch(turn -> Objects.equals(CONTRADICTED.message, turn.message()) && isOf(hold, turn));
     }
 
-    /** Whether Redis has shown the end of a turn that its pod still reports. */
+    /** Whether Redis has shown the end of a term that its pod still reports. */
     boolean isContradicted(Turn turn) {
         return pods.contradicted().stream().anyMatch(hold -> isOf(hold, turn));
     }
@@ -80,10 +89,10 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
     }
 
     /**
-     * Ends a turn.
+     * Returns the term with its end time and reason filled in.
      *
-     * @param holder the turn's holder in the last status
-     * @param next when the next turn of the slot began
+     * @param holder the term's holder in the previous status
+     * @param next when the next term of the slot began
      */
     Turn end(Turn turn, Optional<Holder> holder, Optional<Instant> next) {
         Optional<Pod> pod = pods.pod(turn.pod())
@@ -108,14 +117,15 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
         if (pod.isEmpty() || (requested.isEmpty() && pod.get().getMetadata().getDeletionTimestamp() != null)) {
             return new Ending("PodDeleted", null).of(turn, until);
         }
-        // A sidecar that has resumed the lease began later than the turn.
+        // Prefer the reported time, because a sidecar that has resumed the lease started later than the term.
         String reported = holder.map(Holder::since).orElse(turn.since());
         return ending(pod.get(), turn, reported, until).of(turn, until);
     }
 
     /**
-     * A successor may report sooner than the pod that released the lock, which then seems to have vanished. The report
-     * of a pod that really vanished comes later, or never.
+     * Revises the reason of a term that was recorded as vanished, if the pod's report of the release has arrived since.
+     * A successor may report sooner than the pod that released the lock. A pod that really vanished reports a later
+     * time, or nothing.
      */
     Turn correct(Turn turn) {
         if (!Objects.equals(SILENT.message, turn.message())) {
@@ -139,7 +149,8 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
 
     private Ending ending(Pod pod, Turn turn, String reportedSince, Instant until) {
         if (keepsOnlyOtherShards(pod, turn)) {
-            // The pod may have got those shards after a crash.
+            // Owning other shards does not prove a graceful release, because the pod may have acquired them after a
+            // crash.
             String lastRenewal =
                     until.minus(spec.leaseDuration()).minus(ROUNDING).toString();
             return !now.isAfter(until.plus(SHARD_REPORT))
@@ -150,8 +161,8 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
         Cause cause = report.flatMap(
                         it -> ConditionMessage.parse(it.getMessage()).cause(it.getReason()))
                 .orElse(null);
-        // A pod that releases says so at once. One that was frozen or down says so when it returns, after its successor
-        // has begun.
+        // A pod that releases the lock reports that at once. A pod that was frozen or down reports only when it
+        // recovers, after its successor's term has begun.
         boolean isReported = report.filter(
                         it -> !time(it.getLastTransitionTime()).isAfter(until.plus(ROUNDING)))
                 .isPresent();
@@ -169,7 +180,10 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
         return requested(pod, turn).orElseGet(() -> isReported ? unrequested(pod, turn, cause, until) : SILENT);
     }
 
-    /** The sidecar has reported the end. An unknown cause only gives a vaguer end. */
+    /**
+     * Determines why a term ended when the sidecar reported its end without a hand-over request. An unknown cause
+     * yields a plain "Released".
+     */
     private Ending unrequested(Pod pod, Turn turn, @Nullable Cause cause, Instant until) {
         Duration maxHold = spec.maxHold();
         if (cause == Cause.UNHEALTHY) {
@@ -209,14 +223,14 @@ record TurnEnds(DistributedLockSpec spec, LockHolders pods, Instant now) {
                 .isPresent();
     }
 
-    /** The pod's condition, if its own sidecar has written that it does not hold. */
+    /** The pod's condition, if its own sidecar, and not the operator, has set it to false. */
     private Optional<PodCondition> report(Pod pod) {
         return LockHolders.condition(pods.lock(), pod)
                 .filter(condition -> condition.getStatus().equals("False")
                         && !ConditionReasons.SUPERSEDED.equals(condition.getReason()));
     }
 
-    /** In whole seconds. Now, if the text is absent or no time. */
+    /** Parses a timestamp and truncates it to seconds. Uses the current time if it is absent or malformed. */
     Instant time(@Nullable String text) {
         try {
             return (text == null ? now : Instant.parse(text)).truncatedTo(ChronoUnit.SECONDS);

@@ -9,10 +9,16 @@ import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Says why no sidecar of a lock reaches Redis nodes that vote, from what the sidecars have seen. Those up to 0.0.5 do not tell. */
+/**
+ * Builds the status message for a lock whose Redis nodes have a quorum that none of its sidecars can reach. It uses the
+ * connection failures that the sidecars report. Sidecars up to version 0.0.5 report none.
+ */
 final class UnreachableNodes {
 
-    /** The address of a node that the operator runs. */
+    /**
+     * Matches the Service address of a Redis node that the operator manages. The groups are Service, namespace and
+     * port.
+     */
     private static final Pattern NODE = Pattern.compile("([^.:]+)\\.([^.:]+)\\.svc:(\\d+)");
 
     private UnreachableNodes() {}

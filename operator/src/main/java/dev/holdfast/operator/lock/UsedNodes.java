@@ -17,21 +17,24 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * The nodes that the running sidecars of a lock use. While the lock waits to move, its spec asks for others, which know nothing of
- * its leases.
+ * The node set that the running sidecars of a lock actually use. During a migration, the lock's spec names a different
+ * set, which does not have the lock's leases.
  *
- * @param uid of the set itself, or of a logical set on its nodes
+ * @param uid the uid of the node set, or of a logical set on its Redis nodes
  * @param cluster the name of this cluster, if it shares the set with others
  */
 record UsedNodes(ResourceID set, String uid, Optional<String> cluster) {
 
-    /** Users can edit a configuration, and the locks of all namespaces are read on one connection. */
+    /**
+     * Validates a uid from a lock's configuration. Users can edit that configuration, and the locks of all namespaces
+     * are read over one connection.
+     */
     private static final Pattern UID = Pattern.compile("[A-Za-z0-9._-]{1,253}");
 
     /**
-     * Empty if the nodes are gone or unknown.
+     * Determines the node set that the lock's sidecars use. Empty if it was deleted or is unknown.
      *
-     * @param configuration what the lock's sidecars read last
+     * @param configuration the configuration that the lock's sidecars read last
      */
     static Optional<UsedNodes> of(
             DistributedLock lock,
@@ -77,7 +80,10 @@ record UsedNodes(ResourceID set, String uid, Optional<String> cluster) {
         }
     }
 
-    /** Whether the webhook gave this very set to all pods. Their configuration was deleted with an earlier lock. */
+    /**
+     * Whether the webhook assigned this node set, and not an earlier one of the same name, to the lock's pods. This
+     * identifies the set after the pods' configuration was deleted together with an earlier lock.
+     */
     private static boolean isNamedByAll(RedisNodeSet set, LockHolders pods) {
         String name = set.getMetadata().getName();
         return pods.living().stream().anyMatch(pod -> pods.isOn(name, pod))
@@ -85,7 +91,7 @@ record UsedNodes(ResourceID set, String uid, Optional<String> cluster) {
                         name, Instant.parse(set.getMetadata().getCreationTimestamp()));
     }
 
-    /** The name on the nodes of a pod of this cluster. */
+    /** The holder name under which the Redis nodes know a pod of this cluster. */
     String holder(String pod) {
         return cluster.map(name -> Sharing.holder(pod, name)).orElse(pod);
     }

@@ -21,28 +21,37 @@ import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 
 /**
- * Tells a pod with {@code WhenHeld} whom it waits for. Otherwise its only Events are failures of its startup probe, and
- * the kubelet leaves the sidecar's answer out of those. Thread-safe for different locks.
+ * Records Events on pods with {@code WhenHeld} that say which holder they are waiting for. Otherwise their only Events
+ * would be failures of the startup probe, from which the kubelet omits the sidecar's response. Thread-safe for
+ * different locks.
  */
 final class WaitingPods {
     static final String REASON = "WaitingForLock";
 
-    /** Each new holder concerns all waiting pods, so a queue of Jobs would cause the square of its length in writes. */
+    /**
+     * The rate limit on Events for each lock. Each new holder concerns all waiting pods, so without a limit a queue of
+     * n Jobs would cause about n squared writes.
+     */
     static final int MOST_IN_A_ROUND = 10;
 
     static final Duration ROUND = Duration.ofSeconds(10);
 
-    /** The API server deletes Events after an hour, and a pod may wait for days. */
+    /**
+     * The interval at which an unchanged Event is repeated. The API server deletes Events after an hour, and a pod may
+     * wait for days.
+     */
     static final Duration REPEAT = Duration.ofMinutes(55);
 
-    /** A lock that exists is reconciled much more often. */
+    /**
+     * The state of a lock is discarded after this idle time. A lock that still exists is reconciled much more often.
+     */
     private static final Duration FORGET = Duration.ofMinutes(10);
 
     private static final int NAMED = 5;
 
     private final BiConsumer<Pod, String> announce;
     private final LongSupplier nanoClock;
-    /** By the lock's uid. */
+    /** The sent Events and the rate limit of each lock, by lock uid. */
     private final Map<String, Memory> locks = new ConcurrentHashMap<>();
 
     private volatile long tidied;
@@ -50,7 +59,7 @@ final class WaitingPods {
     private record Told(String message, long at) {}
 
     private static final class Memory {
-        /** By the pod's uid. */
+        /** The last Event of each waiting pod, by pod uid. */
         private final Map<String, Told> told = new HashMap<>();
 
         private long roundStart;
@@ -63,7 +72,11 @@ final class WaitingPods {
         }
     }
 
-    /** @param announce records an Event of the pod with this message */
+    /**
+     * Creates an instance that has sent no Events yet.
+     *
+     * @param announce records an Event with the given message on a pod
+     */
     WaitingPods(BiConsumer<Pod, String> announce, LongSupplier nanoClock) {
         this.announce = announce;
         this.nanoClock = nanoClock;
@@ -71,10 +84,10 @@ final class WaitingPods {
     }
 
     /**
-     * Tells the pods that do not know the present holders.
+     * Records an Event on each waiting pod whose last Event is outdated or about to expire.
      *
-     * @param lock with the status from before this reconciliation
-     * @return false if some pods must wait for the next {@link #ROUND}
+     * @param lock the lock with its status from before this reconciliation
+     * @return false if the rate limit has deferred some pods to the next {@link #ROUND}
      */
     boolean tell(DistributedLock lock, LockHolders holders) {
         long now = nanoClock.getAsLong();
@@ -86,7 +99,8 @@ final class WaitingPods {
                 : message(holders);
         Memory memory = locks.computeIfAbsent(lock.getMetadata().getUid(), _ -> {
             Memory first = new Memory(now);
-            // An earlier leader has seen this state, and a restart must not cause writes.
+            // If the status is current, an earlier leader has already sent these Events. A restart of the operator must
+            // not repeat them.
             if (isShown(lock, holders)) {
                 waiting.forEach(pod -> first.told.put(uid(pod), new Told(message, now)));
             }
@@ -129,7 +143,10 @@ final class WaitingPods {
         }
     }
 
-    /** A pod whose containers run has lost the lock, and does not wait to start. */
+    /**
+     * Whether the pod is waiting for the lock before it starts its containers. A pod whose containers already run does
+     * not count, because it has lost the lock.
+     */
     private static boolean waits(Pod pod, LockHolders holders) {
         return Start.WhenHeld.name().equals(pod.getMetadata().getAnnotations().get(PodContract.START_ANNOTATION))
                 && (holders.isCampaigning(pod) || holders.isSuspended(pod))

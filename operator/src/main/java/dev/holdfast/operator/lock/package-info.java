@@ -1,4 +1,7 @@
-/** Creates the objects that a lock needs in its namespace, and shows its holder. */
+/**
+ * Reconciles DistributedLocks: creates the objects that a lock needs in its namespace, routes traffic to its holders,
+ * and writes its status.
+ */
 @NullMarked
 package dev.holdfast.operator.lock;
 
