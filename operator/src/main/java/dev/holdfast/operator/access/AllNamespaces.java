@@ -16,7 +16,10 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.Function;
 
-/** The pods of all namespaces on the cluster's Redis. Each namespace has its own user, and its own logical set. */
+/**
+ * The tenants of the cluster's Redis: the pods of all namespaces. Each namespace has its own Redis ACL user and its own
+ * logical node set.
+ */
 record AllNamespaces(
         RedisNodeSet set,
         NodeSetSecrets secrets,
@@ -25,7 +28,10 @@ record AllNamespaces(
         Runnable reconcile)
         implements Tenants {
 
-    /** Collects no error, because a namespace may refuse its Secret forever. */
+    /**
+     * Updates the users of all namespaces. Adds nothing to {@code errors}, because one namespace may reject its Secret
+     * forever, which must not show in the status of the shared set.
+     */
     @Override
     public NodeFiles updateUsers(ApplyErrors errors) {
         return namespaces.keep(set, secrets);

@@ -15,8 +15,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Decides whether a majority that has lost its memory may vote again early. Only wall clocks order the tokens then, so they
- * must agree, and it happens at most once in {@code maxLeaseDuration}. Thread-safe.
+ * Decides whether a majority of Redis nodes that has lost its data may leave quarantine early. Only wall clocks keep
+ * the fencing tokens in order then. So the clocks must agree, and such an admission is allowed at most once per
+ * {@code maxLeaseDuration}. Thread-safe.
  */
 final class ClockAdmission {
 
@@ -37,9 +38,10 @@ final class ClockAdmission {
     }
 
     /**
-     * Blocks for the nodes and the API server. One decision covers all nodes and sets that had lost their memory before it.
+     * Whether Redis nodes may be admitted early by relying on wall clocks. One decision is reused for all nodes and
+     * sets that had lost their data before it was made. Blocks on calls to Redis and the API server.
      *
-     * @param watchedFor the loss of memory is at least so old
+     * @param watchedFor the minimum time that has passed since the data loss
      * @param clockOffsets reads each node's wall clock minus the operator's
      */
     boolean isAllowed(RedisNodeSet set, Duration watchedFor, Supplier<List<Outcome<Duration>>> clockOffsets) {
@@ -77,7 +79,10 @@ final class ClockAdmission {
         return doAgree;
     }
 
-    /** Before any admission, so that another replica knows of it. */
+    /**
+     * Stores the time of this admission, before any node is admitted, so that other replicas know of it. Returns false
+     * if the previous admission was too recent, or if the time could not be stored.
+     */
     private boolean record(RedisNodeSet set, Duration longest) {
         Instant now = wallClock.instant();
         AtomicBoolean isDue = new AtomicBoolean();

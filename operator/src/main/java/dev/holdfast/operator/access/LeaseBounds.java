@@ -11,11 +11,12 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * For logical sets on the cluster's Redis, the longest quarantine that any of their locks has needed. A set without an entry
- * needs {@code maxLeaseDuration}, so it is always safe to lose entries, and never safe to return to older ones.
+ * The lease bounds of the logical node sets on the cluster's Redis. A set's lease bound is the longest quarantine that
+ * any of its locks has needed. A set without an entry is quarantined for the full {@code maxLeaseDuration}. So it is
+ * always safe to lose entries, and never safe to revert to older ones.
  *
- * @param bounds by the uid of the set
- * @param clockUsedAt when the operator last allowed an early admission by the clock
+ * @param bounds the lease bound of each logical set, by its uid
+ * @param clockUsedAt when the operator last allowed an early admission that relied on wall clocks
  */
 record LeaseBounds(Map<String, Bound> bounds, Optional<Instant> clockUsedAt) {
 
@@ -27,7 +28,12 @@ record LeaseBounds(Map<String, Bound> bounds, Optional<Instant> clockUsedAt) {
         bounds = Map.copyOf(bounds);
     }
 
-    /** @param pendingUntil present while pods that were created before it may still use longer leases */
+    /**
+     * The lease bound of one logical node set.
+     *
+     * @param pendingUntil present while the bound is not in effect yet, because pods that were created before this time
+     *     may still use longer leases
+     */
     record Bound(Duration duration, Optional<Instant> pendingUntil) {
 
         Bound atLeast(Duration needed) {
@@ -35,21 +41,26 @@ record LeaseBounds(Map<String, Bound> bounds, Optional<Instant> clockUsedAt) {
         }
     }
 
-    /** Empty unless the set has a bound that counts. */
+    /** Returns the lease bound of a set. Empty if it has none, or if its bound is still pending. */
     Optional<Duration> of(String uid) {
         return Optional.ofNullable(bounds.get(uid))
                 .filter(bound -> bound.pendingUntil.isEmpty())
                 .map(Bound::duration);
     }
 
-    /** Adds sets for which no file has been published yet. */
+    /**
+     * Returns a copy with a bound of zero for each of these new sets, for which no lock file has been published yet.
+     */
     LeaseBounds withNew(List<String> uids) {
         Map<String, Bound> changed = new HashMap<>(bounds);
         uids.forEach(uid -> changed.putIfAbsent(uid, new Bound(Duration.ZERO, Optional.empty())));
         return new LeaseBounds(changed, clockUsedAt);
     }
 
-    /** A set that needs the longest quarantine loses its entry, so that it can get a new one later. */
+    /**
+     * Returns a copy whose existing bounds are at least the needed durations. A set that needs the maximum quarantine
+     * loses its entry instead, so that it can get a lower bound again later.
+     */
     LeaseBounds raised(Map<String, Duration> needed, Duration longest) {
         Map<String, Bound> changed = new HashMap<>(bounds);
         needed.forEach((uid, duration) -> changed.computeIfPresent(
@@ -57,7 +68,11 @@ record LeaseBounds(Map<String, Bound> bounds, Optional<Instant> clockUsedAt) {
         return new LeaseBounds(changed, clockUsedAt);
     }
 
-    /** @param header the first line */
+    /**
+     * Serializes the bounds as text, one per line.
+     *
+     * @param header the first line of the text
+     */
     String text(String header) {
         List<String> lines = new ArrayList<>(List.of(header));
         clockUsedAt.ifPresent(at -> lines.add(CLOCK + ' ' + at));
@@ -69,7 +84,9 @@ record LeaseBounds(Map<String, Bound> bounds, Optional<Instant> clockUsedAt) {
         return String.join("\n", lines);
     }
 
-    /** Returns {@link #NONE} for any text that {@link #text} has not written with this header. */
+    /**
+     * Parses serialized bounds. Returns {@link #NONE} unless {@link #text} has written exactly this text and header.
+     */
     static LeaseBounds parse(String text, String header) {
         Map<String, Bound> bounds = new HashMap<>();
         Optional<Instant> clockUsedAt = Optional.empty();

@@ -18,10 +18,14 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps the {@link LeaseBounds} in the Secret of the cluster's Redis, and reads them without a cache. They are there because
- * an operator of format 3 or older, which would not raise them, replaces that Secret's data before it publishes a file. They
- * count only in the same Secret, if nobody else has written them, and if no later version is known, because a restored copy may
- * be too low. Thread-safe.
+ * Stores the {@link LeaseBounds} in the nodes' Secret of the cluster's Redis, and reads them without a cache.
+ * Thread-safe.
+ *
+ * <p>That Secret was chosen because an operator of compatibility format 3 or older, which would not raise the bounds,
+ * replaces its data, and so erases them, before it publishes a lock file.
+ *
+ * <p>A copy that was restored from a backup may be too low. So stored bounds are trusted only if the Secret still has
+ * the same uid, no other field manager has written them, and no later version of them is known.
  */
 final class LeaseBoundsStore {
 
@@ -34,14 +38,22 @@ final class LeaseBoundsStore {
     private final AtomicLong greatestVersion = new AtomicLong();
     private @Nullable Read latest;
 
-    /** @param startedAt by {@link System#nanoTime} */
+    /**
+     * The result of one read of the Secret.
+     *
+     * @param startedAt the {@link System#nanoTime} at which the request started
+     */
     private record Read(long startedAt, LeaseBounds bounds) {}
 
     LeaseBoundsStore(KubernetesClient client) {
         this.client = client;
     }
 
-    /** The nodes' Secret with the bounds of its last version, unchanged, so that their manager stays. The users get the room first. */
+    /**
+     * Copies the stored lease bounds from the previous version of the nodes' Secret into the desired one. They are
+     * copied unchanged, so that they keep their field manager. They are dropped if the Secret would be too large,
+     * because the Redis users take precedence.
+     */
     static Secret carryOver(Optional<Secret> before, Secret wanted) {
         before.map(secret -> secret.getData().get(KEY))
                 .ifPresent(bounds -> wanted.getData().put(KEY, bounds));
@@ -51,14 +63,17 @@ final class LeaseBoundsStore {
         return wanted;
     }
 
-    /** Notes that a version has existed, and returns the greatest such version. After a restore of etcd, the stored one is lower. */
+    /**
+     * Records that this version of the bounds has existed, and returns the highest version seen so far. After a restore
+     * of etcd, the stored version is lower than that.
+     */
     long noteVersion(long version) {
         return greatestVersion.accumulateAndGet(version, Math::max);
     }
 
     /**
-     * Returns what a request has read that started after this call. Callers that wait at the same time share one. Only
-     * {@link #update} checks the version, because other replicas rely on the bounds until they are removed.
+     * Returns the bounds as read by a request that started after this call. Concurrent callers share one request. Only
+     * {@link #update} checks the version, because other replicas rely on the stored bounds until they are removed.
      */
     LeaseBounds read(RedisNodeSet set) {
         long calledAt = System.nanoTime();
@@ -73,11 +88,11 @@ final class LeaseBoundsStore {
     }
 
     /**
-     * Writes the change, if it is one.
+     * Applies a change to the stored bounds, and writes them if they differ.
      *
-     * @param change is repeated if the Secret changes meanwhile
-     * @return the bounds that count now. If the Secret is gone or full, there are none
-     * @throws KubernetesClientException if the bounds may be unchanged
+     * @param change is called again if the Secret is modified concurrently
+     * @return the bounds that are now in effect; none if the Secret is missing or full
+     * @throws KubernetesClientException if the change may not have been stored
      */
     LeaseBounds update(RedisNodeSet set, UnaryOperator<LeaseBounds> change) {
         for (int attempt = 1; ; attempt++) {
@@ -92,7 +107,12 @@ final class LeaseBoundsStore {
         }
     }
 
-    /** @param known the greatest version before the Secret was read */
+    /**
+     * Makes one attempt to update the bounds in this Secret. Discards stored bounds of an older version than the known
+     * one.
+     *
+     * @param known the highest version seen before the Secret was read
+     */
     private LeaseBounds update(Secret secret, long known, UnaryOperator<LeaseBounds> change) {
         LeaseBounds before = trusted(secret);
         long version = version(secret);
@@ -106,7 +126,8 @@ final class LeaseBoundsStore {
         if (!isStored) {
             secret.getData().remove(KEY);
         }
-        // The client's own update cannot name a manager, and the operator has no right to patch Secrets.
+        // Send a raw PUT, because the client's update() cannot set a field manager, and the operator has no permission
+        // to patch Secrets.
         String path = "/api/v1/namespaces/%s/secrets/%s?fieldManager=%s"
                 .formatted(
                         secret.getMetadata().getNamespace(),
@@ -135,6 +156,7 @@ final class LeaseBoundsStore {
                 .get());
     }
 
+    /** Parses the bounds in the Secret. Returns none if they were copied, or written by another field manager. */
     private static LeaseBounds trusted(Secret secret) {
         List<String> managers = secret.getMetadata().getManagedFields().stream()
                 .filter(entry -> entry.getFieldsV1() != null

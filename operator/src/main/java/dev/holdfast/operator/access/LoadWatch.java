@@ -12,11 +12,17 @@ import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/** Checks the memory and the connections of the cluster's Redis, more often than that set is reconciled. Thread-safe. */
+/**
+ * Polls the memory and connection usage of the cluster's Redis, more often than that node set is reconciled.
+ * Thread-safe.
+ */
 final class LoadWatch implements AutoCloseable {
     private static final Duration POLL_INTERVAL = Duration.ofSeconds(5);
 
-    /** Connections that were closed end the shortage at once. It is shown for two minutes, so that people and alerts see it. */
+    /**
+     * For how many polls (two minutes) a connection shortage is still reported after it has ended. Closing connections
+     * ends it at once, so people and alerts would otherwise miss it.
+     */
     private static final int POLLS_TO_REMEMBER = 24;
 
     private final NodeLoad load = new NodeLoad();

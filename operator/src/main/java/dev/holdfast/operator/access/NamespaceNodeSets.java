@@ -45,14 +45,15 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The logical node sets that namespaces have on the cluster's Redis. Each has a random uid and its own user. The users
- * in the nodes' Secret are the only record of these sets. Thread-safe. Calls may block for round trips.
+ * Manages the logical node sets that namespaces have on the cluster's Redis. Each logical set has a random uid and its
+ * own Redis ACL user. The users in the nodes' Secret are the only record of these sets. Thread-safe. Calls may block on
+ * the network.
  */
 public final class NamespaceNodeSets {
 
     /**
-     * How long a missing vote on a logical set delays the replacement of nodes. A namespace can destroy its own set,
-     * and that must not block replacements forever.
+     * How long a missing vote on a logical set may delay the replacement of Redis nodes. A namespace can destroy its
+     * own logical set, and that must not block replacements forever.
      */
     private static final Duration PATIENCE = Duration.ofMinutes(15);
 
@@ -66,31 +67,35 @@ public final class NamespaceNodeSets {
     private final Yielding patience;
     private final Quarantines quarantines;
     private final LongSupplier nanoClock;
-    /** Allows one change of the nodes' users at a time. */
+    /** Serializes changes to the Redis users. */
     private final ReentrantLock changing = new ReentrantLock();
-    /** Namespaces that wait for a logical set. The first thread that gets the lock creates the sets of all of them. */
+    /**
+     * Namespaces that wait for a logical set. The first thread that gets the lock creates all their sets in one batch.
+     */
     private final Set<String> wanted = ConcurrentHashMap.newKeySet();
 
     private final LoadWatch load = new LoadWatch();
     private final CountDownLatch looked = new CountDownLatch(1);
-    /** Null before the first inspection. */
+    /** The state of the cluster's Redis at the last inspection. Null before the first one. */
     private volatile @Nullable Cluster latest;
 
     private volatile boolean isSettled = true;
 
-    /** When the logical sets that lack a quorum will probably have one, by their uid. */
+    /** When each logical set that lacks a quorum is expected to regain it, by the set's uid. */
     private volatile Map<String, Instant> quorumsExpectedAt = Map.of();
 
-    /** For the logical sets of deleted namespaces, by their uid. */
+    /** Waits for the leases of deleted namespaces to expire, keyed by the uid of the logical set. */
     private final LeaseExpiryWait deleted;
-    /** Since when a node that answers has no vote on a logical set, by the uid of the set. */
+    /**
+     * Since when a responding Redis node has had no vote on a logical set, in monotonic nanoseconds, by the set's uid.
+     */
     private final Map<String, Long> missingSince = new HashMap<>();
 
     /**
-     * Knows no nodes yet.
+     * Creates an instance that learns of the Redis nodes when their node set is first reconciled.
      *
      * @param nodes connects to the Redis nodes
-     * @param patience lets other reconciliations continue while one waits here
+     * @param patience lets other reconciliations run while one blocks in this class
      * @param nanoClock monotonic, in nanoseconds
      */
     public NamespaceNodeSets(NodeClient nodes, Yielding patience, Quarantines quarantines, LongSupplier nanoClock) {
@@ -102,9 +107,9 @@ public final class NamespaceNodeSets {
     }
 
     /**
-     * The cluster's Redis at the last inspection.
+     * A snapshot of the cluster's Redis at one inspection.
      *
-     * @param isAdmitted whether its nodes are admitted, so that namespaces can have node sets on them
+     * @param isAdmitted whether its nodes are admitted, so that namespaces can have logical sets on them
      */
     private record Cluster(
             RedisNodeSet set, boolean isAdmitted, NodeSetSecrets secrets, NodeFiles files, NamespaceVotes votes) {
@@ -121,13 +126,14 @@ public final class NamespaceNodeSets {
                     || !RoomForUsers.fitting(files, List.of(namespace)).isEmpty();
         }
 
+        /** Whether the namespace has a Redis user with a password, and a credentials Secret for that user. */
         boolean isComplete(String namespace) {
             return user(namespace)
                     .filter(user -> !user.passwordHashes().isEmpty() && secrets.hasOwnCredentials(set, user))
                     .isPresent();
         }
 
-        /** By the uids of their sets. */
+        /** Returns the names of the namespaces, by the uids of their logical sets. */
         Map<String, String> namespaces() {
             Map<String, String> namespaces = new HashMap<>();
             files.users()
@@ -136,7 +142,7 @@ public final class NamespaceNodeSets {
             return namespaces;
         }
 
-        /** The uids of the sets that pods can use. */
+        /** Returns the uids of the logical sets that pods can use, which are those whose user has a password. */
         List<String> uids() {
             return files.users().stream()
                     .filter(user -> !user.passwordHashes().isEmpty())
@@ -145,7 +151,7 @@ public final class NamespaceNodeSets {
         }
     }
 
-    /** Returns the namespace's nodes. Creates its logical set if there is none. Idempotent. */
+    /** Returns the Redis nodes for a namespace's locks, and creates its logical set if there is none. Idempotent. */
     public LockNodes provide(String namespace) {
         Cluster cluster = afterFirstLook();
         if (cluster == null || !cluster.isAdmitted) {
@@ -173,10 +179,12 @@ public final class NamespaceNodeSets {
     }
 
     /**
-     * Makes the quarantine on a logical set long enough for a lock. Call it before the lock's Secret changes.
+     * Raises the lease bound of a logical set, so that its quarantine covers the leases of a lock. Call it before the
+     * lock's Secret changes.
      *
-     * @param configurations that Secret as it is, and as it will be
-     * @throws io.fabric8.kubernetes.client.KubernetesClientException if the Secret must not change
+     * @param configurations the current and the desired version of that Secret
+     * @throws io.fabric8.kubernetes.client.KubernetesClientException if the bound could not be read or raised, so that
+     *     the Secret must not change
      */
     public void cover(String uid, List<Secret> configurations) {
         RedisNodeSet set = Objects.requireNonNull(latest).set;
@@ -190,8 +198,8 @@ public final class NamespaceNodeSets {
     }
 
     /**
-     * Waits for the first inspection after the operator's start. Otherwise each lock would briefly show that it is not
-     * ready.
+     * Returns the latest snapshot, and waits for the first one after the operator has started. Otherwise each lock
+     * would briefly report that it is not ready. Null if that wait times out.
      */
     private @Nullable Cluster afterFirstLook() {
         if (latest == null) {
@@ -223,7 +231,10 @@ public final class NamespaceNodeSets {
         });
     }
 
-    /** Another replica may have created the set of a namespace since the last inspection. That set stays. */
+    /**
+     * Appends the new users, except those whose name already exists. Another replica may have created a namespace's
+     * logical set since the last inspection, and that set is kept.
+     */
     private static List<NodeUser> withMissing(List<NodeUser> users, List<NodeUser> fresh) {
         Set<String> names = users.stream().map(NodeUser::name).collect(Collectors.toSet());
         return Stream.concat(users.stream(), fresh.stream().filter(user -> !names.contains(user.name())))
@@ -231,8 +242,8 @@ public final class NamespaceNodeSets {
     }
 
     /**
-     * Makes one change at a time. Other reconciliations continue while this one waits. Otherwise the running change
-     * could not continue after its calls to Redis.
+     * Runs a change under the lock that serializes changes. The reconciliation gives up its permit while it waits for
+     * the lock. Otherwise the thread that holds the lock could get no permit back after its calls to Redis.
      */
     private <T> T inTurn(Supplier<T> change) {
         patience.whileOthersGoOn(() -> {
@@ -247,8 +258,8 @@ public final class NamespaceNodeSets {
     }
 
     /**
-     * Admits the nodes to new sets. A uid is recorded only after that. If the operator ends in between, the uid is
-     * never used.
+     * Creates a logical set for each of these namespaces that has none, admits the Redis nodes to it, and returns the
+     * new users. A uid is stored only after that. If the operator exits in between, the uid is never used.
      */
     private List<NodeUser> admit(Cluster cluster, List<String> namespaces) {
         List<String> without = namespaces.stream()
@@ -264,7 +275,7 @@ public final class NamespaceNodeSets {
                 .toList();
     }
 
-    /** Updates the users of all namespaces. */
+    /** Reconciles the Redis users and the lease bounds of all namespaces. */
     NodeFiles keep(RedisNodeSet set, NodeSetSecrets secrets) {
         return inTurn(() -> {
             Cluster cluster = keep(set, secrets, users -> withoutGone(set, secrets, users));
@@ -282,9 +293,9 @@ public final class NamespaceNodeSets {
         NodeFiles files = secrets.keep(
                 set,
                 record -> record.with(change.apply(record.users()), functions(record.functions())),
-                new ApplyErrors()); // A namespace may refuse its Secret forever, so this set's status does not show it.
+                new ApplyErrors()); // Discarded: one namespace may reject its Secret forever.
         Cluster before = latest;
-        // The status may not show yet that the set was admitted.
+        // The status may lag behind the admission, so also trust the previous snapshot of the same set.
         boolean isAdmitted = NodeBootstrap.isAdmitted(set)
                 || (before != null
                         && before.isAdmitted
@@ -295,16 +306,19 @@ public final class NamespaceNodeSets {
         return inspect(new Cluster(set, isAdmitted, secrets, files, NamespaceVotes.UNKNOWN));
     }
 
-    /** Adds this version's functions. Older versions stay, because running sidecars call them. */
+    /**
+     * Adds this version's Redis functions to a Base64-encoded functions file. Those of older versions stay, because
+     * running sidecars call them.
+     */
     private static String functions(String present) {
         return Base64.getEncoder()
                 .encodeToString(Functions.file(Base64.getDecoder().decode(present)));
     }
 
     /**
-     * The users without those of deleted namespaces. Such a namespace may come back, and one of its pods may be cut off
-     * and still hold a lock. So its user can log in for as long as a lease may last, and its keys stay for the same
-     * time again.
+     * Returns the users without those of deleted namespaces, which are removed in stages. Such a namespace may be
+     * recreated while one of its old pods is partitioned and still holds a lock. So its user can log in for one more
+     * {@code maxLeaseDuration}, and its keys stay for the same time again.
      */
     private List<NodeUser> withoutGone(RedisNodeSet set, NodeSetSecrets secrets, List<NodeUser> users) {
         List<NodeUser> staying = new ArrayList<>();
@@ -323,19 +337,22 @@ public final class NamespaceNodeSets {
         return staying;
     }
 
-    /** What remains of the user of a deleted namespace. */
+    /**
+     * Advances the removal of a deleted namespace's user: first its passwords, then its keys, each after a wait for
+     * leases to expire. Returns the user to keep, or empty once it is fully removed.
+     */
     private Optional<NodeUser> afterwards(RedisNodeSet set, NodeSetSecrets secrets, NodeUser user) {
         assert changing.isHeldByCurrentThread();
         boolean mayLogIn = !user.passwordHashes().isEmpty();
         if (!mayLogIn && !secrets.areUsersKnown(set)) {
-            deleted.end(user.uid()); // Most nodes may still accept the old password.
+            deleted.end(user.uid()); // Restart the wait: most nodes may still accept the old password.
             return Optional.of(user);
         }
         if (!deleted.isOver(user.uid(), set.getSpec().maxLeaseDuration())) {
             return Optional.of(user);
         }
         if (mayLogIn) {
-            deleted.end(user.uid()); // The second wait starts when the nodes refuse the password.
+            deleted.end(user.uid()); // The second wait starts once the nodes reject the password.
             return Optional.of(new NodeUser(user.name(), user.rights(), user.uid(), List.of()));
         }
         if (!delete(user)) {
@@ -345,7 +362,7 @@ public final class NamespaceNodeSets {
         return Optional.empty();
     }
 
-    /** Whether no namespace is being deleted, and nothing is left of one that was. */
+    /** Whether no namespace is being deleted, and the cleanup after all deleted ones is complete. */
     boolean isSettled() {
         return isSettled;
     }
@@ -378,11 +395,11 @@ public final class NamespaceNodeSets {
     }
 
     /**
-     * Inspects the logical sets too. A node that lost its memory counts as voting again when it votes on all of them.
-     * Call this only after the nodes are admitted.
+     * Reads the votes on the logical sets, and merges them into the states of the Redis nodes. A node that lost its
+     * data counts as voting again only when it votes on all logical sets. Call this only after the nodes are admitted.
      *
-     * @param ready the nodes whose pods are Ready. They have lost nothing. If one has no vote on a namespace's set, the
-     *     namespace removed it, or is new. That must not affect other namespaces
+     * @param ready the nodes whose pods are Ready, and so have lost no data. If one has no vote on a namespace's set,
+     *     that namespace is new or has removed the vote itself, which must not affect other namespaces
      */
     List<Node> inspect(List<Node> seen, Set<String> ready) {
         return inTurn(() -> {
@@ -398,13 +415,16 @@ public final class NamespaceNodeSets {
         });
     }
 
-    /** The uids of logical sets on which a node that answers has no vote. */
+    /** Returns the uids of the logical sets on which some responding Redis node has no vote. */
     Set<String> withoutAllVotes() {
         Cluster cluster = Objects.requireNonNull(latest);
         return cluster.votes.incomplete(cluster.uids());
     }
 
-    /** What ends quarantines early, by the uid of a logical set or of the set itself. */
+    /**
+     * Returns a lookup of the callbacks that end a quarantine early, by the uid of a logical set or the node set
+     * itself.
+     */
     Function<String, Optional<EarlyAdmission>> earlyAdmissions() {
         Cluster cluster = Objects.requireNonNull(latest);
         Map<String, String> namespaces = cluster.namespaces();
@@ -416,7 +436,9 @@ public final class NamespaceNodeSets {
         quorumsExpectedAt = Map.copyOf(byUid);
     }
 
-    /** How many connections the busiest node has. This is about the number of pods that take part. */
+    /**
+     * Returns the number of connections of the busiest Redis node, which approximates the number of pods that use it.
+     */
     int connections() {
         return each(SharedNodes::connections).stream()
                 .mapToInt(outcome -> outcome instanceof Outcome.Done(var connections) ? connections : 0)
@@ -424,7 +446,10 @@ public final class NamespaceNodeSets {
                 .orElse(0);
     }
 
-    /** Returns what the nodes lack, and calls back whenever that changes. */
+    /**
+     * Starts or updates the load monitoring of the Redis nodes. Returns their current shortage of memory or
+     * connections, if any, and runs {@code onChange} whenever that changes.
+     */
     Optional<Capacity> watchLoad(Runnable onChange) {
         Cluster cluster = Objects.requireNonNull(latest);
         SharedNodes shared = nodes.shared(cluster.set, cluster.files.credentials(), Function.identity());
@@ -432,7 +457,7 @@ public final class NamespaceNodeSets {
         return load.shortage().map(Shortage::condition);
     }
 
-    /** Closes the connections to the nodes. */
+    /** Stops the load monitoring, and closes its connections to the Redis nodes. */
     public void stop() {
         load.close();
     }

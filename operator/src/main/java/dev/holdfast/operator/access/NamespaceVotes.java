@@ -13,14 +13,14 @@ import java.util.stream.IntStream;
 /**
  * The logical node sets on which each node of the cluster's Redis votes.
  *
- * @param byNode the uids of those sets for each node; empty for a node that does not answer. The list is empty before
- *     the nodes are admitted
+ * @param byNode for each Redis node, the uids of those sets; an empty Optional if the node does not respond. The list
+ *     is empty before the nodes are admitted
  */
 record NamespaceVotes(List<Optional<Set<String>>> byNode) {
 
     static final NamespaceVotes UNKNOWN = new NamespaceVotes(List.of());
 
-    /** How many nodes vote on a set. */
+    /** Returns how many Redis nodes vote on the logical set with this uid. */
     int on(String uid) {
         return (int) byNode.stream()
                 .filter(sets -> sets.filter(all -> all.contains(uid)).isPresent())
@@ -31,7 +31,7 @@ record NamespaceVotes(List<Optional<Set<String>>> byNode) {
         return !byNode.isEmpty() && byNode.stream().allMatch(Optional::isPresent);
     }
 
-    /** The sets on which a node that answers has no vote. */
+    /** Returns those of these logical sets on which some responding Redis node has no vote. */
     Set<String> incomplete(Collection<String> uids) {
         return uids.stream()
                 .filter(uid -> byNode.stream().flatMap(Optional::stream).anyMatch(sets -> !sets.contains(uid)))
@@ -39,9 +39,10 @@ record NamespaceVotes(List<Optional<Set<String>>> byNode) {
     }
 
     /**
-     * Adds these votes to the state of the nodes. A node counts as voting only if it votes on all awaited sets.
+     * Merges these votes into the states of the Redis nodes. A node counts as voting only if it votes on all awaited
+     * sets.
      *
-     * @param seen the state of the nodes on the cluster's own set
+     * @param seen the states of the nodes on the cluster's own set
      * @param awaited returns the logical sets that a node must vote on, by the node's name
      */
     List<Node> addTo(List<Node> seen, Function<String, Set<String>> awaited) {

@@ -37,14 +37,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Manages the Secrets of node sets and the users on their nodes. Only one thread at a time may work on the same set.
+ * Manages the Secrets of node sets, and the ACL users on their Redis nodes. Only one thread at a time may work on the
+ * same set.
  */
 final class NodeSetSecrets {
 
-    /** An annotation of a node set. A new value requests new passwords. */
+    /** The annotation of a node set that requests a password rotation. Each new value is one request. */
     static final String ROTATE = "holdfast.dev/rotate-credentials";
 
-    /** The prefix of the users that namespaces have on the cluster's Redis. */
+    /** The prefix of the Redis user names that namespaces have on the cluster's Redis. */
     static final String NAMESPACE = "ns:";
 
     private static final Logger log = LoggerFactory.getLogger(NodeSetSecrets.class);
@@ -55,21 +56,21 @@ final class NodeSetSecrets {
     private final EventRecorder events;
     private final Clock wallClock;
     private final Duration propagation;
-    /** By the uids of the sets. */
+    /** The last written content of each set's nodes' Secret, by the set's uid. */
     private final Map<String, NodeFiles> latest = new ConcurrentHashMap<>();
-    /** The uids of sets whose nodes have not accepted their latest users. */
+    /** The uids of the sets in which a majority of Redis nodes has not yet accepted the latest users. */
     private final Set<String> outdated = ConcurrentHashMap.newKeySet();
     /**
-     * Passwords that nodes accept but that may be in no Secret yet, by the uids of the sets and of the users. Otherwise
-     * a namespace that refuses its Secret would get a new password again and again.
+     * Passwords that the Redis nodes accept but that may not be in any Secret yet, by set uid and then user uid.
+     * Without this, a namespace that rejects its Secret would get a new password in every reconciliation.
      */
     private final Map<String, Map<String, String>> undelivered = new ConcurrentHashMap<>();
 
     /**
-     * Knows no set yet.
+     * Creates an instance without any cached state.
      *
-     * @param sets all present node sets
-     * @param propagation how long kubelets may take to bring a changed Secret to pods
+     * @param sets supplies all existing node sets
+     * @param propagation how long kubelets may take to propagate a changed Secret to pods
      */
     NodeSetSecrets(
             Supplier<Stream<RedisNodeSet>> sets,
@@ -87,15 +88,16 @@ final class NodeSetSecrets {
     }
 
     /**
-     * Updates the nodes' Secret, then the running nodes, then the Secrets of sidecars. The nodes' Secret is the record
-     * of all users.
+     * Reconciles the users and passwords of a node set. Updates the nodes' Secret, then the running Redis nodes, then
+     * the Secrets of the sidecars. The nodes' Secret is the authoritative record of all users.
      *
-     * @param change edits the users and functions in the record
-     * @param errors collects the Secrets of sidecars that the API server refused
+     * @param change edits the users and functions in that record
+     * @param errors collects the sidecar Secrets that the API server rejected
      */
     NodeFiles keep(RedisNodeSet set, UnaryOperator<NodeFiles> change, ApplyErrors errors) {
         NodeSetNames names = NodeSetNames.of(set);
-        // The cache may not have a user that another replica has just added, and nodes would remove that user.
+        // Bypass the cache. It may lack a user that another replica has just added, and the Redis nodes would then
+        // remove that user.
         Optional<Secret> record = store.read(names.namespace(), names.nodeFiles());
         Optional<Secret> backup = store.find(names.namespace(), names.backup());
         Optional<Secret> own = record.filter(it -> isRecordOf(set, it));
@@ -132,10 +134,11 @@ final class NodeSetSecrets {
                 after.stream()
                         .filter(login -> login.secret().isEmpty() || login.isNew())
                         .collect(Collectors.toMap(login -> login.user().uid(), SidecarPassword::password)));
-        outdated.add(uid); // Before the write, because its answer may be lost.
+        outdated.add(uid); // Mark it before the write, whose response may be lost.
         store.write(record, LeaseBoundsStore.carryOver(record, owned(set, files.nodes(set))));
         latest.put(uid, files);
-        // Before any sidecar learns of a new user. A quota that refuses the copy must not stop the set.
+        // Write the backup before any sidecar learns of a new user. Errors are only logged, because a quota that
+        // rejects the backup must not stop the set.
         new ApplyErrors()
                 .collect(
                         "Secret",
@@ -149,7 +152,7 @@ final class NodeSetSecrets {
                                                 .withName(names.backup())
                                                 .endMetadata()
                                                 .build())));
-        // Users can create and delete sets again and again.
+        // Evict the state of deleted sets, because users can create and delete sets without limit.
         Set<String> present = sets.get().map(it -> it.getMetadata().getUid()).collect(Collectors.toSet());
         latest.keySet().retainAll(present);
         outdated.retainAll(present);
@@ -160,7 +163,8 @@ final class NodeSetSecrets {
         }
         for (int i = 0; i < after.size(); i++) {
             SidecarPassword login = after.get(i);
-            // Do not replace a password in a Secret with one that most nodes refuse. A new set has no sidecars yet.
+            // Do not replace a password in a Secret with one that most nodes still reject. A new set is exempt, because
+            // it has no sidecars yet.
             if (!login.password().isEmpty() && (isTold || !login.isNew() || !NodeBootstrap.isAdmitted(set))) {
                 String where = namespace(login.user())
                         .map(name -> " in namespace " + name)
@@ -173,11 +177,13 @@ final class NodeSetSecrets {
     }
 
     /**
-     * False for the record of a deleted set of the same name, or for one that was restored with its set. A copy must not
-     * have the passwords of its original. It also has other nodes, and perhaps longer leases, so it needs other uids.
+     * Whether this nodes' Secret belongs to this instance of the set. False if it was left by a deleted set of the same
+     * name, or was restored from a backup together with its set. A restored copy must not share the passwords of its
+     * original. It also has other Redis nodes, and perhaps longer leases, so it needs new uids.
      */
     private static boolean isRecordOf(RedisNodeSet set, Secret record) {
-        // Some tools restore the status of a set, or give its objects the new owner.
+        // Also check the users' uids, because some backup tools restore the status of a set, or give its objects the
+        // new owner.
         boolean hasUserOfAnother = NodeFiles.read(Optional.of(record)).users().stream()
                 .anyMatch(user -> namespace(user).isEmpty()
                         && !user.uid().isEmpty()
@@ -186,8 +192,9 @@ final class NodeSetSecrets {
     }
 
     /**
-     * Whether the Secret of a user without a password was there before the user, and so may have the password of an
-     * original. Only a set that has lost its record keeps the password that its sidecars have.
+     * Whether the credentials Secret of a user without a password is older than that user, and so may hold the password
+     * of the set that it was copied from. Such a password is not reused. Only a set that has lost its nodes' Secret
+     * keeps the password that its sidecars have.
      */
     private static boolean isInherited(RedisNodeSet set, SidecarPassword login, boolean isCopy) {
         return login.user().passwordHashes().isEmpty()
@@ -197,17 +204,17 @@ final class NodeSetSecrets {
                                 .isEmpty());
     }
 
-    /** All Secrets that the operator created, also those of locks. */
+    /** Returns all Secrets that the operator created, including those of locks, from the cache. */
     List<Secret> cached() {
         return store.cache().list().toList();
     }
 
-    /** Whether most nodes have accepted the users of the last {@link #keep}. */
+    /** Whether a majority of the Redis nodes has accepted the users of the last {@link #keep}. */
     boolean areUsersKnown(RedisNodeSet set) {
         return !outdated.contains(set.getMetadata().getUid());
     }
 
-    /** The users in the record. If the record was deleted or emptied, the last known users. */
+    /** Returns the content of the nodes' Secret, or its last known content if that Secret was deleted or emptied. */
     private NodeFiles stored(RedisNodeSet set, Optional<Secret> record) {
         NodeFiles read = NodeFiles.read(record);
         NodeFiles before = latest.getOrDefault(set.getMetadata().getUid(), read);
@@ -217,8 +224,8 @@ final class NodeSetSecrets {
     }
 
     /**
-     * Sends all users and functions to the running nodes, even if nothing has changed. A node may have restarted with
-     * old files, because the kubelet takes a while to update them.
+     * Sends all users and functions to the running Redis nodes, even if nothing has changed. A node may have restarted
+     * with old files, because the kubelet takes a while to update them.
      *
      * @return whether most nodes have them now. A node that is down reads them from its files when it starts
      */
@@ -245,7 +252,10 @@ final class NodeSetSecrets {
         return SidecarPassword.read(user, credentials(names, user));
     }
 
-    /** The same login, with its latest password if that is not in the Secret yet. Then no pod has the password either. */
+    /**
+     * Returns the login with its newest password, if that password has not reached the Secret yet. No pod has it either
+     * in that case, so its propagation time starts now.
+     */
     private SidecarPassword known(RedisNodeSet set, SidecarPassword login, Instant now) {
         String password = undelivered
                 .getOrDefault(set.getMetadata().getUid(), Map.of())
@@ -261,7 +271,10 @@ final class NodeSetSecrets {
                 .orElseGet(() -> store.find(names.namespace(), names.credentials()));
     }
 
-    /** Whether the user's namespace can no longer have a Secret. */
+    /**
+     * Whether the user's Secret is missing and cannot be created, because its namespace is terminating, deleted or no
+     * longer watched.
+     */
     private boolean isLeaving(SidecarPassword login) {
         return login.secret().isEmpty()
                 && namespace(login.user())
@@ -269,7 +282,7 @@ final class NodeSetSecrets {
                         .isPresent();
     }
 
-    /** The state of the namespace of a user on the cluster's Redis. */
+    /** Returns the state of the namespace that a user on the cluster's Redis belongs to. */
     Place place(RedisNodeSet set, NodeUser user) {
         return hasCredentials(set, user)
                 ? Place.OPEN
@@ -277,8 +290,9 @@ final class NodeSetSecrets {
     }
 
     /**
-     * Whether nodes still accept the old password of a user whose sidecars have a new one. Ignores passwords that are in
-     * no Secret, because a namespace may refuse its Secret forever.
+     * Whether a password rotation is in progress: the Redis nodes still accept the old password of a user whose
+     * sidecars have a new one. Ignores passwords that are in no Secret, because a namespace may reject its Secret
+     * forever.
      */
     boolean isPasswordChanging(RedisNodeSet set, NodeFiles files) {
         return files.users().stream()
@@ -287,12 +301,12 @@ final class NodeSetSecrets {
                 .anyMatch(login -> login.user().passwordHashes().getLast().equals(NodeUser.hash(login.password())));
     }
 
-    /** Whether the sidecars of a user have their Secret. */
+    /** Whether the credentials Secret for this user's sidecars exists. */
     boolean hasCredentials(RedisNodeSet set, NodeUser user) {
         return credentials(NodeSetNames.of(set), user).isPresent();
     }
 
-    /** The same, but false while the Secret is a copy of another namespace's. */
+    /** Whether the user's credentials Secret exists, and is not a copy of another namespace's Secret. */
     boolean hasOwnCredentials(RedisNodeSet set, NodeUser user) {
         return credentials(NodeSetNames.of(set), user)
                 .map(secret -> SecretStore.value(secret, SidecarFiles.USERNAME))
@@ -311,11 +325,11 @@ final class NodeSetSecrets {
         try {
             store.write(login.secret(), wanted);
         } catch (ChangedMeanwhile _) {
-            // A namespace that changes its Secret again and again must not block the others.
+            // Ignore the conflict. A namespace that keeps changing its Secret must not block the others.
         }
     }
 
-    /** The namespace of a user on the cluster's Redis. Empty for the user of a set that belongs to one namespace. */
+    /** Returns the namespace of a user on the cluster's Redis. Empty for the user of a single-namespace set. */
     static Optional<String> namespace(NodeUser user) {
         return user.name().startsWith(NAMESPACE)
                 ? Optional.of(user.name().substring(NAMESPACE.length()))
@@ -327,13 +341,16 @@ final class NodeSetSecrets {
         return secret;
     }
 
-    /** Argo CD 2 takes an object without an owner for part of the Application that this label names, and may prune it. */
+    /**
+     * Prepares a Secret that has no owner, by removing its instance label. Argo CD 2 treats an ownerless object as part
+     * of the Application that this label names, and may prune it.
+     */
     private static Secret unowned(Secret secret) {
         secret.getMetadata().getLabels().remove(Labels.INSTANCE);
         return secret;
     }
 
-    /** The CAs that sidecars may have now. */
+    /** Returns the CA bundles, as PEM, that sidecars may currently trust. */
     private List<String> trusted(RedisNodeSet set, Optional<Secret> record, List<SidecarPassword> logins) {
         // Ignore the Secrets of namespaces that share the nodes, because their users could add a CA there.
         Stream<Secret> told = logins.stream()

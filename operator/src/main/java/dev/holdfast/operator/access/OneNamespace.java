@@ -15,13 +15,16 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** The pods of a set's own namespace. All their sidecars have the same user, and vote on the set itself. */
+/**
+ * The tenants of a node set that serves only its own namespace. All sidecars share one Redis user, and use the set
+ * itself instead of a logical set.
+ */
 record OneNamespace(RedisNodeSet set, NodeSetSecrets secrets, InformerEventSource<DistributedLock, RedisNodeSet> locks)
         implements Tenants {
 
     private static final String USER = "holdfast";
 
-    /** How many locks the status names. */
+    /** Maximum number of lock names that the set's status lists. */
     private static final int NAMED = 10;
 
     @Override

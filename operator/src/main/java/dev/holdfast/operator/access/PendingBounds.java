@@ -21,8 +21,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Gives a bound to namespaces that have none, as after an upgrade. Their pods may have read any file, and a kubelet may still
- * give an old one to a new pod. So the bound counts only when all those pods are gone, and their leases have expired.
+ * Establishes a lease bound for namespaces that have none, for example after an upgrade. Their pods may have read any
+ * earlier lock file, and a kubelet may still give an old file to a new pod. So a new bound stays pending until all
+ * those pods are gone and their leases have expired.
  */
 final class PendingBounds {
 
@@ -34,7 +35,9 @@ final class PendingBounds {
     private final Duration propagation;
     private final LeaseExpiryWait olderPods;
 
-    /** @param propagation how long kubelets may take to bring a changed Secret to pods */
+    /**
+     * @param propagation how long kubelets may take to propagate a changed Secret to pods
+     */
     PendingBounds(KubernetesClient client, Quarantines.LivingPods pods, Clock wallClock, Duration propagation) {
         this.client = client;
         this.pods = pods;
@@ -44,9 +47,11 @@ final class PendingBounds {
     }
 
     /**
-     * Also raises bounds to the files that exist, and drops those of sets that are gone. May block for the API server.
+     * Returns the next lease bounds. Adds a pending bound for each set that has none, and confirms those whose wait is
+     * over. Also raises bounds to cover the existing lock files, and drops those of deleted sets. May block on the API
+     * server.
      *
-     * @param namespaces by the uids of their sets
+     * @param namespaces the names of the namespaces, by the uids of their logical sets
      */
     LeaseBounds advance(LeaseBounds before, Map<String, String> namespaces, List<Secret> cached, Duration longest) {
         Map<String, List<Secret>> secrets = cached.stream()
@@ -82,7 +87,10 @@ final class PendingBounds {
         return olderPods.isOver(uid, longest);
     }
 
-    /** The caches may be late, and have nothing of a namespace that the operator no longer watches. */
+    /**
+     * Confirms a pending bound by listing pods and lock files from the API server. The informer caches may be stale, or
+     * may no longer cover the namespace. Returns the bound unchanged if it cannot be confirmed.
+     */
     private Bound confirm(String namespace, String uid, Bound pending, Duration longest) {
         olderPods.end(uid);
         try {

@@ -12,10 +12,10 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 
-/** The configurations of locks, as far as they are among these Secrets of one namespace. */
+/** The lock configuration files in these Secrets of one namespace. Other Secrets in the list are ignored. */
 record PublishedFiles(List<Secret> secrets) {
 
-    /** Blocks for the API server. */
+    /** Lists the operator's Secrets in a namespace from the API server. Blocks. */
     static PublishedFiles list(KubernetesClient client, String namespace) {
         return new PublishedFiles(client.secrets()
                 .inNamespace(namespace)
@@ -24,7 +24,10 @@ record PublishedFiles(List<Secret> secrets) {
                 .getItems());
     }
 
-    /** The longest {@link LockFile#quarantine} on a set. A file that this version cannot read needs the set's longest. */
+    /**
+     * Returns the longest {@link LockFile#quarantine} that any file needs on the node set with this uid. A file that
+     * this version cannot parse needs the set's {@code maxLeaseDuration}.
+     */
     Duration quarantine(String uid, Duration longest) {
         return secrets.stream()
                 .flatMap(secret -> secret.getData().keySet().stream()

@@ -27,15 +27,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Shortens the quarantine on each namespace's logical set to the longest lease that can exist there. Exclusion depends on two
- * rules: a bound is raised before a file that needs it is published, and it is read after the loss of memory. In any doubt,
- * the quarantine lasts for {@code maxLeaseDuration}. Thread-safe. Calls block for the API server.
+ * Shortens the quarantine on each namespace's logical set to its lease bound: the longest lease that can exist there.
+ *
+ * <p>Mutual exclusion depends on two rules. A bound is raised before a lock file that needs it is published, and it is
+ * read only after the Redis node has lost its data. In any doubt, the quarantine lasts for {@code maxLeaseDuration}.
+ *
+ * <p>Thread-safe. Calls block on the API server.
  */
 public final class Quarantines {
 
     private static final Logger log = LoggerFactory.getLogger(Quarantines.class);
 
-    /** For a namespace that has had no lock yet. It is the shortest lease that a lock can have. */
+    /** The quarantine of a namespace that has had no lock yet. It equals the shortest lease that a lock can have. */
     private static final Duration SHORTEST = Duration.ofSeconds(1);
 
     private final KubernetesClient client;
@@ -45,27 +48,29 @@ public final class Quarantines {
     private final PendingBounds pending;
     private final ClockAdmission clock;
 
-    /** All namespaces read at once after a restart, and must leave room for the operator's other requests. */
+    /**
+     * Limits concurrent reads of lease bounds. After a Redis restart, the bounds of all namespaces are read at once,
+     * which must not starve the operator's other requests.
+     */
     private final Semaphore readers = new Semaphore(4);
 
-    /** By the uid of the set. The first thread that writes raises the bounds of all. */
+    /** Lease bounds that must be raised, by set uid. The first thread that writes raises all of them in one batch. */
     private final Map<String, Duration> wanted = new ConcurrentHashMap<>();
 
     private volatile LeaseBounds lastKnown = LeaseBounds.NONE;
     private volatile boolean hasCompared;
 
-    /** The pods with a sidecar that have not ended. */
+    /** Provides the pods with a sidecar that have not terminated. */
     public interface LivingPods {
         Stream<Pod> cached();
 
-        /** Rises whenever that cache has been stale. */
+        /** Returns a counter that increases each time the pod cache has been stale. */
         long cacheOutages();
 
-        /** Asks the API server. */
+        /** Lists the pods of a namespace from the API server, bypassing the cache. */
         Stream<Pod> list(String namespace);
     }
 
-    /** Calls nothing yet. */
     public Quarantines(KubernetesClient client, NodeSetSettings settings, LivingPods pods, Clock wallClock) {
         this.client = client;
         this.wallClock = wallClock;
@@ -75,12 +80,15 @@ public final class Quarantines {
         this.clock = new ClockAdmission(store, wallClock, System::nanoTime);
     }
 
-    /** Call it before anybody else can know these new sets. */
+    /** Stores a lease bound of zero for new logical sets. Call it before their uids are published anywhere. */
     void begin(RedisNodeSet set, List<String> uids) {
         lastKnown = store.update(set, before -> before.withNew(uids));
     }
 
-    /** Whether these files need a {@link #raise} before they are published. If so, any thread's next raise includes them. */
+    /**
+     * Whether the set's lease bound is too low for these files, so that {@link #raise} must be called before they are
+     * published. If so, the increase is also queued, and the next such call of any thread includes it.
+     */
     boolean isTooLow(RedisNodeSet set, String uid, PublishedFiles files) {
         Duration needed = files.quarantine(uid, longest(set));
         LeaseBounds bounds = store.read(set);
@@ -100,9 +108,11 @@ public final class Quarantines {
     }
 
     /**
-     * Compares the version of the bounds with its copy on the nodes, which outlasts this process. Call it before {@link #review}.
+     * Synchronizes the highest known version of the lease bounds with its copy on the Redis nodes, which survives a
+     * restart of the operator. Call it before {@link #review}.
      *
-     * @param doAllRespond otherwise this happens only once, because it would delay the start of a quarantine
+     * @param doAllRespond whether all Redis nodes respond. If not, the versions are synchronized only once, because
+     *     waiting for a node would delay the start of a quarantine
      */
     void compareVersions(LongFunction<List<Outcome<Long>>> raiseOnNodes, boolean doAllRespond) {
         if (doAllRespond || !hasCompared) {
@@ -115,7 +125,10 @@ public final class Quarantines {
         }
     }
 
-    /** See {@link PendingBounds#advance}. A failure only leaves quarantines long, so it must not stop the set. */
+    /**
+     * Updates the stored lease bounds with {@link PendingBounds#advance}. A failure is only logged: it merely keeps
+     * quarantines long, and must not stop the set's reconciliation.
+     */
     void review(RedisNodeSet set, Map<String, String> namespaces, List<Secret> cached) {
         try {
             lastKnown = store.update(set, before -> pending.advance(before, namespaces, cached, longest(set)));
@@ -128,10 +141,11 @@ public final class Quarantines {
     }
 
     /**
-     * What the operator knows of a set on these nodes.
+     * Returns the callbacks with which the lock engine shortens the quarantine of one set.
      *
-     * @param uid of a namespace's set, or of the set itself. That has no locks, and only shows when a node votes for all
-     * @param namespaces by the uids of their sets
+     * @param uid the uid of a namespace's logical set, or of the node set itself. The latter has no locks, and only
+     *     shows when a Redis node votes for all namespaces
+     * @param namespaces the names of the namespaces, by the uids of their logical sets
      */
     EarlyAdmission of(RedisNodeSet set, String uid, Map<String, String> namespaces, SharedNodes nodes) {
         return new EarlyAdmission() {
@@ -161,8 +175,9 @@ public final class Quarantines {
     }
 
     /**
-     * The files count too, because an older operator that has lost its election may have published one. They are read before the
-     * bound, which is raised before such a file is replaced.
+     * Reads the quarantine that one namespace needs: the maximum of its stored lease bound and its published lock
+     * files. The files count too, because an older operator that has lost its election may have published one. They are
+     * read before the bound, because the bound is raised before such a file is replaced.
      */
     private Duration read(RedisNodeSet set, String uid, String namespace) {
         if (lastKnown.of(uid).isEmpty()) {
@@ -180,7 +195,10 @@ public final class Quarantines {
         }
     }
 
-    /** The operator needs the whole quarantine to repeat the bar of such a lock. */
+    /**
+     * Whether the namespace has a paused lock on the cluster's Redis. Such a namespace keeps the full quarantine, which
+     * the operator needs to write the lock's pause marker again.
+     */
     private boolean hasPausedLock(String namespace) {
         return client.resources(DistributedLock.class).inNamespace(namespace).list().getItems().stream()
                 .filter(lock -> lock.getSpec().nodeSet() == null && lock.getStatus() != null)

@@ -11,15 +11,18 @@ import java.util.List;
 import java.util.UUID;
 
 /**
- * Decides which new namespaces fit into the Secret with the users of the cluster's Redis. If the API server refused that
- * Secret for its size, the operator could change the nodes for no namespace. So each user has room for the second
- * password that it gets during a change.
+ * Decides which new namespaces fit into the Secret that holds the ACL users of the cluster's Redis. If the API server
+ * rejected that Secret for its size, the operator could not update the Redis nodes for any namespace. So space is
+ * reserved for the second password that each user has during a rotation.
  */
 final class RoomForUsers {
 
-    /** The limit of Kubernetes for the data of a Secret, in bytes. */
+    /** Kubernetes' size limit for the data of a Secret. */
     private static final int SECRET = 1 << 20;
-    /** For the configuration, the CAs, the functions of later versions, and the third passwords of a few users. */
+    /**
+     * Space reserved for the Redis configuration, the CAs, the functions of later versions, and the third passwords of
+     * a few users.
+     */
     private static final int RESERVE = 48 << 10;
 
     private static final int PASSWORDS = 2;
@@ -29,7 +32,7 @@ final class RoomForUsers {
 
     private RoomForUsers() {}
 
-    /** The namespaces whose new users fit beside those in the files. Earlier ones get the room first. */
+    /** Returns the namespaces whose new users fit beside the existing ones. Namespaces earlier in the list go first. */
     static List<String> fitting(NodeFiles files, List<String> namespaces) {
         int room = SECRET
                 - RESERVE
@@ -46,7 +49,7 @@ final class RoomForUsers {
         return fitting;
     }
 
-    /** Whether the API server accepts so much data. */
+    /** Whether the Secret's data is within the API server's size limit. */
     static boolean fits(Secret secret) {
         return secret.getData().values().stream()
                         .mapToInt(base64 -> base64.length() / 4 * 3)

@@ -9,10 +9,10 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
- * What the cluster's Redis lacks, and who has used it up.
+ * A shortage of memory or connections on the cluster's Redis, and the namespaces that it blocks.
  *
- * @param blocked the namespaces that acquire nothing, because they have filled a majority of the nodes
- * @param blocksAll whether the reserve for the other namespaces is used up too
+ * @param blocked the namespaces that cannot acquire locks, because they have filled a majority of the Redis nodes
+ * @param blocksAll whether the memory reserve for the other namespaces is used up too
  */
 record Shortage(Capacity condition, List<String> blocked, boolean blocksAll) {
     static Optional<Shortage> of(List<Load> loads, List<NodeUser> users) {
@@ -53,7 +53,10 @@ record Shortage(Capacity condition, List<String> blocked, boolean blocksAll) {
         return namespaces.isEmpty() ? "" : ", mostly by namespace " + String.join(" and ", namespaces);
     }
 
-    /** What the locks of a namespace show. */
+    /**
+     * Adds this shortage to the node status that a namespace's locks report. A blocked namespace is reported as having
+     * no quorum.
+     */
     LockNodes.Ready addTo(LockNodes.Ready nodes, String namespace) {
         return blocksAll || blocked.contains(namespace)
                 ? new LockNodes.Ready(nodes.nodes(), false, condition.message())

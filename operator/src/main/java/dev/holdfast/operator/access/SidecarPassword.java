@@ -16,24 +16,29 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * A user of a set's nodes, and the password that its sidecars find in a Secret. Nodes accept a new password before it
- * is in the Secret. They refuse the old one only after kubelets have had time to bring the new one to all pods. So
- * sidecars always have a valid password, and no node restarts.
+ * A Redis user of a node set, and the password that its sidecars read from a Secret.
  *
- * @param user as nodes know it
- * @param secret the present Secret of the sidecars; empty if there is none
- * @param password in the Secret now, or after the next write; empty if there is none
- * @param request the request that led to this password; empty if there was none
- * @param since when the Secret got the password
+ * <p>In a rotation, the Redis nodes accept the new password before it is written to the Secret. They reject the old one
+ * only after kubelets have had time to propagate the new one to all pods. So sidecars always have a valid password, and
+ * no Redis node restarts.
+ *
+ * @param user the user as the Redis nodes know it
+ * @param secret the current Secret of the sidecars; empty if there is none
+ * @param password the password that is in the Secret now, or will be after the next write; empty if there is none
+ * @param request the value of the rotation annotation that led to this password; empty if there was none
+ * @param since when the password was written to the Secret
  */
 record SidecarPassword(NodeUser user, Optional<Secret> secret, String password, String request, Instant since) {
 
     private static final String REQUEST = "holdfast.dev/rotate-credentials";
-    /** The request in the data of a Secret of format 0. */
+    /** The data key under which Secrets of compatibility format 0 stored the rotation request. */
     private static final String FORMER_REQUEST = "rotation";
 
     private static final String SINCE = "holdfast.dev/password-since";
-    /** The present password, its replacement, and one more if the Secret was lost in between. */
+    /**
+     * Maximum number of valid passwords per user: the current one, its replacement, and one more in case the Secret was
+     * lost in between.
+     */
     private static final int MOST_PASSWORDS = 3;
 
     static SidecarPassword read(NodeUser user, Optional<Secret> secret) {
@@ -45,7 +50,7 @@ record SidecarPassword(NodeUser user, Optional<Secret> secret, String password, 
                 secret.flatMap(it -> SecretStore.instant(it, SINCE)).orElse(Instant.EPOCH));
     }
 
-    /** Ignores the password in the Secret, so that nodes never accept it. */
+    /** Returns a copy that ignores the password in the Secret, so that the Redis nodes never accept it. */
     SidecarPassword withoutPassword() {
         return new SidecarPassword(user, secret, "", request, since);
     }
@@ -57,20 +62,22 @@ record SidecarPassword(NodeUser user, Optional<Secret> secret, String password, 
     }
 
     /**
-     * The next state of this login. Usually it does not change.
+     * Advances the password rotation by one step, and returns the new state. Usually nothing changes.
      *
-     * @param asked the request for a new password; each new value is a request, an empty value is none
-     * @param propagation how long kubelets may take to bring a changed Secret to pods
+     * @param asked the value of the rotation annotation; each new value requests a rotation, an empty one does not
+     * @param propagation how long kubelets may take to propagate a changed Secret to pods
      */
     SidecarPassword next(String asked, Instant now, Duration propagation) {
         List<String> hashes = user.passwordHashes();
         boolean isAccepted = !password.isEmpty() && (hashes.isEmpty() || hashes.contains(NodeUser.hash(password)));
-        // Another password would replace one that some sidecars may have just received.
+        // Postpone a rotation at the password limit, because it would evict a password that some sidecars may have just
+        // received.
         boolean isDue = !asked.isEmpty() && !asked.equals(request) && hashes.size() < MOST_PASSWORDS;
         if (!isAccepted || isDue) {
             return withNewPassword(asked, now);
         }
-        // The time may also lie in the future, because users of the namespace can change it in the Secret.
+        // Use the absolute difference, because users of the namespace can set the timestamp in the Secret to the
+        // future.
         boolean isEverywhere = Duration.between(since, now).abs().compareTo(propagation) >= 0;
         return hashes.isEmpty() || isEverywhere
                 ? new SidecarPassword(accepting(List.of(NodeUser.hash(password))), secret, password, request, since)
@@ -79,7 +86,7 @@ record SidecarPassword(NodeUser user, Optional<Secret> secret, String password, 
 
     private SidecarPassword withNewPassword(String asked, Instant now) {
         String next = NodeFiles.newPassword();
-        // If the record of the users was lost, the sidecars still have the password of their Secret.
+        // If the record of the users was lost, keep accepting the password in the Secret, which the sidecars still use.
         List<String> known = user.passwordHashes().isEmpty() && !password.isEmpty()
                 ? List.of(NodeUser.hash(password))
                 : user.passwordHashes();
@@ -93,13 +100,13 @@ record SidecarPassword(NodeUser user, Optional<Secret> secret, String password, 
         return new NodeUser(user.name(), user.rights(), user.uid(), hashes);
     }
 
-    /** Whether there is a Secret that still has another password. */
+    /** Whether the Secret exists and still holds a different password. */
     boolean isNew() {
         return secret.filter(it -> !SecretStore.value(it, PASSWORD).equals(password))
                 .isPresent();
     }
 
-    /** The Secret with this password. */
+    /** Builds the desired credentials Secret with this password. */
     Secret wanted(String set, String namespace, String name, String authorities) {
         Map<String, String> texts = new TreeMap<>(Map.of(USERNAME, user.name(), PASSWORD, password));
         if (!authorities.isEmpty()) {

@@ -7,7 +7,10 @@ import dev.holdfast.operator.nodeset.redis.NodeClient;
 import io.javaoperatorsdk.operator.processing.event.ResourceID;
 import java.time.Clock;
 
-/** Decides whether a node set is the cluster's Redis, which all namespaces use, or belongs to one. Thread-safe. */
+/**
+ * Provides the {@link Tenants} of each node set: all namespaces for the cluster's Redis, and otherwise only the set's
+ * own namespace. Thread-safe.
+ */
 public final class TenantDirectory implements Tenants.Directory {
 
     private final Tenants.Sources sources;
@@ -15,7 +18,9 @@ public final class TenantDirectory implements Tenants.Directory {
     private final NodeSetSettings settings;
     private final NodeSetSecrets secrets;
 
-    /** @param wallClock for how long a changed Secret takes to reach pods */
+    /**
+     * @param wallClock measures how long a changed Secret has had to propagate to pods
+     */
     public TenantDirectory(
             Tenants.Sources sources,
             NodeClient nodes,

@@ -1,6 +1,7 @@
 /**
- * Who may use the Redis nodes of a set: their users, the passwords of sidecars, and the rotation of those. The nodes
- * themselves are in {@code nodeset}, which knows this package only as {@code Tenants}.
+ * Access control for the Redis nodes of a node set: their ACL users, the passwords of sidecars, and password rotation.
+ * It also manages each namespace's logical set and lease bound on the cluster's Redis. The Redis nodes themselves are
+ * managed in {@code nodeset}, which sees this package only through {@code Tenants}.
  */
 @NullMarked
 package dev.holdfast.operator.access;
