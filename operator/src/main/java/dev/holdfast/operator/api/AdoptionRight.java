@@ -10,10 +10,11 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * The right that the operator needs to adopt the {@linkplain Orphans orphans} of one resource on OpenShift. Only a user who may
- * delete an object may change its owner there. RBAC limits that right only by names, which the chart cannot know.
+ * The RBAC permission that the operator needs to adopt the {@linkplain Orphans orphaned objects} of one resource on
+ * OpenShift. There, only a user who may delete an object may change its owner. RBAC can restrict that permission only
+ * by object names, which the chart cannot know.
  *
- * @param kinds as kubectl takes them
+ * @param kinds the comma-separated resource types, in the form that kubectl accepts
  */
 public record AdoptionRight(HasMetadata owner, String kinds, List<String> names, String operatorNamespace) {
 
@@ -38,12 +39,18 @@ public record AdoptionRight(HasMetadata owner, String kinds, List<String> names,
                 operatorNamespace);
     }
 
-    /** The admission plugin OwnerReferencesPermissionEnforcement gives no reason but its sentence. */
+    /**
+     * Whether an error message of the API server says that this permission is missing. It matches the text, because the
+     * admission plugin OwnerReferencesPermissionEnforcement gives no machine-readable reason.
+     */
     static boolean isMissingIn(String refusal) {
         return refusal.contains("cannot set an ownerRef on a resource you can't delete");
     }
 
-    /** To delete the objects would lose passwords and votes, and an owner that is set by hand would admit pods too early. */
+    /**
+     * Returns a message with the kubectl command that grants this permission. The alternatives are unsafe: deleting the
+     * objects would lose passwords and votes, and setting the owner by hand would admit pods too early.
+     */
     String advice() {
         String create = "kubectl -n " + owner.getMetadata().getNamespace() + " create ";
         String role = "holdfast-adopt-" + owner.getSingular() + '-'

@@ -10,20 +10,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/** Collects what the API server refused. One bad object must not stop the other objects of a resource. */
+/** Collects the errors from applying a resource's objects, so that one rejected object does not block the others. */
 public final class ApplyErrors {
 
-    /** The API server's reason for a name that is taken. */
+    /** The status reason with which the API server reports a name that is already taken. */
     static final String ALREADY_EXISTS = "AlreadyExists";
 
     private static final Logger log = LoggerFactory.getLogger(ApplyErrors.class);
     private static final int LONGEST = 500;
-    /** A lock can have many pods, and the same policy may refuse each of them. */
+    /** Maximum number of collected messages. A lock can have many pods, and the same policy may reject each of them. */
     private static final int MOST = 5;
 
     /**
-     * The API server did not answer (-1), or was too busy. Code 500 is not among them, because it also means that
-     * another webhook fails, and that may last.
+     * Status codes of transient failures: the API server did not respond (-1), or was overloaded. Code 500 is not
+     * included, because it can also mean that another admission webhook fails, which may persist.
      */
     private static final Set<Integer> PASSING = Set.of(-1, 408, 429, 502, 503, 504);
 
@@ -33,7 +33,9 @@ public final class ApplyErrors {
     private final List<String> messages = new ArrayList<>(0);
     private boolean lacksAdoptionRight;
 
-    /** Applies an object that the rest of the reconciliation does not need. */
+    /**
+     * Applies an object that the rest of the reconciliation does not need, and records a failure instead of throwing.
+     */
     public void collect(String kind, Runnable reconciliation) {
         try {
             reconciliation.run();
@@ -45,11 +47,11 @@ public final class ApplyErrors {
     }
 
     /**
-     * Applies an object that the rest of the reconciliation needs. Empty if the API server refused it, or if the spec is
-     * invalid.
+     * Applies an object that the rest of the reconciliation needs. Records the error and returns empty if the API
+     * server rejected it, or if the spec is invalid.
      *
-     * @throws KubernetesClientException if the same request may succeed soon. The reconciliation starts again then, and
-     *     the status stays as it is
+     * @throws KubernetesClientException on a transient failure. The reconciliation is then retried, and the status
+     *     stays unchanged
      */
     public <T> Optional<T> attempt(String kind, Supplier<T> reconciliation) {
         try {
@@ -66,9 +68,9 @@ public final class ApplyErrors {
     }
 
     /**
-     * Applies an object without a result, as {@link #attempt} does.
+     * Like {@link #attempt}, for an operation without a result.
      *
-     * @throws KubernetesClientException if the same request may succeed soon
+     * @throws KubernetesClientException on a transient failure
      */
     public void applyOrThrow(String kind, Runnable reconciliation) {
         attempt(kind, () -> {
@@ -77,14 +79,15 @@ public final class ApplyErrors {
         });
     }
 
-    /** Adds what the API server has told another controller. */
+    /** Records a rejection that the API server returned to another controller, such as that of a StatefulSet's pod. */
     public void addRefusal(String kind, String said) {
         add(kind + " refused: " + said);
     }
 
     private void refused(String kind, KubernetesClientException e) {
         String said = e.getStatus() == null ? e.getMessage() : e.getStatus().getMessage();
-        // The same code 409 comes if one of the operator's own objects has changed since it was cached.
+        // Check the reason, because code 409 is also returned if one of the operator's own objects has changed since it
+        // was cached.
         boolean isTaken =
                 e.getStatus() != null && ALREADY_EXISTS.equals(e.getStatus().getReason());
         lacksAdoptionRight |= AdoptionRight.isMissingIn(String.valueOf(said));
@@ -101,7 +104,7 @@ public final class ApplyErrors {
         add(message);
     }
 
-    /** The definition accepts this spec, but a value in it is invalid. */
+    /** Records an invalid value in a spec that the CRD's schema accepted. */
     private void invalid(String kind, IllegalArgumentException e) {
         String message = kind + " cannot be created: " + e.getMessage();
         log.atWarn().addKeyValue("kind", kind).log(message);
@@ -118,12 +121,12 @@ public final class ApplyErrors {
         return messages.isEmpty();
     }
 
-    /** All messages in one line. */
+    /** Returns all messages, joined into one line. */
     public String text() {
         return String.join("; ", messages);
     }
 
-    /** The same, followed by the command that grants this right if it was missing. */
+    /** Returns all messages, followed by the command that grants the adoption permission if that was missing. */
     public String text(Supplier<AdoptionRight> right) {
         return lacksAdoptionRight ? text() + "; " + right.get().advice() : text();
     }

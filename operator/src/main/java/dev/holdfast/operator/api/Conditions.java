@@ -8,7 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** The next conditions of a resource. A condition keeps its transition time unless its status changes. */
+/** Builds the next status conditions of a resource. A condition keeps its transition time unless its status changes. */
 public final class Conditions {
 
     private final List<Condition> before;
@@ -26,7 +26,7 @@ public final class Conditions {
         return add(type, status ? "True" : "False", reason, message);
     }
 
-    /** For a condition that is neither true nor false now. */
+    /** Adds a condition with status {@code Unknown}. */
     public Conditions setUnknown(String type, String reason, String message) {
         return add(type, "Unknown", reason, message);
     }

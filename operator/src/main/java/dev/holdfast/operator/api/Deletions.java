@@ -11,20 +11,20 @@ import java.util.Set;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
-/** Recognizes the errors that come from the deletion of a resource or its namespace. They are expected, and are no failure. */
+/** Recognizes API errors that are caused by the deletion of a resource or its namespace, and so are not failures. */
 public final class Deletions {
 
-    /** What the API server responds to a write if its object is gone, or if another object has the name now. */
+    /** Status codes of a write whose object was deleted, or was replaced by another object of the same name. */
     private static final Set<Integer> CODES_AFTER_DELETION = Set.of(404, 409, 422);
 
-    /** Usually the resource is deleted before, which cancels the retry. */
+    /** Delay before the reconciliation is retried. Usually the resource is deleted sooner, which cancels the retry. */
     private static final Duration RETRY_DELAY = Duration.ofSeconds(10);
 
     private Deletions() {}
 
     /**
-     * Runs a reconciliation. If it throws because the resource or its namespace was deleted meanwhile, it ends normally,
-     * so that the SDK neither logs nor counts a failure.
+     * Runs a reconciliation, and suppresses an exception that is caused by the concurrent deletion of the resource or
+     * its namespace, so that the SDK neither logs nor counts a failure.
      */
     public static <R extends HasMetadata> UpdateControl<R> tolerate(
             KubernetesClient client, R resource, Supplier<UpdateControl<R>> reconciliation) {
@@ -57,7 +57,10 @@ public final class Deletions {
                 .findFirst();
     }
 
-    /** Asks the API server, because the cache may not show the deletion yet. False if that request fails. */
+    /**
+     * Whether the resource was deleted or recreated. Queries the API server, because the cache may not show the
+     * deletion yet. False if that request fails.
+     */
     private static boolean isGone(KubernetesClient client, HasMetadata resource) {
         try {
             HasMetadata present = client.resource(resource).get();

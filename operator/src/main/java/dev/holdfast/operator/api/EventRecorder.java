@@ -14,8 +14,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Records transitions as Kubernetes Events and as log lines. Each occasion has only one Event, because a reconciliation
- * may see an old state again. If an Event cannot be written, the reconciliation continues.
+ * Records state transitions as Kubernetes Events and log lines. Events are deduplicated by their name, because a
+ * reconciliation may see an old state again. If an Event cannot be written, the reconciliation continues.
  */
 public final class EventRecorder {
 
@@ -32,7 +32,7 @@ public final class EventRecorder {
     }
 
     /**
-     * Records an expected transition.
+     * Records an Event of type Normal, for an expected transition.
      *
      * @param occasion distinguishes this transition from others with the same reason; letters, digits and '-'
      */
@@ -41,7 +41,7 @@ public final class EventRecorder {
     }
 
     /**
-     * Records a transition that needs attention.
+     * Records an Event of type Warning, for a transition that needs attention.
      *
      * @param occasion distinguishes this transition from others with the same reason; letters, digits and '-'
      */
@@ -49,7 +49,10 @@ public final class EventRecorder {
         announce(about, null, "Warning", reason, occasion, message);
     }
 
-    /** Like the other warning, but with a second object in the field {@code related}, so that no program has to parse the message. */
+    /**
+     * Records a Warning Event with a second object in its {@code related} field, so that programs need not parse the
+     * message to find that object.
+     */
     public void warning(HasMetadata about, HasMetadata related, String reason, String occasion, String message) {
         announce(about, reference(related), "Warning", reason, occasion, message);
     }

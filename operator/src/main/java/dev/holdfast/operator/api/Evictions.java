@@ -5,11 +5,11 @@ import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.policy.v1.EvictionBuilder;
 import io.fabric8.kubernetes.client.KubernetesClient;
 
-/** Ends pods within their disruption budgets. */
+/** Evicts pods through the Eviction API, which respects their disruption budgets. */
 public final class Evictions {
     private Evictions() {}
 
-    /** Evicts this pod, and never a later one of its name. Returns false if the disruption budget refuses. */
+    /** Evicts this pod, but never a newer pod of the same name. Returns false if the disruption budget forbids it. */
     public static boolean evict(KubernetesClient client, Pod pod) {
         return client.pods()
                 .inNamespace(pod.getMetadata().getNamespace())

@@ -7,7 +7,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** The operator builds all JSON as maps and lists, so that no text needs quotes by hand. Thread-safe. */
+/** JSON helpers. The operator builds all JSON from maps and lists, so that it never quotes by hand. Thread-safe. */
 public final class Json {
 
     private static final ObjectMapper MAPPER = new ObjectMapper();
@@ -15,10 +15,10 @@ public final class Json {
     private Json() {}
 
     /**
-     * A map that keeps its order and can be changed. Unlike {@link Map#of}, it takes null, with which a patch removes a
+     * Creates a mutable, ordered map. Unlike {@link Map#of}, it accepts null values, with which a patch removes a
      * field.
      *
-     * @param namesAndValues in turns
+     * @param namesAndValues alternating field names and values
      */
     public static Map<String, @Nullable Object> object(@Nullable Object... namesAndValues) {
         Map<String, @Nullable Object> object = new LinkedHashMap<>();
@@ -31,12 +31,12 @@ public final class Json {
         return object;
     }
 
-    /** Writes maps, lists, records and objects of Kubernetes in one line. Bytes become Base64. */
+    /** Serializes maps, lists, records and Kubernetes objects as one line of JSON. Byte arrays become Base64. */
     public static String text(Object value) {
         return write(MAPPER.writer(), value);
     }
 
-    /** The same for people, with a line for each field. */
+    /** Serializes a value as pretty-printed JSON, with one line per field. */
     public static String indented(Object value) {
         return write(MAPPER.writerWithDefaultPrettyPrinter(), value);
     }
@@ -49,7 +49,7 @@ public final class Json {
         }
     }
 
-    /** The fields of a text; none if it is no JSON object. */
+    /** Parses a JSON object into a map. Returns an empty map if the text is not a JSON object. */
     public static Map<?, ?> fieldsOf(String text) {
         try {
             return MAPPER.readValue(text, Object.class) instanceof Map<?, ?> fields ? fields : Map.of();

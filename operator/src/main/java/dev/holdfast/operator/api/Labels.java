@@ -9,22 +9,24 @@ public final class Labels {
 
     public static final String MANAGED_BY = "app.kubernetes.io/managed-by";
     public static final String HOLDFAST = "holdfast";
-    /** Selects the objects that the operator created. */
+    /** The label selector for all objects that the operator created. */
     public static final String SELECTOR = MANAGED_BY + '=' + HOLDFAST;
 
     public static final String NODE_SET = "holdfast.dev/node-set";
+    /** The label with the index of a Redis node within its node set. */
     public static final String SLOT = "holdfast.dev/slot";
 
     public static final String INSTANCE = "app.kubernetes.io/instance";
 
     public static final String NAME = "app.kubernetes.io/name";
 
-    /** The values of {@link #NAME}. */
+    /** The value of the label {@link #NAME} on the objects of a lock. */
     public static final String OF_A_LOCK = "holdfast-lock";
 
+    /** The value of the label {@link #NAME} on the objects of a node set. */
     public static final String OF_A_NODE_SET = "holdfast-redis";
 
-    /** With the value {@code true}, Velero leaves an object out of its backups. It must never be part of a selector. */
+    /** The label that makes Velero exclude an object from backups if it is {@code true}. Never use it in a selector. */
     public static final String NO_BACKUP = "velero.io/exclude-from-backup";
 
     private Labels() {}

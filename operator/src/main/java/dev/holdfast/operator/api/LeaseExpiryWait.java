@@ -7,22 +7,29 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.LongSupplier;
 
 /**
- * Waits until all leases have expired that may still run after their holders are gone. It keeps the waits in memory only,
- * so another replica of the operator begins them again. Thread-safe for different keys.
+ * Tracks, per key, whether all leases have expired that may have outlived their holders. No method blocks. The timers
+ * exist only in memory, so another replica of the operator starts them again. Thread-safe for different keys.
  */
 public final class LeaseExpiryWait {
 
-    /** Waits are this much longer than the lease, because clocks may run up to 5 % wrong. */
+    /** Factor by which a wait exceeds the lease, because clocks may drift by up to 5 %. */
     private static final double MARGIN = 1.06;
 
-    /** A wait that is not checked for so long belongs to a deleted resource. Otherwise it only begins again. */
+    /**
+     * A wait that is not checked for this long is evicted, because its resource was probably deleted. If the resource
+     * still exists, its wait merely restarts.
+     */
     private static final Duration FORGET_AFTER = Duration.ofHours(1);
 
     private final LongSupplier nanoClock;
     private final LongSupplier outages;
     private final Map<String, Wait> waits = new ConcurrentHashMap<>();
 
-    /** @param since when the last holder was gone; empty while one lives */
+    /**
+     * The state of one wait. Times are monotonic nanoseconds.
+     *
+     * @param since when the last holder was gone; empty while a holder may still exist
+     */
     private record Wait(OptionalLong since, long checkedAt, long outages) {}
 
     /** @param nanoClock monotonic, in nanoseconds */
@@ -30,18 +37,26 @@ public final class LeaseExpiryWait {
         this(nanoClock, () -> 0);
     }
 
-    /** @param outages of the cache that shows the holders. Each begins the wait again, because a holder may have come and gone unseen */
+    /**
+     * Creates waits that restart after each outage of a cache.
+     *
+     * @param outages counts the outages of the cache that shows the holders. A holder may have come and gone unseen
+     *     during one
+     */
     public LeaseExpiryWait(LongSupplier nanoClock, LongSupplier outages) {
         this.nanoClock = nanoClock;
         this.outages = outages;
     }
 
-    /** Notes that a holder may still renew its lease. The time counts again from the next {@link #isOver}. */
+    /** Resets the wait, because a holder may still renew its lease. It starts again at the next {@link #isOver}. */
     public void postpone(String key) {
         waits.put(key, new Wait(OptionalLong.empty(), nanoClock.getAsLong(), outages.getAsLong()));
     }
 
-    /** Call it while no holder can renew a lease. The time counts from the first call, and the wait stays over until {@link #end}. */
+    /**
+     * Whether all leases have expired. Call it only while no holder can renew a lease. The first call starts the wait,
+     * and the result then stays true until {@link #end}, unless the wait is reset.
+     */
     public boolean isOver(String key, Duration longestLease) {
         long now = nanoClock.getAsLong();
         Wait before = waits.get(key);
@@ -51,12 +66,12 @@ public final class LeaseExpiryWait {
         return now - since >= (long) (longestLease.toNanos() * MARGIN);
     }
 
-    /** Whether there is a wait, even one that is postponed or over. */
+    /** Whether a wait exists for this key, even one that was reset or has elapsed. */
     public boolean has(String key) {
         return waits.containsKey(key);
     }
 
-    /** Forgets this wait, if there is one, and those of deleted resources. */
+    /** Removes the wait for this key, if there is one, and evicts the waits of deleted resources. */
     public void end(String key) {
         long now = nanoClock.getAsLong();
         waits.remove(key);

@@ -28,12 +28,12 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All objects of one kind that a resource owns. Server-side apply creates and updates them, and Kubernetes deletes
- * them with their owner. An object that this version does not know stays as it is. A newer version may have made it,
- * and its pods need it during an upgrade and after a rollback.
+ * Manages all objects of one kind that a custom resource owns. Server-side apply creates and updates them, and
+ * Kubernetes deletes them with their owner. An object that this version does not know is left unchanged: a newer
+ * version may have created it, and its pods need it during an upgrade and after a rollback.
  *
- * <p>An {@linkplain Orphans orphan} with the name and the labels of a wanted object is taken back. Backups leave all these
- * objects out.
+ * <p>An {@linkplain Orphans orphan} with the name and the labels of a desired object is adopted. All these objects are
+ * labelled to be excluded from backups.
  *
  * @param <R> the objects' kind
  * @param <P> the owner's kind
@@ -43,23 +43,25 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
         implements CRUDKubernetesBulkDependentResource<R, P>, GarbageCollected<P> {
 
     /**
-     * How many objects a list request returns. They are trimmed while they arrive, but the API server must prepare a
-     * page of the largest objects before the request times out.
+     * Maximum number of objects per list request. It is small: although objects are trimmed as they arrive, the API
+     * server must be able to prepare a page of the largest ones before the request times out.
      */
     public static final long PAGE_SIZE = 20;
 
-    /** If an object is forgotten, it is applied once more, which changes nothing. */
+    /** Capacity of the cache of last applied states. An evicted object is applied once more, which is harmless. */
     private static final int MOST_REMEMBERED = 2048;
 
     private final BiPredicate<P, R> isKnown;
     private final BiConsumer<P, R> beforeCreation;
 
-    /** What was last applied to objects that are too large to compare, by their uids, the oldest first. */
+    /** The last applied state of each object that is too large to compare, by uid. The oldest entry is first. */
     private final LinkedHashMap<String, Applied> applied = new LinkedHashMap<>();
 
     /**
-     * @param version of the object afterwards
-     * @param wanted a digest of what was applied
+     * Identifies what was last applied to an object.
+     *
+     * @param version the object's resourceVersion after the apply
+     * @param wanted a digest of the desired state that was applied
      */
     private record Applied(String version, UUID wanted) {
 
@@ -69,21 +71,25 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
         }
     }
 
-    /** For objects that are wanted as long as their owner exists. Deletes nothing. */
+    /** Creates a manager that never deletes, for objects that are needed as long as their owner exists. */
     public ManagedResources(Class<R> kind) {
         this(kind, (_, _) -> false);
     }
 
     /**
-     * For objects that come and go.
+     * Creates a manager that also deletes objects that are no longer desired.
      *
-     * @param isKnown whether this version makes such an object, and so may delete it
+     * @param isKnown whether this version of the operator creates such an object, and so may delete it
      */
     public ManagedResources(Class<R> kind, BiPredicate<P, R> isKnown) {
         this(kind, isKnown, (_, _) -> {});
     }
 
-    /** @param beforeCreation throws an {@link IllegalArgumentException} if the object must not be created */
+    /**
+     * Creates a manager that also validates each object before it creates it.
+     *
+     * @param beforeCreation throws an {@link IllegalArgumentException} if the object must not be created
+     */
     public ManagedResources(Class<R> kind, BiPredicate<P, R> isKnown, BiConsumer<P, R> beforeCreation) {
         super(kind, kind.getSimpleName());
         this.isKnown = isKnown;
@@ -119,7 +125,10 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
                 context);
     }
 
-    /** An object that is too large to compare is applied once after each change, of itself or of what is wanted. */
+    /**
+     * Compares an object with its desired state. One that is too large to compare matches if neither it nor the desired
+     * state has changed since the last apply.
+     */
     @Override
     public Result<R> match(R found, R wanted, P owner, Context<P> context) {
         if (Orphans.isOrphan(found)) {
@@ -141,8 +150,8 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
         try {
             return super.create(wanted, owner, context);
         } catch (KubernetesClientException e) {
-            // The SDK creates by an apply with a version that no object has, so the API server reports a taken name
-            // like a concurrent change.
+            // Report the conflict as AlreadyExists. The SDK creates an object by applying it with a resourceVersion
+            // that no object has, so the API server reports a taken name as if it were a concurrent modification.
             if (e.getCode() == HTTP_CONFLICT && e.getStatus() != null) {
                 e.getStatus().setReason(ApplyErrors.ALREADY_EXISTS);
             }
@@ -152,15 +161,16 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
 
     @Override
     public R update(R found, R wanted, P owner, Context<P> context) {
-        // The SDK replaces Secrets, and applies all other kinds.
+        // The SDK updates a Secret by replacing it, which needs its full metadata. It applies all other kinds.
         R whole = found instanceof Secret secret
                 ? resourceType().cast(SecretView.forUpdate(context.getClient(), secret))
                 : found;
         if (found instanceof Secret present) {
             if (Orphans.isOrphan(found)) {
-                whole.addOwnerReference(owner); // The SDK keeps the owners that a Secret has.
-                // It writes nothing if the rest matches. Other data must change in one step with the owner, which
-                // admits pods.
+                // Add the owner here, because the SDK keeps the owners that a Secret already has.
+                whole.addOwnerReference(owner);
+                // The SDK skips the write if everything else matches, so write it here. If the data differs, leave the
+                // write to the SDK: the data must change atomically with the owner, because the owner admits pods.
                 if (present.getData().equals(((Secret) wanted).getData())) {
                     whole = context.getClient().resource(whole).update();
                 }
@@ -181,9 +191,13 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
         return updated;
     }
 
-    /** The apply then fails if somebody else has taken the object since it was cached. */
+    /**
+     * Prepares the adoption of an object. Takes over its managed fields if necessary, and pins the resourceVersion, so
+     * that the apply fails if somebody else has claimed the object since it was cached.
+     */
     private void prepareTakeBack(R found, R wanted, Context<P> context) {
-        // The cache keeps only the operator's own entry.
+        // The cache keeps only the operator's own managedFields entry, so an empty list means that it manages no field
+        // yet.
         R taken = found.getMetadata().getManagedFields().isEmpty()
                 ? Orphans.takeFields(
                         context.getClient(),
@@ -212,7 +226,7 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
         if (wanted == null) {
             return isKnown.test(owner, found);
         }
-        // The garbage collector makes orphans on purpose while it deletes their owner.
+        // Do not adopt while the owner is being deleted, because the garbage collector then orphans objects on purpose.
         return !Orphans.isOrphan(found) || (!owner.isMarkedForDeletion() && Orphans.hasLabelsOf(found, wanted));
     }
 }

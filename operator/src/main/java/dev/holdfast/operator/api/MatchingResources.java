@@ -5,7 +5,7 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
-/** Counts the resources in a cache that pass a test. Thread-safe. */
+/** Counts the resources in an informer cache that match a predicate. Thread-safe. */
 public final class MatchingResources<R extends HasMetadata> {
 
     private volatile Supplier<Stream<R>> resources = Stream::empty;
@@ -15,7 +15,7 @@ public final class MatchingResources<R extends HasMetadata> {
         this.test = test;
     }
 
-    /** Until this call, the count is 0. */
+    /** Sets the cache whose resources are counted. Until this call, the count is 0. */
     public void follow(Supplier<Stream<R>> cache) {
         resources = cache;
     }

@@ -12,7 +12,7 @@ import java.util.Map;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** The names of a node set's objects, and the addresses of its nodes. */
+/** Derives the names of a node set's Kubernetes objects, and the addresses of its Redis nodes. */
 public record NodeSetNames(String set, String namespace) {
 
     public static final int PORT = 6379;
@@ -21,56 +21,58 @@ public record NodeSetNames(String set, String namespace) {
         return new NodeSetNames(set.getMetadata().getName(), set.getMetadata().getNamespace());
     }
 
-    /** The StatefulSet of a slot, and its headless Service. */
+    /** Returns the name of the StatefulSet and the headless Service of the Redis node with this index. */
     public String node(int slot) {
         return "holdfast-" + set + '-' + slot;
     }
 
-    /** The only pod of a node's StatefulSet. */
+    /** Returns the name of the only pod of a Redis node's StatefulSet. */
     public static String pod(String node) {
         return node + "-0";
     }
 
-    /** The volume claim of a node with storage. */
+    /** Returns the name of the PersistentVolumeClaim of a Redis node with storage. */
     public static String claim(String node) {
         return "data-" + pod(node);
     }
 
-    /** Whether a StatefulSet of a set runs one of its nodes. A newer version may have added others. */
+    /**
+     * Whether the StatefulSet of this name runs one of the set's Redis nodes. A newer version may have added others.
+     */
     public static boolean isNode(RedisNodeSet nodeSet, String name) {
         return IntStream.range(0, nodeSet.getSpec().nodes())
                 .mapToObj(of(nodeSet)::node)
                 .anyMatch(name::equals);
     }
 
-    /** The address of a slot for sidecars. */
+    /** Returns the host and port at which sidecars reach the Redis node with this index. */
     public String address(int slot) {
         return node(slot) + '.' + namespace + ".svc:" + PORT;
     }
 
-    /** The Secret that sidecars log in with. */
+    /** Returns the name of the Secret with the credentials of the sidecars. */
     public String credentials() {
         return PodContract.credentialsSecret(set);
     }
 
-    /** The Secret with the files that nodes read when they start. */
+    /** Returns the name of the Secret with the files that the Redis nodes read at startup. */
     public String nodeFiles() {
         return "holdfast-" + set + "-nodes";
     }
 
-    /** A copy of {@link #nodeFiles}, from which the operator restores it. */
+    /** Returns the name of the backup copy of the Secret {@link #nodeFiles}, from which the operator restores it. */
     public String backup() {
         return "holdfast-" + set + "-backup";
     }
 
-    /** The Secret with the CA and the nodes' certificate. */
+    /** Returns the name of the Secret with the CA and the Redis nodes' certificate. */
     public String certificates() {
         return "holdfast-" + set + "-tls";
     }
 
     /**
-     * The DNS names in the nodes' certificate. Sidecars use the names of the Services, and the node itself uses
-     * localhost.
+     * Returns the DNS names for the Redis nodes' certificate. Sidecars use the names of the Services, and each node
+     * itself uses localhost.
      */
     public List<String> certified(int nodes) {
         return Stream.concat(
@@ -79,24 +81,27 @@ public record NodeSetNames(String set, String namespace) {
                 .toList();
     }
 
-    /** The disruption budget and the NetworkPolicy of all nodes. */
+    /** Returns the name of the objects that cover all Redis nodes: the PodDisruptionBudget and the NetworkPolicy. */
     public String all() {
         return "holdfast-" + set;
     }
 
-    /** Whether a set's nodes speak TLS. */
+    /** Whether a set's Redis nodes use TLS. */
     public static boolean usesTls(RedisNodeSet nodeSet) {
         External external = nodeSet.getSpec().external();
         return (external == null ? nodeSet.getSpec().tls() : external.tls()) == Tls.On;
     }
 
-    /** The clusters that share a set; empty if one cluster uses it. */
+    /** Returns the names of the Kubernetes clusters that share a set; empty if only one cluster uses it. */
     public static List<String> clusters(RedisNodeSet nodeSet) {
         External external = nodeSet.getSpec().external();
         return external == null ? List.of() : external.clusters();
     }
 
-    /** Part of each key on the nodes. A shared set has the same one in each cluster, and when it is created again. */
+    /**
+     * Returns the id that is part of each of the set's Redis keys. For a set that clusters share, it is derived from
+     * the name, so that it is the same in each cluster and survives recreating the set.
+     */
     public static String uid(RedisNodeSet nodeSet) {
         NodeSetNames names = of(nodeSet);
         return clusters(nodeSet).isEmpty()
@@ -104,7 +109,7 @@ public record NodeSetNames(String set, String namespace) {
                 : "shared." + names.namespace + '.' + names.set;
     }
 
-    /** Whether a set's nodes keep everything through a restart. */
+    /** Whether a set's Redis nodes keep all their data through a restart. */
     public static boolean isDurable(RedisNodeSet nodeSet) {
         External external = nodeSet.getSpec().external();
         boolean hasStorage = nodeSet.getSpec().storage() != null;
@@ -116,13 +121,13 @@ public record NodeSetNames(String set, String namespace) {
         return Boolean.TRUE.equals(external.durable()) || (hasStorage && runsAll);
     }
 
-    /** The entries of {@code external.nodes}, in the order of their places. */
+    /** Returns the entries of {@code external.nodes}, ordered by node index. */
     public static Map<String, NamedNode> namedNodes(RedisNodeSet nodeSet) {
         External external = nodeSet.getSpec().external();
         return external == null ? Map.of() : external.nodes();
     }
 
-    /** What a status calls the node in this place. */
+    /** Returns the name under which the status lists the Redis node with this index. */
     public static String title(RedisNodeSet nodeSet, int place) {
         if (nodeSet.getSpec().external() == null) {
             return of(nodeSet).node(place);
@@ -130,12 +135,12 @@ public record NodeSetNames(String set, String namespace) {
         return namedNodes(nodeSet).keySet().stream().skip(place).findFirst().orElseGet(() -> Integer.toString(place));
     }
 
-    /** Whether a cluster has a node of the set, but none of its locks. */
+    /** Whether a cluster is a witness: it hosts one of the set's Redis nodes, but none of its locks. */
     public static boolean isWitness(RedisNodeSet nodeSet, String cluster) {
         return namedNodes(nodeSet).containsKey(cluster) && !clusters(nodeSet).contains(cluster);
     }
 
-    /** The addresses of a set's nodes, in order. */
+    /** Returns the addresses of a set's Redis nodes, ordered by node index. */
     public static List<String> addresses(RedisNodeSet nodeSet) {
         External external = nodeSet.getSpec().external();
         NodeSetNames names = NodeSetNames.of(nodeSet);
@@ -149,7 +154,7 @@ public record NodeSetNames(String set, String namespace) {
                         .toList();
     }
 
-    /** The ClusterIPs in a set's status, by the hosts of their nodes. */
+    /** Returns the ClusterIPs in a set's status, by the host names of their Redis nodes. */
     public static Map<String, String> clusterIps(RedisNodeSet nodeSet) {
         Map<String, String> ips = new HashMap<>();
         if (nodeSet.getStatus() != null) {
@@ -162,7 +167,7 @@ public record NodeSetNames(String set, String namespace) {
         return Map.copyOf(ips);
     }
 
-    /** The name of a node set in messages. */
+    /** Returns how messages to users refer to the node set of this name. */
     public static String inMessages(String name) {
         return name.equals(PodContract.CLUSTER_NODE_SET) ? "the cluster's Redis" : "RedisNodeSet \"" + name + '"';
     }

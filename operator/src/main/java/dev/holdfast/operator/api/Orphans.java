@@ -15,19 +15,25 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Objects with the operator's labels and no owner. Backup tools restore objects like that, and {@code kubectl delete
- * --cascade=orphan} leaves them behind.
+ * Recognizes and adopts orphans: objects with the operator's labels but no owner reference. Backup tools restore
+ * objects like that, and {@code kubectl delete --cascade=orphan} leaves them behind.
  */
 public final class Orphans {
 
     private Orphans() {}
 
-    /** A cache has no object that only others own, so this is exact for cached objects. */
+    /**
+     * Whether an object has no owner. Trimming drops foreign owner references, but the result is still exact for cached
+     * objects, because the caches exclude objects that have only foreign owners.
+     */
     public static boolean isOrphan(HasMetadata object) {
         return object.getMetadata().getOwnerReferences().isEmpty();
     }
 
-    /** The lock or node set that the labels name, if they have this value of {@link Labels#NAME}. */
+    /**
+     * Returns the lock or node set that an orphan's labels name as its owner. Empty unless its label
+     * {@link Labels#NAME} equals {@code kind}.
+     */
     static Set<ResourceID> namedOwner(HasMetadata orphan, String kind) {
         Map<String, String> labels = orphan.getMetadata().getLabels();
         String owner = labels.get(Labels.INSTANCE);
@@ -36,9 +42,13 @@ public final class Orphans {
                 : Set.of();
     }
 
-    /** Backup tools add labels of their own. An object in a backup rarely has the label that excludes it. */
+    /**
+     * Whether an orphan has all identifying labels of the desired object. Extra labels are ignored, because backup
+     * tools add their own. So is the label that excludes it from backups, which a restored object rarely has.
+     */
     static boolean hasLabelsOf(HasMetadata orphan, HasMetadata wanted) {
-        // A StatefulSet also has its set's podLabels, which may have changed since it lost its owner.
+        // For a StatefulSet, compare only the selector. Its labels include the set's podLabels, which may have changed
+        // since it lost its owner.
         Map<String, String> labels = new HashMap<>(
                 wanted instanceof StatefulSet node
                         ? node.getSpec().getSelector().getMatchLabels()
@@ -48,17 +58,18 @@ public final class Orphans {
     }
 
     /**
-     * Takes the fields of an object from the tool that restored it, because server-side apply never removes a field that
-     * another manager has. Also removes the reference to an earlier owner of the same name.
+     * Takes over the managed fields of an object from the tool that restored it, because server-side apply never
+     * removes a field that another manager owns. Also removes the reference to an earlier owner of the same name.
      *
-     * @param found as cached; the API server refuses the change if the object has changed since
+     * @param found the cached object; the API server rejects the patch if the object has changed since
      */
     static <R extends HasMetadata> R takeFields(KubernetesClient client, R found, String manager) {
         Map<String, Object> fields = new HashMap<>();
-        // The API server drops an entry without fields.
+        // Claim at least one field, because the API server drops an empty managedFields entry.
         fields.put("f:metadata", Map.of("f:labels", Map.of("f:" + Labels.MANAGED_BY, Map.of())));
         if (found instanceof EndpointSlice) {
-            // A slice without a holder is applied without these lists, and would keep the restored addresses.
+            // Claim these lists too. A slice without a holder is applied without them, and would otherwise keep the
+            // restored addresses.
             fields.putAll(Map.of("f:endpoints", Map.of(), "f:ports", Map.of()));
         }
         var entry = object(

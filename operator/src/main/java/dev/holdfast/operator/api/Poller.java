@@ -4,7 +4,7 @@ import java.time.Duration;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Runs a task again and again on a thread of its own, also after a failure. Thread-safe. */
+/** Runs a task periodically on its own virtual thread, and keeps running after a failure. Thread-safe. */
 public final class Poller implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(Poller.class);
 
@@ -15,7 +15,7 @@ public final class Poller implements AutoCloseable {
         this.thread = Thread.ofVirtual().name(name).unstarted(() -> run(interval, task));
     }
 
-    /** Later calls do nothing. */
+    /** Starts the polling thread. Later calls do nothing. */
     public synchronized void start() {
         if (thread.getState() == Thread.State.NEW) {
             thread.start();

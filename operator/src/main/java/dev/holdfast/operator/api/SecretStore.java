@@ -21,13 +21,13 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * Reads and writes the Secrets of node sets. The cache may not show a new password yet, and the operator must not
- * create a second one. So the cache gets each written Secret at once, and a Secret that the cache lacks is read from
- * the API server. Thread-safe.
+ * Reads and writes the Secrets of node sets, with read-your-writes consistency. The informer cache may not show a new
+ * password yet, and the operator must not generate a second one. So each written Secret is put into the cache at once,
+ * and a cache miss falls back to the API server. Thread-safe.
  *
  * @param cache all Secrets that the operator created
- * @param operatorNamespace users cannot write its Secrets, so they are read whole. The record of the cluster's Redis may
- *     have 1 MiB
+ * @param operatorNamespace the namespace whose Secrets are read untrimmed, because users cannot write them. The nodes'
+ *     Secret of the cluster's Redis can reach 1 MiB
  */
 public record SecretStore(
         KubernetesClient client, InformerEventSource<Secret, RedisNodeSet> cache, String operatorNamespace) {
@@ -36,14 +36,19 @@ public record SecretStore(
     private static final int FORBIDDEN = 403;
     private static final int SERVER_ERROR = 500;
 
-    /** Empty also for a Secret that the operator did not create. */
+    /**
+     * Returns a Secret from the cache, or else from the API server. Empty if it is missing or not created by the
+     * operator.
+     */
     public Optional<Secret> find(String namespace, String name) {
         return cache.get(new ResourceID(name, namespace))
                 .filter(secret -> !Trimmed.isIncomplete(secret) || !namespace.equals(operatorNamespace))
                 .or(() -> read(namespace, name));
     }
 
-    /** The same, but always from the API server. */
+    /**
+     * Reads a Secret from the API server, bypassing the cache. Empty if it is missing or not created by the operator.
+     */
     public Optional<Secret> read(String namespace, String name) {
         return get(namespace, name, SecretView.CACHED)
                 .filter(secret ->
@@ -51,10 +56,10 @@ public record SecretStore(
     }
 
     /**
-     * Reads the Secret from the API server, even if the operator did not create it. Empty if the operator may not read
-     * it.
+     * Reads a Secret from the API server, even if the operator did not create it. Empty if it is missing, or if the
+     * operator may not read it.
      *
-     * @throws IllegalStateException if the API server cannot read it now. That is no refusal, so no status shows it
+     * @throws IllegalStateException on a server error. That is not a rejection, so it is not reported in any status
      */
     public Optional<Secret> get(String namespace, String name, SecretView view) {
         try {
@@ -75,7 +80,7 @@ public record SecretStore(
         }
     }
 
-    /** The Secret has changed since it was read. The next reconciliation reads it again. */
+    /** Signals a write conflict: the Secret has changed since it was read. The next reconciliation reads it again. */
     public static final class ChangedMeanwhile extends IllegalStateException {
         private static final long serialVersionUID = 1;
 
@@ -84,12 +89,12 @@ public record SecretStore(
         }
     }
 
-    /** Whether a namespace can have Secrets. */
+    /** The state of a namespace, which decides whether the operator can write Secrets there. */
     public enum Place {
         OPEN,
-        /** The operator does not watch it any more. Its pods may still run. */
+        /** The operator no longer watches the namespace. Its pods may still run. */
         NOT_WATCHED,
-        /** It is being deleted. */
+        /** The namespace is being deleted. */
         ENDING,
         GONE
     }
@@ -110,9 +115,9 @@ public record SecretStore(
     }
 
     /**
-     * Writes a Secret if it differs from the present one. Backups leave it out.
+     * Creates or updates a Secret if it differs from the current one, and labels it to be excluded from backups.
      *
-     * @param before the Secret as it was read; the API server refuses the change if the Secret has changed since
+     * @param before the Secret as it was read; the API server rejects the update if the Secret has changed since
      */
     public void write(Optional<Secret> before, Secret wanted) {
         Labels.excludeFromBackups(wanted);
@@ -164,7 +169,10 @@ public record SecretStore(
                 && !hasSurplusInstance(found, wanted);
     }
 
-    /** Older versions gave every Secret this label, with the name of its set. Another value is not the operator's. */
+    /**
+     * Whether the Secret has an instance label that must be removed. Older versions gave every Secret this label, with
+     * the name of its set. A label with any other value was not set by the operator, and stays.
+     */
     private static boolean hasSurplusInstance(Secret found, Secret wanted) {
         Map<String, String> labels = wanted.getMetadata().getLabels();
         String instance = found.getMetadata().getLabels().get(Labels.INSTANCE);
@@ -177,7 +185,7 @@ public record SecretStore(
                 .toList();
     }
 
-    /** A Secret of a node set with these texts. */
+    /** Returns a builder for a Secret of a node set, with these plain-text values as its data. */
     public static SecretBuilder secret(String set, String namespace, String name, Map<String, String> texts) {
         Map<String, String> data = new TreeMap<>();
         texts.forEach((key, text) -> data.put(key, encode(text)));
@@ -190,13 +198,13 @@ public record SecretStore(
                 .withData(data);
     }
 
-    /** A value of a Secret as text; empty if there is none. */
+    /** Returns the decoded value of a key in a Secret, or an empty string if there is none. */
     public static String value(Secret secret, String key) {
         String encoded = secret.getData().get(key);
         return encoded == null ? "" : new String(Base64.getDecoder().decode(encoded), UTF_8);
     }
 
-    /** Encodes a text for a Secret, as Base64. */
+    /** Encodes a text as Base64, for the data of a Secret. */
     public static String encode(String text) {
         return Base64.getEncoder().encodeToString(text.getBytes(UTF_8));
     }

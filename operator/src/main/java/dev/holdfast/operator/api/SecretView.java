@@ -9,38 +9,42 @@ import io.fabric8.kubernetes.client.KubernetesClient;
 import java.net.URLEncoder;
 import java.util.Optional;
 
-/** The part of a Secret that a request reads. Read a Secret that users can write only through a view. */
+/**
+ * Selects the part of a Secret that is kept when it is read. Always read user-writable Secrets through a view, which
+ * limits their size in memory.
+ */
 public enum SecretView {
-    /** What the caches keep. */
+    /** The fields that the informer caches keep. */
     CACHED,
-    /** The credentials of external nodes. */
+    /** The credentials for external Redis nodes. */
     CREDENTIALS,
     /** All labels, annotations, owners and finalizers. */
     METADATA;
 
-    /** In about the bytes that it takes on the heap. Kubernetes allows 256 KiB of annotations. */
+    /** Size limit of a Secret's metadata, in approximate heap bytes. Kubernetes allows 256 KiB of annotations. */
     public static final int LARGEST_METADATA = 320 << 10;
 
-    /** The query parameter by which the operator's HTTP client knows the view. The API server ignores it. */
+    /** Returns the query parameter that selects this view in the operator's HTTP client. The API server ignores it. */
     public String parameter() {
         return "holdfastView=" + name();
     }
 
     /**
-     * Reads a Secret from the API server.
+     * Reads this view of a Secret from the API server. Empty if the Secret does not exist.
      *
-     * @throws KubernetesClientException if the API server refuses, or does not answer
+     * @throws KubernetesClientException if the API server rejects the request or does not respond
      */
     public Optional<Secret> read(KubernetesClient client, String namespace, String name) {
-        // Users write the name of external credentials, and it must not lead to another path.
+        // Encode the name to prevent path traversal, because users choose the name of external credentials.
         String path = "/api/v1/namespaces/" + namespace + "/secrets/" + URLEncoder.encode(name, UTF_8);
         return Optional.ofNullable(client.raw(path + '?' + parameter()))
                 .map(json -> client.getKubernetesSerialization().unmarshal(json, Secret.class));
     }
 
     /**
-     * A cached Secret with the metadata that the cache lacks. An update replaces all metadata, and must not remove what
-     * others have added. The result keeps its version, so the API server refuses the update if the Secret has changed.
+     * Returns a cached Secret with its full metadata, read from the API server. An update replaces all metadata, and
+     * must not remove what others have added. The result keeps the cached resourceVersion, so the API server rejects
+     * the update if the Secret has changed.
      *
      * @throws IllegalArgumentException if the metadata is too large; the message says what to do
      */
@@ -51,7 +55,7 @@ public enum SecretView {
             throw new IllegalArgumentException("the labels, annotations, owners and finalizers of " + known.getName()
                     + " are larger than " + (LARGEST_METADATA >> 10) + " KiB; remove some");
         }
-        // If the Secret is gone, the API server refuses the update.
+        // If the Secret was deleted, keep the cached metadata. The API server then rejects the update.
         return new SecretBuilder(cached)
                 .withMetadata(whole.orElse(cached).getMetadata())
                 .editMetadata()

@@ -5,7 +5,10 @@ import io.fabric8.kubernetes.api.model.ObjectMeta;
 import io.javaoperatorsdk.operator.processing.event.source.filter.OnUpdateFilter;
 import java.util.Objects;
 
-/** Changes of the spec, and of annotations, because people make requests with them. A new status is no change. */
+/**
+ * An update filter that ignores status-only changes. It accepts changes of the spec, uid, deletion timestamp and
+ * annotations. Annotations count because users make requests with them.
+ */
 public final class SpecChanged implements OnUpdateFilter<HasMetadata> {
 
     @Override

@@ -10,19 +10,22 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Replaces the status of a custom resource. The API server refuses this if another resource has the name now. In a
- * server-side apply, it would ignore the uid.
+ * Replaces the status of a custom resource with a JSON patch that tests the uid. So the API server rejects the patch if
+ * the resource was recreated under the same name. A server-side apply would ignore the uid.
  */
 public final class StatusPatch {
 
     private StatusPatch() {}
 
-    /** Also replaces a status that was written after the resource was read. */
+    /** Replaces the status, even if another one was written after the resource was read. */
     public static void write(KubernetesClient client, HasMetadata read, Object status) {
         patch(client, read, List.of(add("/status", status)));
     }
 
-    /** The API server answers 409 if the resource has changed since it was read. */
+    /**
+     * Replaces the status with optimistic locking: the API server returns 409 if the resource has changed since the
+     * read.
+     */
     public static void writeIfUnchanged(KubernetesClient client, HasMetadata read, Object status) {
         String version = read.getMetadata().getResourceVersion();
         patch(client, read, List.of(add("/metadata/resourceVersion", version), add("/status", status)));
@@ -38,7 +41,7 @@ public final class StatusPatch {
                 "value",
                 read.getMetadata().getUid()));
         operations.addAll(additions);
-        // The client knows how to write the operator's resources.
+        // Use the client's serializer, which is configured for the operator's resources.
         String patch = client.getKubernetesSerialization().asJson(operations);
         client.resource(read).subresource("status").patch(PatchContext.of(PatchType.JSON), patch);
     }

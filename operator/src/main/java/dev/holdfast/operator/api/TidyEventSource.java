@@ -9,15 +9,16 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * A cache that notifies the former owners of a deleted object. Trimming reports an object that loses its owner as deleted,
- * and the SDK would look for the owner in that event. It would also keep the object in its index. Thread-safe.
+ * An informer event source that notifies the former owners of a deleted object. Trimming reports an object that loses
+ * its owner as deleted. The SDK would look for the owner in that event, find none, and also leave the object in its
+ * index. Thread-safe.
  *
  * @param <R> the objects' kind
- * @param <P> the kind of the resources that they belong to
+ * @param <P> the kind of the resources that own them
  */
 public final class TidyEventSource<R extends HasMetadata, P extends HasMetadata> extends InformerEventSource<R, P> {
 
-    /** Each object as the index knows it. A deletion may show it with other owners. */
+    /** The last indexed version of each object. A delete event may show the object with different owners. */
     private final Map<ResourceID, R> indexed = new HashMap<>();
 
     public TidyEventSource(InformerEventSourceConfiguration<R> configuration, EventSourceContext<P> context) {

@@ -2,12 +2,13 @@ package dev.holdfast.operator.api;
 
 import io.fabric8.kubernetes.api.model.HasMetadata;
 
-/** Marks an object that was too large to keep all that the operator compares. The mark exists only in memory. */
+/** Annotations that response trimming adds to objects. They exist only in the operator's memory. */
 public final class Trimmed {
 
+    /** Marks an object that was too large to keep all fields that the operator compares. */
     public static final String ANNOTATION = "holdfast.dev/too-large";
 
-    /** An annotation of each trimmed pod, which has no containers any more. It also exists only in memory. */
+    /** Holds the sidecar's image on each trimmed pod, because trimming removes the pod's containers. */
     public static final String SIDECAR_IMAGE = "holdfast.dev/image-of-sidecar";
 
     private Trimmed() {}

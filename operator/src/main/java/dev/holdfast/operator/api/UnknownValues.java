@@ -27,10 +27,10 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Values that only a newer version of Holdfast knows, such as another {@code mode}. The operator reads them as absent.
- * Otherwise one such lock would hide the changes of all locks, because a list is read as a whole.
+ * Tolerates values that only a newer version of Holdfast knows, such as a new {@code mode}, by deserializing them as
+ * absent. Otherwise one such lock would hide the changes of all locks, because a list is deserialized as a whole.
  *
- * <p>A resource whose spec has such a value must be left as it is. In the operator's memory, an annotation marks it.
+ * <p>A resource whose spec has such a value must be left unchanged. An in-memory annotation marks it.
  */
 public final class UnknownValues {
 
@@ -41,7 +41,9 @@ public final class UnknownValues {
 
     private UnknownValues() {}
 
-    /** Says which value of the spec is unknown, and what to do. Empty if this version knows all. */
+    /**
+     * Returns a message that names the unknown value in a resource's spec, and says what to do. Empty if there is none.
+     */
     public static Optional<String> in(HasMetadata resource) {
         return Optional.ofNullable(resource.getMetadata().getAnnotations())
                 .map(annotations -> annotations.get(ANNOTATION))
@@ -59,7 +61,7 @@ public final class UnknownValues {
         });
     }
 
-    /** Adds the annotation to a resource that has an unknown value. It names the first. */
+    /** Deserializes a resource, and annotates it with the first unknown value in its spec, if there is one. */
     private static final class Marking extends DelegatingDeserializer {
 
         private static final long serialVersionUID = 1;
@@ -91,7 +93,7 @@ public final class UnknownValues {
         }
     }
 
-    /** Reads a value as absent if its type does not know it. */
+    /** A Jackson problem handler that deserializes a value as absent if the target type does not know it. */
     public static final class AsAbsent extends DeserializationProblemHandler {
 
         @Override
@@ -111,7 +113,11 @@ public final class UnknownValues {
             return type.isPrimitive() ? ClassUtil.defaultValue(type.getRawClass()) : null;
         }
 
-        /** False outside of locks and node sets. A value in a status needs no mark, because the operator replaces it. */
+        /**
+         * Records an unknown value for the resource that is being deserialized. Returns false, so that the error
+         * stands, outside of locks and node sets. A value in a status is not recorded, because the operator replaces
+         * it.
+         */
         @SuppressWarnings("unchecked")
         private static boolean note(DeserializationContext context, String value) {
             AtomicReference<String> unknown = (AtomicReference<String>) context.getAttribute(Marking.class);

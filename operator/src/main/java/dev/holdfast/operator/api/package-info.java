@@ -1,4 +1,4 @@
-/** How the operator speaks to the API server: objects, Secrets, patches, conditions, Events, labels and errors. */
+/** Shared helpers for the Kubernetes API: managed objects, Secrets, patches, conditions, Events, labels and errors. */
 @NullMarked
 package dev.holdfast.operator.api;
 
