@@ -9,12 +9,15 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 
 /**
- * Fails a connection on which nothing has arrived for about ten seconds, and twelve at most. It counts its own periods, so a
- * pause of this process fails no connection. Thread-safe.
+ * Fails a connection on which nothing has arrived for about ten seconds, and twelve at most. It counts its own timer
+ * ticks instead of elapsed time, so a pause of this process does not fail any connection. Thread-safe.
  */
 final class IdleTimeout {
 
-    /** Each period is up to a quarter shorter, so that the watches neither ping nor reconnect together. */
+    /**
+     * Maximum time between two ticks. Jitter shortens each by up to a quarter, so that the watches neither ping nor
+     * reconnect all at once.
+     */
     private static final Duration PERIOD = Duration.ofSeconds(2);
 
     private static final int SILENT_PERIODS = 6;
@@ -42,12 +45,12 @@ final class IdleTimeout {
         return ThreadLocalRandom.current().nextLong(PERIOD.toNanos() * 3 / 4, PERIOD.toNanos());
     }
 
-    /** Something has arrived. */
+    /** Restarts the timeout. Call it whenever data arrives. */
     void reset() {
         silentPeriods.set(0);
     }
 
-    /** Returns true only for the first call, and false after the timeout. */
+    /** Stops the timer. Returns true only if it was still running, so false after a timeout or an earlier call. */
     synchronized boolean stop() {
         boolean wasRunning = isRunning();
         stopped.countDown();

@@ -14,15 +14,17 @@ import java.util.concurrent.ThreadLocalRandom;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Pings the WebSocket of a watch, and fails it if the API server is silent. The informer then resumes at its last version,
- * without a list. A busy API server still sends pongs, because they need neither etcd nor a place in its queues.
+ * Pings the WebSocket of a watch, and fails it if the API server stops responding. The informer then resumes from its
+ * last resourceVersion, without a relist. An overloaded API server still sends pongs, because they need neither etcd
+ * nor a slot in its request queues.
  *
- * <p>So does an API server that has lost etcd, and delivers no events. Therefore each watch lasts only 30 to 40 seconds, after which a
- * load balancer can send the next one to another server. The API server sends a bookmark before that end, so no list follows.
+ * <p>An API server that has lost etcd also sends pongs, but delivers no events. Therefore each watch lasts only 30 to
+ * 40 seconds, after which a load balancer can route the next one to another server. The API server sends a bookmark
+ * before it ends a watch, so no relist follows.
  */
 public final class PingedWatch implements WebSocket.Listener {
 
-    /** Fabric8 sets none for the first handshake of a watch. */
+    /** Timeout of the WebSocket handshake. Fabric8 sets none for the first handshake of a watch. */
     public static final Duration HANDSHAKE_TIMEOUT = Duration.ofSeconds(30);
 
     private static final int CLOSED_ABNORMALLY = 1006;
@@ -63,12 +65,17 @@ public final class PingedWatch implements WebSocket.Listener {
         });
     }
 
-    /** The pong repeats the time. A ping that cannot be sent only lets the timeout come. */
+    /**
+     * Sends a ping with the current time, which the pong echoes. A send failure is ignored: the idle timeout follows.
+     */
     private void ping(WebSocket socket) {
         var _ = socket.sendPing(ByteBuffer.allocate(Long.BYTES).putLong(0, watches.now()));
     }
 
-    /** The informer requests one message at a time, so it has read all earlier events by now. */
+    /**
+     * Marks the watch as current up to the time of the ping. The informer requests one message at a time, so it has
+     * read all earlier events by now.
+     */
     @Override
     public @Nullable CompletionStage<?> onPong(WebSocket socket, ByteBuffer message) {
         idle.reset();
@@ -94,7 +101,8 @@ public final class PingedWatch implements WebSocket.Listener {
     @Override
     public @Nullable CompletionStage<?> onClose(WebSocket socket, int status, String reason) {
         if (status == CLOSED_ABNORMALLY) {
-            // Fabric8 would try to send this status back, and list again if the watch was young.
+            // Report an error instead of a close. Fabric8 would try to echo this status, and would relist if the watch
+            // had only just started.
             socket.abort();
             onError(socket, new EOFException("the connection of a watch was closed"));
         } else {

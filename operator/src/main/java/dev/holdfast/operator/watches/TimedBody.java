@@ -12,14 +12,16 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Flow;
 
 /**
- * Fails a response whose body stops arriving, because the timeout of a request ends with the headers.
+ * A body subscriber that fails a response whose body stalls. The JDK's request timeout only covers the headers.
  *
- * <p>Such a body can also be a watch: an informer whose first WebSocket fails uses plain HTTP from then on. That has no ping,
- * so the API server is asked to end each such watch after a few seconds, which shows that the connection works.
+ * <p>Such a body can also be a watch: an informer whose first WebSocket fails uses plain HTTP from then on. HTTP has no
+ * ping, so the API server is asked to end each such watch after a few seconds, which proves that the connection works.
  */
 public final class TimedBody<T> implements BodySubscriber<T> {
 
-    /** Fabric8 lists again after a watch of less than two seconds. */
+    /**
+     * How long a watch over plain HTTP lasts. It must exceed two seconds, because Fabric8 relists after a shorter one.
+     */
     private static final Duration WATCH = Duration.ofSeconds(4);
 
     private final BodySubscriber<T> reader;
@@ -32,7 +34,7 @@ public final class TimedBody<T> implements BodySubscriber<T> {
         this.onEnd = onEnd;
     }
 
-    /** Shortens the watch of an informer, and returns any other request as it is. */
+    /** Limits an informer's watch request to a few seconds. Returns any other request unchanged. */
     public static HttpRequest shorten(HttpRequest request) {
         if (!isOfInformer(request)) {
             return request;
@@ -43,7 +45,9 @@ public final class TimedBody<T> implements BodySubscriber<T> {
                 .build();
     }
 
-    /** The same watch, which the API server ends after this many seconds. */
+    /**
+     * Returns the URI of a watch with its {@code timeoutSeconds} replaced, after which the API server ends the watch.
+     */
     static URI endingAfter(long seconds, URI watch) {
         return URI.create(watch.toString().replaceFirst("timeoutSeconds=\\d+", "timeoutSeconds=" + seconds));
     }

@@ -12,20 +12,30 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Knows until when each watch of one client has delivered its events. An informer resumes a watch that has ended, so that
- * watch counts until the next one on the same path takes its place. Times are monotonic, in nanoseconds. Thread-safe.
+ * Tracks the freshness of all watches of one Kubernetes client: up to which time each has delivered its events. An
+ * informer resumes a watch that has closed, so a closed watch is tracked until the next one on the same path replaces
+ * it. Times are monotonic, in nanoseconds. Thread-safe.
  */
 public final class Watches {
 
     private static final Logger log = LoggerFactory.getLogger(Watches.class);
 
-    /** Long enough for the routine renewal of a watch, and shorter than the time after which a pod counts as not reporting. */
+    /**
+     * Time without a response after which a watch is stale. It is long enough for the routine reconnect of a watch, and
+     * shorter than the time after which a pod counts as not reporting.
+     */
     static final Duration MAX_AGE = Duration.ofSeconds(6);
 
-    /** A resumed watch first gets the events that it has missed, and a pong could overtake them. */
+    /**
+     * How long confirmations of a resumed watch are ignored. It first replays the events that it has missed, and a pong
+     * could overtake them.
+     */
     static final Duration CATCH_UP = Duration.ofSeconds(1);
 
-    /** The kinds that routing reads. A broken watch of any other kind must not stop it. */
+    /**
+     * Matches the watches that are needed to route traffic to the holders. A broken watch of any other kind must not
+     * stop the routing.
+     */
     private static final Pattern FOR_ROUTING = Pattern.compile(".*/(distributedlocks|pods|services|endpointslices)");
 
     private final LongSupplier nanoClock;
@@ -37,7 +47,7 @@ public final class Watches {
         this.nanoClock = nanoClock;
     }
 
-    /** One request for a watch that the API server has accepted. */
+    /** The freshness of one watch request that the API server has accepted. */
     final class Watch {
         private final String path;
         private final BooleanSupplier isOpen;
@@ -55,7 +65,7 @@ public final class Watches {
             return now() - currentAt > MAX_AGE.toNanos();
         }
 
-        /** The watch has delivered all that the API server had sent at this time. */
+        /** Records that the watch has delivered all events that the API server had sent by this time. */
         void confirm(long time) {
             synchronized (Watches.this) {
                 if (time - caughtUpAt >= 0 && time - currentAt > 0) {
@@ -70,7 +80,11 @@ public final class Watches {
         return nanoClock.getAsLong();
     }
 
-    /** @param ping requests a {@link Watch#confirm}, without blocking */
+    /**
+     * Starts to track a new watch. If it resumes a closed watch on the same path, it inherits that one's freshness.
+     *
+     * @param ping sends a ping that leads to {@link Watch#confirm}; must not block
+     */
     synchronized Watch add(String path, BooleanSupplier isOpen, Runnable ping) {
         Watch watch = new Watch(path, isOpen, ping);
         Optional<Watch> resumed = watches.stream()
@@ -86,8 +100,10 @@ public final class Watches {
     }
 
     /**
-     * A deleted namespace takes the operator's rights with it, and must not stop the work for the others. The right to
-     * watch Kubernetes nodes is optional. But an API server that starts refuses all requests, so a refusal counts only while another watch is open.
+     * Handles HTTP 403 by no longer tracking the closed watch on this path, if the operator can do without it. Deleting
+     * a namespace removes the operator's permissions there, which must not stop the work for other namespaces. The
+     * permission to watch Kubernetes nodes is optional. An API server that is starting rejects all requests, so a 403
+     * counts only while another watch is open.
      */
     synchronized void onForbidden(String path) {
         boolean isDispensable = path.contains("/namespaces/") || path.endsWith("/nodes");
@@ -101,12 +117,12 @@ public final class Watches {
         return stale().findAny().isEmpty();
     }
 
-    /** Like {@link #areCurrent}, but only for the watches that routing needs. */
+    /** Like {@link #areCurrent}, but only for the watches that are needed to route traffic to the holders. */
     public synchronized boolean canRoute() {
         return stale().noneMatch(it -> FOR_ROUTING.matcher(it.path).matches());
     }
 
-    /** Whether routing is possible, and all watches that are current have all that the API server had sent at this time. */
+    /** Whether routing is possible, and every watch that is not stale has delivered all events up to this time. */
     public synchronized boolean haveCaughtUpWith(long time) {
         return canRoute() && watches.stream().allMatch(it -> it.currentAt - time >= 0 || it.isStale());
     }
@@ -115,7 +131,7 @@ public final class Watches {
         return watches.stream().filter(Watch::isStale);
     }
 
-    /** Names the stale watches in the log, if they have changed since the last call. */
+    /** Logs the paths of the stale watches, if they have changed since the last call. */
     public synchronized void logStale() {
         List<String> paths = stale().map(it -> it.path).distinct().sorted().toList();
         if (!paths.isEmpty() && !paths.equals(logged)) {
@@ -128,12 +144,14 @@ public final class Watches {
         logged = paths;
     }
 
-    /** Rises before caches that were not current become current again. */
+    /**
+     * Returns how often a stale watch has recovered. The count increases before the caches are reported current again.
+     */
     public synchronized long outages() {
         return outages;
     }
 
-    /** Confirms the watches now instead of within two seconds. Does not block. */
+    /** Pings all watches now, instead of at their next tick within two seconds. Does not block. */
     public void ping() {
         List<Watch> all;
         synchronized (this) {

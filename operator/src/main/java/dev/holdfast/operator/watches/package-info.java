@@ -1,6 +1,6 @@
 /**
- * Notices connections to the API server that have died without a reset, and knows whether the caches are current. Neither
- * the JDK's HTTP client nor Fabric8 does that.
+ * Detects connections to the API server that have died without a TCP reset, and tracks whether the informer caches are
+ * up to date. Neither the JDK's HTTP client nor Fabric8 does that.
  */
 @NullMarked
 package dev.holdfast.operator.watches;
