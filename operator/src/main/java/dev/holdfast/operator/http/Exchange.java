@@ -8,8 +8,8 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 
 /**
- * One request, and its answer. Until {@link #takeBody}, its port may refuse it to make room for others. Use it on the
- * event loop only.
+ * One HTTP request and its response. Until {@link #takeBody} is called, the server may reject the request to free
+ * memory for others. Use it on the event loop only.
  */
 public final class Exchange {
 
@@ -33,20 +33,20 @@ public final class Exchange {
         return request;
     }
 
-    /** The caller's address. */
+    /** Returns the client's IP address. */
     public InetAddress peer() {
         return peer;
     }
 
     /**
-     * Reads the body, or refuses it with status 413.
+     * Buffers the request body, or responds with status 413 if it is too large.
      *
-     * @param most in bytes
-     * @param next runs when the body is complete, unless this exchange is over by then
+     * @param most the maximum size of the body, in bytes
+     * @param next runs when the body is complete, unless this exchange has finished by then
      */
     public void readBody(int most, Runnable next) {
         assert Context.isOnEventLoopThread();
-        // The decoder has refused each length that is no number.
+        // The HTTP decoder has already rejected a Content-Length that is not a number.
         String header = request.getHeader("Content-Length");
         long announced = header == null ? most : Long.parseLong(header.strip());
         String tooLarge = "a body has at most " + most + " bytes";
@@ -68,7 +68,10 @@ public final class Exchange {
         });
     }
 
-    /** Grows with the bytes that arrive, so that a caller holds nothing by announcing them. */
+    /**
+     * Appends a chunk to the body. The buffer grows only as bytes arrive, so that a client cannot reserve memory by
+     * announcing a large Content-Length.
+     */
     private void append(Buffer part, int expected) {
         int needed = length + part.length();
         boolean grows = needed > body.length;
@@ -82,12 +85,15 @@ public final class Exchange {
         }
     }
 
-    /** A view of the body, which must not be kept. */
+    /** Returns a read-only view of the body. The caller must not retain it. */
     public ByteBuffer peekBody() {
         return ByteBuffer.wrap(body, 0, length).asReadOnlyBuffer();
     }
 
-    /** Hands over the body. From now on the port neither counts it nor refuses this request, so answer it soon. */
+    /**
+     * Transfers the body to the caller. From then on the server neither counts it against its memory limit nor rejects
+     * this request, so respond soon.
+     */
     public byte[] takeBody() {
         assert Context.isOnEventLoopThread();
         byte[] taken = length == body.length ? body : Arrays.copyOf(body, length);
@@ -96,12 +102,12 @@ public final class Exchange {
         return taken;
     }
 
-    /** Whether it has been answered, or its caller has hung up. */
+    /** Whether the response has been sent, or the client has disconnected. */
     public boolean isOver() {
         return over;
     }
 
-    /** Does nothing if this exchange is over. */
+    /** Sends the response. Does nothing if this exchange has already finished. */
     public void answer(int status, String contentType, String text) {
         assert Context.isOnEventLoopThread();
         if (!over) {
@@ -113,7 +119,7 @@ public final class Exchange {
         }
     }
 
-    /** Answers with a line of plain text. */
+    /** Sends an error response with one line of plain text. */
     public void refuse(int status, String message) {
         answer(status, "text/plain; charset=utf-8", message + '\n');
     }

@@ -25,10 +25,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * An HTTP/1.1 server whose connections are bounded in number, bytes and time. All its state belongs to its event loop.
+ * An HTTP/1.1 server that limits the number, memory and duration of its connections. All its state is confined to its
+ * event loop.
  *
- * <p>When room is short, the address that holds the most gives way, with its oldest connection. So a prompt caller gets
- * through, however many connections another one leaves unfinished.
+ * <p>When a limit is reached, it evicts the oldest connection of the client address that uses the most. So a fast
+ * client gets through, however many connections another one leaves unfinished.
  */
 public final class HttpPort extends ConnectionLimiter<PortConnection> {
 
@@ -36,12 +37,16 @@ public final class HttpPort extends ConnectionLimiter<PortConnection> {
 
     private static final Limits PROBES = new Limits(128, 4L << 20, Duration.ofSeconds(5));
 
-    /** Longer than clients keep idle connections, so that this side does not close one just as a request is sent. */
+    /**
+     * Idle timeout of a connection. It is longer than clients keep idle connections, so that the server does not close
+     * one just as a request is sent.
+     */
     private static final Duration IDLE = Duration.ofMinutes(5);
 
     /**
-     * What has not moved on for this long counts {@link #SLOW_WEIGHT} times. Otherwise a few addresses with slow
-     * requests could each hold less than the API server with one large review.
+     * A connection without progress for this long is weighted {@link #SLOW_WEIGHT} times when one is chosen for
+     * eviction. Otherwise a few addresses with slow requests could each use less than the API server does with one
+     * large AdmissionReview.
      */
     private static final Duration SLOW = Duration.ofSeconds(1);
 
@@ -65,8 +70,8 @@ public final class HttpPort extends ConnectionLimiter<PortConnection> {
     /**
      * Creates an HTTPS server that does not listen yet.
      *
-     * @param name for the log
-     * @param tls returns a server's engine for each new connection
+     * @param name the server's name in the log
+     * @param tls creates the server-side TLS engine for each new connection
      * @param handler receives each request when its headers are complete, on the event loop
      */
     public static HttpServer withTls(
@@ -74,7 +79,10 @@ public final class HttpPort extends ConnectionLimiter<PortConnection> {
         return new HttpPort(vertx, name, limits, () -> Optional.of(tls.get())).server(vertx, handler);
     }
 
-    /** Vert.x does not get the certificate, because it would report a connection only after its handshake. */
+    /**
+     * Creates the Vert.x server. TLS is added to each connection instead of being configured in Vert.x, which would
+     * report a connection only after its handshake.
+     */
     private HttpServer server(Vertx vertx, Consumer<Exchange> handler) {
         return vertx.createHttpServer(serverOptions()).connectionHandler(this).requestHandler(request -> {
             PortConnection connection = use(request.connection());
@@ -117,7 +125,7 @@ public final class HttpPort extends ConnectionLimiter<PortConnection> {
         }
     }
 
-    /** The oldest connection of the address that holds the most. */
+    /** Chooses the connection to evict: the oldest one of the client address with the highest weighted usage. */
     private static PortConnection givingWay(
             Collection<PortConnection> candidates, ToLongFunction<PortConnection> held) {
         long now = System.nanoTime();
@@ -145,11 +153,13 @@ public final class HttpPort extends ConnectionLimiter<PortConnection> {
     }
 
     /**
-     * What all callers of a port may hold together.
+     * The resource limits that all clients of a server share.
      *
-     * @param connections including those in their TLS handshake
-     * @param bytes of bodies that are not worked on yet, and of answers that their callers have not read
-     * @param patience for each of these: a handshake, a whole request, its wait for its turn, and reading its answer
+     * @param connections the maximum number of connections, including those in their TLS handshake
+     * @param bytes the maximum total size of request bodies that are not being processed yet, and of responses that
+     *     their clients have not read
+     * @param patience the timeout for each of these steps: the handshake, receiving a request, its wait in the queue,
+     *     and the client's read of the response
      */
     public record Limits(int connections, long bytes, Duration patience) {}
 }

@@ -19,27 +19,30 @@ import javax.net.ssl.SSLEngine;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A connection to the operator, with its TLS and its present request. It allows no pipelining, which neither the API
- * server nor the kubelet nor Prometheus uses. Use it on the event loop only.
+ * One client connection to the operator, with its TLS state and its current request. It does not allow pipelining,
+ * which neither the API server nor the kubelet nor Prometheus uses. Use it on the event loop only.
  */
 final class PortConnection extends LimitedConnection {
 
-    /** A header of two bytes takes a hundred in memory, so their size alone is no bound. */
+    /** Maximum number of headers per request. A size limit is not enough: a two-byte header takes 100 bytes of heap. */
     private static final int MOST_HEADERS = 64;
 
-    /** In bytes; the size of a TLS record. */
+    /** Size of one read from the socket, which is the size of a TLS record. */
     private static final int READ = 16 << 10;
 
     private static final DecoderLimits DECODER_LIMITS = new DecoderLimits(READ, 4 << 10, 8 << 10, MOST_HEADERS, false);
 
-    /** In bytes. The kernel's buffers count for the container's memory, and would otherwise grow to megabytes. */
+    /**
+     * Size of the socket's receive buffer. Kernel buffers count toward the container's memory, and would otherwise grow
+     * to megabytes.
+     */
     private static final int KERNEL_RECEIVES = 64 << 10;
 
     private static final int KERNEL_SENDS = 32 << 10;
 
     private final InetAddress peer;
 
-    /** When a read last filled its buffer, so that more was probably waiting. */
+    /** When a read last filled its whole buffer, which suggests that more data was waiting. */
     private OptionalLong filledAt = OptionalLong.empty();
 
     private boolean inHandshake;
@@ -65,7 +68,7 @@ final class PortConnection extends LimitedConnection {
     private void shakeHands(SSLEngine engine) {
         inHandshake = true;
         SslHandler tls = new SslHandler(engine);
-        tls.setHandshakeTimeoutMillis(0); // The port has the deadline.
+        tls.setHandshakeTimeoutMillis(0); // The server enforces its own deadline.
         tls.handshakeFuture().addListener(_ -> {
             inHandshake = false;
             beginStep();
@@ -77,12 +80,14 @@ final class PortConnection extends LimitedConnection {
         return peer;
     }
 
-    /** Whether a handshake or a request has begun, and is not complete. */
+    /** Whether a TLS handshake or a request has begun to arrive, and is not complete. */
     boolean isReceiving() {
         return inHandshake || isInRequest();
     }
 
-    /** Whether the caller has lately sent faster than this process reads. Then the caller is not the slow one. */
+    /**
+     * Whether the client has sent faster than this process reads, within this time. If so, a timeout is not its fault.
+     */
     boolean wasAheadWithin(Duration time) {
         return filledAt.isPresent() && System.nanoTime() - filledAt.getAsLong() < time.toNanos();
     }
@@ -102,7 +107,7 @@ final class PortConnection extends LimitedConnection {
         return unanswered != null && !isInRequest();
     }
 
-    /** The bytes of its body, and those that its caller has not read. */
+    /** Returns the size of the buffered request body, plus the response bytes that the client has not read. */
     @Override
     public long bytes() {
         return unreadBytes() + (unanswered == null ? 0 : unanswered.bytes());
@@ -120,8 +125,8 @@ final class PortConnection extends LimitedConnection {
     }
 
     /**
-     * Frees bytes. If they belong to a request, the connection stays open for the rest of it, because a caller that
-     * still writes would get a reset instead of the refusal.
+     * Frees this connection's buffered bytes. If they belong to a request, it is rejected, but the connection stays
+     * open for the rest of it. A client that is still writing would otherwise get a TCP reset instead of the response.
      */
     void free(int status, String message) {
         if (unanswered != null && unanswered.bytes() > 0) {
@@ -131,7 +136,7 @@ final class PortConnection extends LimitedConnection {
         }
     }
 
-    /** Closes at once. A request without an answer gets this refusal first. */
+    /** Closes the connection at once. A request without a response first gets this error response. */
     void close(int status, String message) {
         close(() -> {
             if (unanswered != null) {
@@ -145,7 +150,7 @@ final class PortConnection extends LimitedConnection {
     protected void closeChannel() {
         ChannelHandlerContext first = channel().pipeline().firstContext();
         if (first != null) {
-            first.close(); // Vert.x and TLS would each wait for the caller.
+            first.close(); // Bypass Vert.x and TLS, which would each wait for the client.
         }
     }
 

@@ -1,7 +1,7 @@
 /**
- * Bounds what callers can make the operator's ports keep, because every pod can reach them. {@code HttpPort} has the limits
- * and decides who gives way, {@code PortConnection} knows what one connection keeps, and {@code Exchange} is a request with
- * its answer.
+ * The operator's HTTP servers. They limit the memory and connections that clients can occupy, because every pod can
+ * reach them. {@code HttpPort} enforces the limits and chooses the connection to evict, {@code PortConnection} tracks
+ * the usage of one connection, and {@code Exchange} is one request with its response.
  */
 @NullMarked
 package dev.holdfast.operator.http;
