@@ -37,19 +37,23 @@ import org.bouncycastle.cert.jcajce.JcaX509v3CertificateBuilder;
 import org.bouncycastle.operator.OperatorCreationException;
 import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
 
-/** A CA with its key. A CA of the operator signs the certificates of one purpose only. */
+/** A CA certificate with its private key. Each CA that the operator creates signs certificates for one purpose only. */
 record CertificateAuthority(X509Certificate certificate, PrivateKey key) {
     static final Duration LIFE = Duration.ofDays(3650);
-    /** Certificates are valid from this long before their creation, because clocks of clients may be behind. */
+    /** Certificates are backdated by this much, because the clocks of clients may be behind. */
     static final Duration SKEW = Duration.ofHours(1);
 
-    /** All leaf certificates have the same subject. Clients check the alternative names. */
+    /** The subject of all leaf certificates. Clients check the subject alternative names instead. */
     private static final X500Name LEAF_NAME = new X500Name("CN=Holdfast");
 
     private static final int SERIAL_BITS = 120;
     private static final int DNS_NAME = 2;
 
-    /** @param purpose a word for the CA's name */
+    /**
+     * Creates a self-signed CA.
+     *
+     * @param purpose a word that becomes part of the CA's common name
+     */
     static CertificateAuthority create(String purpose, Instant now) {
         KeyPair keys = keys();
         X500Name name = new X500Name("CN=Holdfast " + purpose + " CA");
@@ -88,7 +92,10 @@ record CertificateAuthority(X509Certificate certificate, PrivateKey key) {
         });
     }
 
-    /** Clients find the CA by the identifier that it has, and tools compute that in different ways. */
+    /**
+     * Returns the authority key identifier for issued certificates. It copies the CA's subject key identifier if there
+     * is one, because clients find the CA by it, and tools compute it in different ways.
+     */
     private AuthorityKeyIdentifier keyIdentifier() throws GeneralSecurityException, IOException {
         byte[] own = certificate.getExtensionValue(Extension.subjectKeyIdentifier.getId());
         return own == null
@@ -159,7 +166,7 @@ record CertificateAuthority(X509Certificate certificate, PrivateKey key) {
         return signature.verify(signed);
     }
 
-    /** The DNS names of the certificate, in its order and spelling. */
+    /** Returns the DNS names among the certificate's subject alternative names, in their original order and case. */
     static SequencedSet<String> dnsNames(X509Certificate certificate) throws GeneralSecurityException {
         return Objects.requireNonNullElse(certificate.getSubjectAlternativeNames(), List.<List<?>>of()).stream()
                 .filter(name -> Integer.valueOf(DNS_NAME).equals(name.getFirst()))

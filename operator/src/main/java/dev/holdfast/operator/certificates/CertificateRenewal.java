@@ -11,22 +11,24 @@ import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Decides when the operator's certificates and their CA are renewed, and renews them. It calls no server. */
+/** Decides when the operator's certificates and their CA are due for renewal, and renews them. It does no I/O. */
 public final class CertificateRenewal {
 
     private static final Logger log = LoggerFactory.getLogger(CertificateRenewal.class);
 
     private static final int MOST_FORMER = 4;
-    /** A certificate is renewed when a third of its life is left. */
+    /** A certificate is renewed when its remaining validity falls below its lifetime divided by this number. */
     private static final int PART_LEFT = 3;
 
     private CertificateRenewal() {}
 
-    /** What certificates are for. */
+    /** What a certificate is used for, which decides its lifetime. */
     public enum Purpose {
-        /** The operator loads a renewed certificate without a restart. */
+        /** The webhook's certificate. It is short-lived, because the operator loads a renewed one without a restart. */
         WEBHOOK("webhook", Duration.ofDays(30)),
-        /** Redis nodes must be replaced to load a renewed certificate, so theirs is valid as long as the CA. */
+        /**
+         * The Redis nodes' certificate. It is valid as long as the CA, because loading a new one replaces the nodes.
+         */
         NODES("nodes", CertificateAuthority.LIFE);
 
         private final String text;
@@ -39,8 +41,8 @@ public final class CertificateRenewal {
     }
 
     /**
-     * The stored certificates if they are still good, otherwise new ones. Clients must trust a new CA before a server
-     * presents a certificate from it.
+     * Returns the stored certificates if they are valid and not due for renewal, and otherwise new ones. Clients must
+     * trust a new CA before a server presents a certificate from it.
      *
      * @param stored the content of the Secret; empty if there is none
      * @param trusted PEM of the CAs that clients already trust; they stay trusted if the Secret is lost
@@ -83,7 +85,10 @@ public final class CertificateRenewal {
                 Pem.write(authority.certificate()), Pem.write(authority.key()), leaf.chain(), leaf.key());
     }
 
-    /** The latest of the earlier CAs. Clients may need them until all servers present a new certificate. */
+    /**
+     * Returns the most recent CAs of a PEM bundle, or an empty string if it is invalid. Clients may need these previous
+     * CAs until all servers present a new certificate.
+     */
     private static String readable(String authorities) {
         try {
             return Pem.certificates(authorities).stream()
@@ -91,7 +96,7 @@ public final class CertificateRenewal {
                     .map(Pem::write)
                     .collect(Collectors.joining());
         } catch (GeneralSecurityException _) {
-            return ""; // Clients cannot read it either.
+            return ""; // Clients cannot parse the bundle either.
         }
     }
 

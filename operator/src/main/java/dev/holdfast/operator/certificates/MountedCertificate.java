@@ -21,15 +21,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A certificate that another program, such as cert-manager, issues and renews, and that the kubelet mounts. If the
- * mounted certificate is unusable, the webhook keeps the last good one. Thread-safe.
+ * Serves a webhook certificate that another program, such as cert-manager, issues and renews, and that the kubelet
+ * mounts. If the mounted certificate is unusable, the webhook keeps the last good one. Thread-safe.
  */
 public final class MountedCertificate extends ServingCertificate {
 
     private static final Logger log = LoggerFactory.getLogger(MountedCertificate.class);
 
     private static final Duration PERIOD = Duration.ofSeconds(2);
-    /** Issuers renew a certificate when a third of its life is left. With a sixth left, the renewal is late. */
+    /**
+     * Renewal counts as overdue when the remaining validity falls below the lifetime divided by this number. Issuers
+     * normally renew when a third is left.
+     */
     private static final int PART_LEFT = 6;
 
     private final Path directory;
@@ -43,9 +46,9 @@ public final class MountedCertificate extends ServingCertificate {
     private record Mounted(ChainAndKey pair, Instant from, Instant until) {}
 
     /**
-     * Reads nothing before {@link #start}.
+     * Creates an instance that reads nothing before {@link #start}.
      *
-     * @param directory with {@code tls.crt} and {@code tls.key}; it need not exist yet
+     * @param directory contains {@code tls.crt} and {@code tls.key}; it need not exist yet
      * @param name the DNS name by which the API server calls the webhook
      * @param server receives each new certificate, on a thread that may block
      */
@@ -99,7 +102,7 @@ public final class MountedCertificate extends ServingCertificate {
         }
     }
 
-    /** Logs a warning when the reason changes. An empty reason means that all is well. */
+    /** Logs a warning if the reason differs from the previous one. An empty reason means that there is no problem. */
     private void warn(String reason, String message) {
         if (!reason.isEmpty() && !reason.equals(logged)) {
             log.atWarn()
@@ -110,9 +113,9 @@ public final class MountedCertificate extends ServingCertificate {
         logged = reason;
     }
 
-    /** Exceptions say what is wrong. Their messages never contain the key. */
+    /** Reads and validates the mounted certificate and key. Exception messages name the problem, but never the key. */
     private Mounted read(Instant now) throws IOException, GeneralSecurityException {
-        // The kubelet switches this link to replace all files at once. Follow it once, so that both files match.
+        // The kubelet swaps this symlink to replace all files atomically. Resolve it once, so that both files match.
         Path link = directory.resolve("..data");
         Path current = Files.exists(link) ? link.toRealPath() : directory;
         List<X509Certificate> chain = certificates(text(current, "tls.crt"));

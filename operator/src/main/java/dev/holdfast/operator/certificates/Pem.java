@@ -19,7 +19,7 @@ import org.bouncycastle.openssl.jcajce.JcaPEMKeyConverter;
 import org.bouncycastle.openssl.jcajce.JcaPEMWriter;
 import org.bouncycastle.openssl.jcajce.JcaPKCS8Generator;
 
-/** Reads and writes certificates and keys as PEM. Messages never contain the text, because it may be a key. */
+/** Reads and writes certificates and keys as PEM. Error messages never contain the input, because it may be a key. */
 final class Pem {
 
     private Pem() {}
@@ -47,7 +47,7 @@ final class Pem {
         return text.toString();
     }
 
-    /** Reads all certificates. Throws if there is none. */
+    /** Parses all certificates in a PEM text. Throws if there is none. */
     static List<X509Certificate> certificates(String text) throws GeneralSecurityException {
         List<X509Certificate> certificates = CertificateFactory.getInstance("X.509")
                 .generateCertificates(new ByteArrayInputStream(text.getBytes(StandardCharsets.UTF_8)))
@@ -61,8 +61,8 @@ final class Pem {
     }
 
     /**
-     * Reads a key in PKCS #8, PKCS #1 or SEC 1 without a passphrase. Messages call the file {@code tls.key}, its usual
-     * name.
+     * Parses an unencrypted private key in PKCS #8, PKCS #1 or SEC 1. Error messages call the input {@code tls.key},
+     * which is its usual file name.
      */
     static PrivateKey key(String text) throws GeneralSecurityException {
         try (PEMParser blocks = new PEMParser(new StringReader(text))) {

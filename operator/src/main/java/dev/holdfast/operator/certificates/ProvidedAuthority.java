@@ -16,11 +16,13 @@ import org.bouncycastle.asn1.x509.GeneralNames;
 import org.bouncycastle.cert.jcajce.JcaX509CertificateHolder;
 import org.bouncycastle.util.IPAddress;
 
-/** A CA that a user has made. The operator issues and renews the certificate of a node with it. It calls no server. */
+/**
+ * A CA that the user provides, with which the operator issues and renews a Redis node's certificate. It does no I/O.
+ */
 public final class ProvidedAuthority {
 
     private static final Duration LIFE = Duration.ofDays(360);
-    /** A certificate is renewed when a third of its life is left. */
+    /** A certificate is renewed this long before it expires, which is a third of its lifetime. */
     private static final Duration RENEWAL = LIFE.dividedBy(3);
 
     private static final Duration WARNING = Duration.ofDays(30);
@@ -33,7 +35,7 @@ public final class ProvidedAuthority {
         this.authority = authority;
     }
 
-    /** The CA cannot sign. The message says what to do, and never contains a key. */
+    /** Signals that the provided CA cannot sign certificates. The message says what to do, and never contains a key. */
     public static final class UnusableAuthorityException extends Exception {
         private static final long serialVersionUID = 1;
 
@@ -43,16 +45,16 @@ public final class ProvidedAuthority {
     }
 
     /**
-     * Reads a CA from PEM.
+     * Parses and validates a CA from PEM.
      *
-     * @param certificates the text of {@code ca.crt}. It has several while one CA replaces another
-     * @param key the text of {@code ca.key}. It decides which of them signs
+     * @param certificates the text of {@code ca.crt}. It has several certificates during a CA rotation
+     * @param key the text of {@code ca.key}. The certificate that matches it is the one that signs
      */
     public static ProvidedAuthority read(String certificates, String key, Instant now)
             throws UnusableAuthorityException {
         List<X509Certificate> all = certificates(certificates);
         PrivateKey signing = key(key);
-        // A CA that was renewed with its key may be there twice.
+        // A CA that was renewed with the same key may be listed twice. Take the one that expires last.
         X509Certificate certificate = all.stream()
                 .filter(it -> isPair(it, signing))
                 .max(Comparator.comparing(it -> it.getNotAfter().toInstant()))
@@ -102,18 +104,18 @@ public final class ProvidedAuthority {
         }
     }
 
-    /** When the CA expires, if that is within 30 days. */
+    /** Returns the CA's expiry time if that is within 30 days, and otherwise empty. */
     public Optional<Instant> nearExpiry(Instant now) {
         return Optional.of(authority.certificate().getNotAfter().toInstant()).filter(now.plus(WARNING)::isAfter);
     }
 
-    /** The certificate that signs, as PEM. */
+    /** Returns the signing CA's certificate, as PEM. */
     public String certificate() {
         return Pem.write(authority.certificate());
     }
 
     /**
-     * The stored certificate of a server if it is still good, otherwise a new one.
+     * Returns a server's stored certificate if it is valid and not due for renewal, and otherwise issues a new one.
      *
      * @param host a DNS name or an IP address
      */
@@ -134,7 +136,7 @@ public final class ProvidedAuthority {
                     && !now.isBefore(leaf.getNotBefore().toInstant())
                     && now.plus(RENEWAL).isBefore(leaf.getNotAfter().toInstant());
         } catch (GeneralSecurityException _) {
-            return false; // There is none yet, or another CA has signed it.
+            return false; // There is no certificate yet, or another CA has signed it.
         }
     }
 }

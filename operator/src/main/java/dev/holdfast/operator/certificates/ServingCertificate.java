@@ -8,20 +8,20 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Provides the certificate that the webhook serves, and each renewed one. Thread-safe. */
+/** Supplies the webhook's TLS certificate, and checks for a renewed one on a background thread. Thread-safe. */
 public abstract sealed class ServingCertificate implements AutoCloseable
         permits MountedCertificate, WebhookCertificate {
 
     private static final Logger log = LoggerFactory.getLogger(ServingCertificate.class);
     private static final Duration RETRY = Duration.ofSeconds(5);
 
-    /** The least time between two checks, in case another program undoes each repair. */
+    /** Minimum time between two checks. It prevents a busy loop if another program reverts each repair. */
     private static final Duration PAUSE = Duration.ofSeconds(1);
 
     private final CountDownLatch closed = new CountDownLatch(1);
     private final Semaphore changes = new Semaphore(0);
 
-    /** Returns at once. Checks the certificate until {@link #close}. */
+    /** Starts the background thread, which checks the certificate until {@link #close}. */
     public final void start() {
         Thread.ofVirtual().name("webhook-certificate").start(this::run);
     }
@@ -53,24 +53,27 @@ public abstract sealed class ServingCertificate implements AutoCloseable
     }
 
     /**
-     * Serves the certificate if it is new.
+     * Checks the certificate once, and passes it to the webhook server if it is new.
      *
-     * @return how long until the next check
+     * @return the delay until the next check
      */
     abstract Duration check();
 
-    /** Runs after each check, on its thread. Makes sure that a change leads to {@link #checkSoon}. Does not throw. */
+    /**
+     * Hook that starts a watch, if none is running, which calls {@link #checkSoon} on each change. It runs on the
+     * background thread after each check, and must not throw.
+     */
     void watch() {}
 
-    /** Runs after the last check, on its thread. */
+    /** Hook that stops the watch. It runs on the background thread after the last check. */
     void stopWatching() {}
 
-    /** Ends the wait for the next check. Does not block. */
+    /** Requests the next check ahead of its schedule. Does not block. */
     final void checkSoon() {
         changes.release();
     }
 
-    /** Why the webhook has no good certificate; empty if it has one. */
+    /** Returns why the webhook has no usable certificate, or empty if it has one. */
     public abstract Optional<String> obstacle();
 
     @Override
@@ -80,10 +83,10 @@ public abstract sealed class ServingCertificate implements AutoCloseable
     }
 
     /**
-     * A certificate chain and its key.
+     * A certificate chain and its private key.
      *
-     * @param chain PEM
-     * @param key PEM, PKCS #8
+     * @param chain the chain as PEM
+     * @param key the key as PEM, in PKCS #8
      */
     public record ChainAndKey(String chain, String key) {
 

@@ -7,9 +7,10 @@ import java.security.cert.X509Certificate;
 import java.util.Map;
 
 /**
- * The operator's CA and the certificate that it signed, in the text form of a Secret.
+ * The operator's CA and the leaf certificate that it signed, as the PEM texts that are stored in a Secret.
  *
- * @param authorities the CA that signs, then earlier CAs, because servers may still present a certificate from them
+ * @param authorities the CA bundle: first the signing CA, then previous CAs, because servers may still present a
+ *     certificate from those
  */
 public record StoredCertificates(String authorities, String authorityKey, String leaf, String leafKey) {
 
@@ -26,7 +27,7 @@ public record StoredCertificates(String authorities, String authorityKey, String
                 texts.getOrDefault(LEAF_KEY, ""));
     }
 
-    /** The content of the Secret. */
+    /** Returns the Secret's data as plain text, by key. */
     public Map<String, String> texts() {
         return Map.of(AUTHORITIES, authorities, AUTHORITY_KEY, authorityKey, LEAF, leaf, LEAF_KEY, leafKey);
     }

@@ -24,8 +24,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Issues and renews the webhook's certificate, and writes its CA into the webhook's configuration. All replicas share
- * one Secret. Any replica may write it, and the others then use the new content. Thread-safe.
+ * Issues and renews the webhook's certificate, and writes its CA into the MutatingWebhookConfiguration. All replicas
+ * share one Secret. Any replica may write it, and the others then use the new content. Thread-safe.
  */
 public final class WebhookCertificate extends ServingCertificate {
 
@@ -37,9 +37,11 @@ public final class WebhookCertificate extends ServingCertificate {
     private static final int NOT_FOUND = 404;
     private static final int ATTEMPTS = 10;
 
-    /** Another replica may have renewed the certificate. */
+    /** Time between two routine checks, which also pick up a certificate that another replica has renewed. */
     private static final Duration PERIOD = Duration.ofMinutes(1);
-    /** Without a trusted certificate new pods get no sidecar. */
+    /**
+     * Delay after the CA could not be published. It is short, because new pods get no sidecar until the CA is trusted.
+     */
     private static final Duration RETRY = Duration.ofSeconds(5);
 
     private final KubernetesClient client;
@@ -48,11 +50,11 @@ public final class WebhookCertificate extends ServingCertificate {
     private final Consumer<ChainAndKey> server;
     private volatile @Nullable ChainAndKey served;
 
-    /** Null before the first watch. */
+    /** Watches the MutatingWebhookConfiguration. Null before the first watch has started. */
     private @Nullable SharedIndexInformer<MutatingWebhookConfiguration> informer;
 
     /**
-     * The objects of the webhook.
+     * The names of the webhook's Kubernetes objects.
      *
      * @param namespace the operator's namespace
      * @param service the Service by which the API server reaches the webhook
@@ -100,15 +102,17 @@ public final class WebhookCertificate extends ServingCertificate {
     }
 
     /**
-     * A tool that replaces the configuration removes the CA, and the API server then refuses all pods with locks. A new
-     * watch begins with the present state, so no change since the check is missed.
+     * Watches the MutatingWebhookConfiguration. A tool that replaces it removes the CA bundle, and the API server then
+     * rejects all pods with locks. A new watch begins with the current state, so no change since the last check is
+     * missed.
      */
     @Override
     void watch() {
         if (informer != null && !informer.stopped().toCompletableFuture().isDone()) {
             return;
         }
-        // A mere watch would need no right to list, but API servers with an older etcd refuse one without a version.
+        // Use an informer. A plain watch would need no list permission, but API servers with an older etcd reject a
+        // watch without a resourceVersion.
         SharedIndexInformer<MutatingWebhookConfiguration> next = client.admissionRegistration()
                 .v1()
                 .mutatingWebhookConfigurations()
@@ -149,7 +153,7 @@ public final class WebhookCertificate extends ServingCertificate {
     }
 
     /**
-     * Returns the certificates in the Secret. Renews them first if they are due.
+     * Returns the certificates in the Secret, after creating or renewing them if necessary.
      *
      * @param trusted PEM of the CAs that the API server trusts. If the Secret is lost, they stay trusted, because other
      *     replicas present the old certificate until their next check
@@ -170,7 +174,7 @@ public final class WebhookCertificate extends ServingCertificate {
         throw new IllegalStateException("Secret " + place.namespace() + '/' + SECRET + " keeps changing");
     }
 
-    /** False if another replica changed the Secret first. */
+    /** Creates or updates the Secret. Returns false if another replica changed it first. */
     private boolean write(@Nullable Secret found, StoredCertificates certificates) {
         Map<String, String> data = new HashMap<>();
         certificates.texts().forEach((key, text) -> data.put(key, encoded(text)));
@@ -201,7 +205,10 @@ public final class WebhookCertificate extends ServingCertificate {
         }
     }
 
-    /** Empty also if the operator may not read it. The webhook serves its certificate in any case. */
+    /**
+     * Reads the MutatingWebhookConfiguration. Empty if it is missing or the operator may not read it, in which case the
+     * webhook still serves its certificate.
+     */
     private Optional<MutatingWebhookConfiguration> configuration() {
         try {
             return Optional.ofNullable(client.admissionRegistration()
@@ -211,7 +218,7 @@ public final class WebhookCertificate extends ServingCertificate {
                     .get());
         } catch (KubernetesClientException e) {
             if (e.getCode() != FORBIDDEN) {
-                throw e; // The next check starts again. Without the old CA, a new one would replace it.
+                throw e; // Retry at the next check. Continuing without the old CA could replace it with a new one.
             }
             log.atWarn()
                     .addKeyValue("cause", String.valueOf(e.getMessage()))
@@ -220,7 +227,7 @@ public final class WebhookCertificate extends ServingCertificate {
         }
     }
 
-    /** PEM of the CAs by which the API server checks the webhook; empty if there are none yet. */
+    /** Returns the CA bundle with which the API server verifies the webhook, as PEM; empty if there is none yet. */
     private static String authorities(MutatingWebhookConfiguration configuration) {
         return configuration.getWebhooks().stream()
                 .flatMap(webhook -> Stream.ofNullable(webhook.getClientConfig().getCaBundle()))
@@ -230,8 +237,8 @@ public final class WebhookCertificate extends ServingCertificate {
     }
 
     /**
-     * Writes the CAs into the webhook's configuration. False if this fails. The webhook serves its certificate in any
-     * case.
+     * Writes the CA bundle into the MutatingWebhookConfiguration. Returns false on failure, in which case the webhook
+     * still serves its certificate.
      */
     private boolean publish(MutatingWebhookConfiguration configuration, String authorities) {
         String bundle = encoded(authorities);
