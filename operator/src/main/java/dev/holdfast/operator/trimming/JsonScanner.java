@@ -1,12 +1,12 @@
 package dev.holdfast.operator.trimming;
 
 /**
- * Splits JSON into tokens while it arrives, and checks no grammar. Jackson would buffer each text as a whole, and would
- * refuse a whole list for one object that is nested too deeply. Not thread-safe.
+ * A streaming JSON tokenizer that does not validate the grammar. Jackson is unsuitable here: it would buffer each
+ * string as a whole, and would reject a whole list because one object is nested too deeply. Not thread-safe.
  */
 final class JsonScanner {
 
-    /** The length of an escape such as that of a control character. */
+    /** Length of a JSON Unicode escape sequence, which is how a control character is serialized. */
     private static final int ESCAPED = 6;
 
     private static final int LONGEST_LITERAL = 32;
@@ -17,18 +17,19 @@ final class JsonScanner {
 
         void close();
 
-        /** How much of the next text is wanted. */
+        /** Returns how many characters of the next string the scanner should keep. */
         int longest();
 
         /**
-         * A name or a value in quotes.
+         * Receives a quoted string, which is a field name or a value.
          *
-         * @param start at most {@link #longest} of it
-         * @param size its whole length. A control character counts as its escape, because it is written that way again
+         * @param start the string, truncated to {@link #longest} characters
+         * @param size its untruncated length. A control character counts as its escape sequence, because it is
+         *     serialized that way again
          */
         void text(String start, int size);
 
-        /** A number, a boolean or null. */
+        /** Receives a number, a boolean or null. */
         void literal(String text);
     }
 
@@ -132,7 +133,7 @@ final class JsonScanner {
 
     private String take() {
         String text = token.toString();
-        // A watch lasts for minutes, and must not keep the buffer of its longest text.
+        // Drop the buffer. A watch lasts for minutes, and must not retain the capacity of its longest string.
         token = new StringBuilder();
         state = State.BETWEEN;
         return text;

@@ -30,15 +30,19 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /**
- * What the operator keeps of each kind that users can write. A field that decides something is named here, so that no
- * other field can take its room.
+ * Defines which fields the operator keeps of each Kubernetes kind that users can write. Every field that affects a
+ * decision is listed by name, so that other fields cannot crowd it out of the size budget.
  */
 final class Kinds {
 
-    /** @param isOurs whether a cache keeps the trimmed object */
+    /**
+     * The trimming rule for one Kubernetes kind.
+     *
+     * @param isOurs whether the informer caches keep the trimmed object
+     */
     record Kind(Resource shape, Predicate<JsonNode> isOurs) {
 
-        /** The same kind, of which a cache also keeps these objects without an owner. */
+        /** Returns a copy of this rule that also caches the ownerless objects that match the predicate. */
         Kind and(Predicate<JsonNode> orphans) {
             return new Kind(shape, isOurs.or(orphans));
         }
@@ -46,12 +50,15 @@ final class Kinds {
 
     private static final int KIB = 1 << 10;
 
-    /** A number, a time, a uid, or the value of a label. */
+    /** A short scalar, such as a number, a timestamp, a uid or a label value. */
     private static final Shape WORD = text(64);
 
     private static final Shape NAME = text(320);
 
-    /** The answer to a refused request, and to some deletions. Its message may repeat what a user wrote. */
+    /**
+     * The fields of a Kubernetes {@code Status} object, which is the response to a rejected request and to some
+     * deletions. Its message is truncated, because it may repeat user input.
+     */
     private static final Fields STATUS = fields().with(WORD, "apiVersion", "kind", "status", "code", "reason")
             .with(start(4 * KIB), "message")
             .with(REST, "details");
@@ -60,7 +67,7 @@ final class Kinds {
 
     private static final Pattern OWN_KEY = Pattern.compile("([\\w-]+\\.)?holdfast\\.dev/.+");
 
-    /** The SDK applies objects under the names of the controllers. */
+    /** The operator's field managers. The SDK applies objects under the names of its controllers. */
     private static final Set<String> MANAGERS = Set.of("distributedlock", "redisnodeset");
 
     private static final Fields IDENTITY = fields().with(NAME, "name")
@@ -95,10 +102,15 @@ final class Kinds {
             "kubernetes.io/service-name",
             "endpointslice.kubernetes.io/managed-by");
 
-    /** In Base64, so 12 KiB. The largest valid configuration of a lock has 8 KiB. */
+    /**
+     * Size limit of a Secret value in Base64, which is 12 KiB decoded. The largest valid lock configuration has 8 KiB.
+     */
     private static final int SECRET_VALUE = 16 * KIB;
 
-    /** In Base64. A little more than the 256 KiB that credentials may have, so that the operator sees the excess. */
+    /**
+     * Size limit of a credential in Base64. It is slightly above the 256 KiB that credentials may have, so that the
+     * operator can detect larger ones.
+     */
     private static final int CREDENTIAL = 342 * KIB;
 
     private static final Fields DATA_OF_A_SET = fields().with(text(KIB), "username", "password", "operator-password")
@@ -107,7 +119,10 @@ final class Kinds {
 
     private static final Resource SECRET = secret();
 
-    /** The address of a proxy may have a password, and it only matters whether there is one. */
+    /**
+     * Keeps only the proxy variables of a ConfigMap or Secret. A proxy's address is cut to its first characters,
+     * because it may contain a password, and only its presence matters.
+     */
     static final Resource PROXY_VARIABLES = new Resource(
             STATUS.with(
                     fields().with(start(4), ProxyView.PROXIES.toArray(String[]::new))
@@ -116,10 +131,13 @@ final class Kinds {
             0,
             (_, _) -> {});
 
-    /** Of a cordoned machine, only the name matters. Other requests for machines get the whole answer. */
+    /** The rule for cordoned Kubernetes nodes, of which only the name matters. Other node requests are not trimmed. */
     static final Kind CORDONED_MACHINE = uncached(STATUS.with(IDENTITY, "metadata"));
 
-    /** A lock may prefer any label. The API server sends them in alphabetical order. */
+    /**
+     * How many arbitrary labels are kept per pod, because a lock's {@code prefer} may refer to any label. The API
+     * server sends labels in alphabetical order.
+     */
     private static final int POD_LABELS = 64;
 
     private static final Map<String, Kind> BY_PLURAL = Map.ofEntries(
@@ -166,7 +184,9 @@ final class Kinds {
 
     private Kinds() {}
 
-    /** Empty for a kind that only administrators write. */
+    /**
+     * Returns the rule for a plural resource name. Empty for a kind that only administrators write, which stays whole.
+     */
     static Optional<Kind> of(String plural) {
         return Optional.ofNullable(BY_PLURAL.get(plural));
     }
@@ -185,7 +205,7 @@ final class Kinds {
                         (_, _) -> {});
             case METADATA ->
                 new Resource(
-                        // An update without managedFields leaves them as they are.
+                        // Dropping managedFields is safe, because an update without them leaves them unchanged.
                         STATUS.with(IDENTITY.andRest(name -> !name.equals("managedFields")), "metadata"),
                         SecretView.LARGEST_METADATA,
                         markIfCut("metadata"));
@@ -193,7 +213,8 @@ final class Kinds {
     }
 
     private static Resource lock() {
-        // Older definitions allowed any length. The API server still refuses a Service with the start of such a name.
+        // Older CRDs allowed a targetPort of any length. Truncating it is safe, because the API server also rejects a
+        // Service with the truncated name.
         Shape ports = items(20, fields().with(start(64), "targetPort").andRest());
         Shape service = fields().with(ports, "ports").andRest();
         return custom(
@@ -203,7 +224,12 @@ final class Kinds {
                 16 * KIB);
     }
 
-    /** @param room enough for every spec that the definition allows, unless its Services have hundreds of long annotations */
+    /**
+     * Returns the shape of a DistributedLock or RedisNodeSet.
+     *
+     * @param room the size budget. It suffices for every spec that the CRD allows, unless its Services have hundreds of
+     *     long annotations
+     */
     private static Resource custom(Fields spec, int room) {
         Fields condition = fields().with(WORD, "type", "status", "reason", "lastTransitionTime", "observedGeneration")
                 .with(start(8 * KIB), "message");
@@ -218,7 +244,8 @@ final class Kinds {
                 .with(items(1000, holder), "holders")
                 .with(items(DistributedLockStatus.MOST_DEGRADED_PODS, NAME), "degradedPods")
                 .andRest();
-        // Any annotation of Holdfast makes the operator look at a node set again.
+        // Keep all of Holdfast's annotations, because a change of any of them triggers the reconciliation of a node
+        // set.
         Shape annotations = OWN_KEYS.with(text(16 * KIB), "holdfast.dev/rotate-credentials")
                 .with(NAME, "holdfast.dev/applied")
                 .with(start(2 * KIB), PodContract.HAND_OVER_ANNOTATION)
@@ -237,7 +264,7 @@ final class Kinds {
     }
 
     private static Resource pod() {
-        // Counted, so that they take no room from the annotations of Holdfast.
+        // Limit labels by count, so that they do not use up the size budget for Holdfast's annotations.
         Fields labels = new Fields(
                 Map.of(), (key, pod) -> pod.at("/metadata/labels").size() < POD_LABELS ? WORD : OWN_KEYS.of(key, pod));
         Fields metadata = IDENTITY.with(CONTROLLER, "ownerReferences")
@@ -279,7 +306,7 @@ final class Kinds {
     private static Fields podStatus() {
         Fields condition = fields().with(text(80), "type")
                 .with(start(32), "status", "reason", "lastTransitionTime")
-                // A CandidateReport may be longer, but has its code at its start.
+                // Truncating is safe: a CandidateReport may be longer, but its code comes first.
                 .with(start(ConditionMessage.LONGEST), "message");
         Shape conditions = items(PodContract.MOST_LOCKS + 4, condition)
                 .where((it, pod) -> isOwn(it.path("type"))
@@ -294,7 +321,7 @@ final class Kinds {
                                 .with(start(128), "containerID")
                                 .with(state, "state", "lastState"))
                 .where((container, _) -> isSidecar(container));
-        // Only these containers matter, and all pods are cached.
+        // Keep only the container statuses that the operator needs, because all pods are cached.
         Shape application = items(
                         8,
                         fields().with(WORD, "name", "restartCount")
@@ -304,7 +331,7 @@ final class Kinds {
                                 .asText()
                                 .equals(Start.WhenHeld.name())
                         || isUnusual(container, pod.at("/status/phase").asText()));
-        // The status of the node set repeats why the kubelet cannot start a Redis pod.
+        // Keep the waiting message, because the node set's status reports why the kubelet cannot start a Redis pod.
         Fields waiting = fields().with(WORD, "reason").with(start(400), "message");
         Shape redis = items(1, fields().with(start(512), "image").with(fields().with(waiting, "waiting"), "state"))
                 .where((container, _) -> container.at("/state/waiting").has("message"));
@@ -322,14 +349,16 @@ final class Kinds {
                 && !pod.at("/metadata/annotations").has(PodContract.LOCKS_ANNOTATION);
     }
 
-    /** The status of the node set repeats the scheduler's message. */
+    /** Whether this condition says that a Redis pod cannot be scheduled. The node set's status reports its message. */
     private static boolean isUnscheduledRedisNode(JsonNode condition, JsonNode pod) {
         return condition.path("type").asText().equals("PodScheduled")
                 && condition.path("status").asText().equals("False")
                 && pod.at("/metadata/labels").has(Labels.NODE_SET);
     }
 
-    /** Whether it runs in a pod that has failed, or is down in one that runs. */
+    /**
+     * Whether a container's state contradicts its pod's phase: it runs in a Failed pod, or is down in a Running one.
+     */
     private static boolean isUnusual(JsonNode container, String phase) {
         return phase.equals(container.path("state").has("running") ? "Failed" : "Running");
     }
@@ -350,7 +379,10 @@ final class Kinds {
                         pod, Trimmed.SIDECAR_IMAGE, sidecar.path("image").asText()));
     }
 
-    /** Keeps the first 100 named ports in one container, because the Service of a lock may refer to them. */
+    /**
+     * Replaces a pod's containers with a single one that has their first 100 named ports, because a lock's Service may
+     * refer to those.
+     */
     private static void joinPorts(ObjectNode pod) {
         if (pod.path("spec") instanceof ObjectNode spec) {
             List<JsonNode> ports = Stream.of("containers", "initContainers")
@@ -366,8 +398,8 @@ final class Kinds {
     private static Resource secret() {
         Shape owner = items(1, OWNER)
                 .where((it, secret) -> Ownership.fits(it, secret) || Ownership.isClusterCredentials(secret));
-        // A configuration that is too long must not read as absent, because its lock could move to other nodes then.
-        // Its start names no nodes, so the lock waits until its pods are gone.
+        // Truncate an oversized lock configuration instead of dropping it. If it read as absent, its lock could move to
+        // other Redis nodes. The truncated text names no nodes, so the lock waits until its pods are gone.
         Shape data = new Fields(Map.of(), (key, secret) -> {
             String name = Ownership.name(secret);
             if (!name.endsWith("-lock")) {
@@ -386,7 +418,8 @@ final class Kinds {
     }
 
     private static Kind service() {
-        // Users choose the annotations of a node that other clusters reach.
+        // Keep all annotations of a Redis node's Service, because users choose them for a node that other clusters
+        // reach.
         Fields ofNode = ANNOTATIONS.andRest();
         Shape annotations = new Fields(
                 Map.of(),
@@ -395,8 +428,9 @@ final class Kinds {
                 .shape();
         return new Kind(
                 new Resource(shape.fields(), shape.room(), (service, cut) -> {
-                    // The operator deletes a lock's surplus Services only if they have this label. Others may stay in
-                    // any number. One of them may be the lock's Service of format 0, so their identity is kept.
+                    // The operator deletes a lock's surplus Services only if they have this label, so any number of
+                    // others may exist. Keep only the identity of those, because one may be the lock's Service from
+                    // compatibility format 0.
                     if (Ownership.isLock(Ownership.owner(service))
                             && !service.at("/metadata/labels")
                                     .path("app.kubernetes.io/component")
@@ -424,7 +458,10 @@ final class Kinds {
                         "status");
     }
 
-    /** Nested objects that always keep the value at this path, and the rest as far as the room lasts. */
+    /**
+     * Returns the shape of nested objects that always keeps the value at this path, and all other fields as far as the
+     * size budget allows.
+     */
     private static Fields path(Shape value, String name, String... names) {
         Shape inner = names.length == 0 ? value : path(value, names[0], Arrays.copyOfRange(names, 1, names.length));
         return fields().with(inner, name).andRest();
@@ -450,7 +487,10 @@ final class Kinds {
         return STATUS.with(IDENTITY, "metadata").with(fields().with(ofContainers, "limits"), "spec");
     }
 
-    /** A ReplicaSet, DaemonSet or Job: its revision, whether its pods name locks, and whether it lacks pods. */
+    /**
+     * Returns the fields that are kept of a ReplicaSet, DaemonSet or Job: its revision, whether its pods use locks, and
+     * whether it lacks pods.
+     */
     private static Fields workload() {
         Fields metadata = IDENTITY.with(CONTROLLER, "ownerReferences")
                 .with(fields().with(WORD, "deployment.kubernetes.io/revision"), "annotations");
@@ -464,7 +504,10 @@ final class Kinds {
                 .with(status, "status");
     }
 
-    /** A kind that the operator writes with server-side apply. The SDK compares it by the operator's managed fields. */
+    /**
+     * Returns the rule for a kind that the operator writes with server-side apply. It keeps the operator's
+     * managedFields entry, which the SDK uses for its comparison.
+     */
     private static Kind applied(BiPredicate<JsonNode, JsonNode> owners, Fields content, int room) {
         return applied(owners, content, LABELS, ANNOTATIONS, room);
     }

@@ -8,14 +8,14 @@ import dev.holdfast.operator.api.Labels;
 import java.util.regex.Pattern;
 
 /**
- * Recognizes the objects that the operator works with. Everybody can put its labels on any number of other objects, and
- * those get no place in a cache.
+ * Recognizes the objects that the operator manages or reads. Anyone can put the operator's labels on any number of
+ * other objects, and those must not be cached.
  */
 final class Ownership {
 
     private static final String PREFIX = "holdfast-";
 
-    /** How the names of a set's objects end, after the name of the set. */
+    /** Matches the suffixes that the names of a node set's objects have after the set's name. */
     private static final Pattern OF_A_SET = Pattern.compile("|-\\d|-\\d-ip|-credentials|-nodes|-backup|-tls");
 
     private static final Pattern OF_A_NODE = Pattern.compile("-\\d");
@@ -23,16 +23,22 @@ final class Ownership {
 
     private Ownership() {}
 
-    /** Whether the owner is a lock or a node set that may have an object of this name. */
+    /**
+     * Whether the owner is a lock or node set, and the object has a name that the operator would use for that owner.
+     */
     static boolean fits(JsonNode owner, JsonNode resource) {
         String name = name(resource);
         String of = owner.path("name").asText();
+        // The prefix "holdfast-lock-" is from compatibility format 0.
         return isLock(owner)
-                ? name.equals(PodContract.lockObject(of)) || name.equals("holdfast-lock-" + of) // The latter: format 0.
+                ? name.equals(PodContract.lockObject(of)) || name.equals("holdfast-lock-" + of)
                 : is(owner, RedisNodeSet.KIND) && isNamedAfter(of, OF_A_SET, name);
     }
 
-    /** Users choose the name of a lock's Service, and so of its EndpointSlices. */
+    /**
+     * Like {@link #fits}, but accepts any name if the owner is a lock. Users choose the name of a lock's Service, and
+     * so of its EndpointSlices.
+     */
     static boolean fitsOrIsLock(JsonNode owner, JsonNode resource) {
         return isLock(owner) || fits(owner, resource);
     }
@@ -46,7 +52,7 @@ final class Ownership {
                 && owner.path("apiVersion").asText().equals(DistributedLock.API_VERSION);
     }
 
-    /** Missing if the trimmed object has no owner. */
+    /** Returns the owner reference of a trimmed object, or a missing node if it has none. */
     static JsonNode owner(JsonNode resource) {
         return resource.at("/metadata/ownerReferences/0");
     }
@@ -55,7 +61,7 @@ final class Ownership {
         return !owner(resource).isMissingNode();
     }
 
-    /** The Secret or the RoleBinding of a lock, without its owner. */
+    /** Whether this is a lock's Secret or RoleBinding that has lost its owner reference. */
     static boolean isOrphanedLockObject(JsonNode resource) {
         return isOrphan(resource, Labels.OF_A_LOCK)
                 && name(resource).equals(PodContract.lockObject(label(resource, Labels.INSTANCE)));
@@ -72,7 +78,10 @@ final class Ownership {
                 && label(slice, "endpointslice.kubernetes.io/managed-by").equals("holdfast.dev");
     }
 
-    /** The operator never takes a node with a volume back, because its data may be old or a clone. */
+    /**
+     * Whether this is an orphaned StatefulSet of a Redis node without a volume. The operator never adopts one with a
+     * volume, because its data may be stale or cloned.
+     */
     static boolean isOrphanedNode(JsonNode statefulSet) {
         return isOrphanOfASet(statefulSet)
                 && statefulSet.at("/spec/volumeClaimTemplates").isEmpty();
@@ -83,7 +92,10 @@ final class Ownership {
                 && isNamedAfter(label(resource, Labels.INSTANCE), OF_A_SET, name(resource));
     }
 
-    /** Trimming leaves an empty list of the owners that it drops, and the API server sends no empty list. */
+    /**
+     * Whether an object has this app name label and had no owner at all. An empty list of owners does not count: the
+     * API server never sends one, so it means that trimming has dropped foreign owners.
+     */
     private static boolean isOrphan(JsonNode resource, String kind) {
         return !resource.path("metadata").has("ownerReferences")
                 && label(resource, Labels.NAME).equals(kind);
@@ -93,7 +105,10 @@ final class Ownership {
         return resource.at("/metadata/labels").path(key).asText();
     }
 
-    /** The credentials of a namespace have no owner, because the cluster's node set is in another namespace. */
+    /**
+     * Whether this is a namespace's credentials Secret for the cluster's Redis. It has no owner, because the cluster's
+     * node set is in another namespace.
+     */
     static boolean isClusterCredentials(JsonNode secret) {
         return name(secret).equals(PodContract.CLUSTER_CREDENTIALS);
     }
@@ -114,7 +129,10 @@ final class Ownership {
                 && end.matcher(name.substring(PREFIX.length() + set.length())).matches();
     }
 
-    /** The API server writes the name before the owners and before the data. */
+    /**
+     * Returns the object's name. It is already available while the owners and the data are trimmed, because the API
+     * server serializes it first.
+     */
     static String name(JsonNode resource) {
         return resource.at("/metadata/name").asText();
     }

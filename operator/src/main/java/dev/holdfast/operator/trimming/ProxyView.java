@@ -14,21 +14,21 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** The variables for HTTP proxies in an application's ConfigMap or Secret. The operator keeps nothing else of it. */
+/** Reads the HTTP proxy variables from an application's ConfigMap or Secret. All its other data is trimmed away. */
 public enum ProxyView {
     CONFIG_MAP("configmaps"),
     SECRET("secrets");
 
-    /** The variables that name a proxy for addresses with {@code http://}. */
+    /** The environment variables that set a proxy for {@code http://} URLs. */
     public static final List<String> PROXIES = List.of("http_proxy", "all_proxy", "HTTP_PROXY", "ALL_PROXY");
 
-    /** The variables that list the hosts for which programs use no proxy. */
+    /** The environment variables that list the hosts that bypass the proxy. */
     public static final List<String> LISTS = List.of("no_proxy", "NO_PROXY");
 
-    /** The query parameter by which the operator's HTTP client knows the view. The API server ignores it. */
+    /** The query parameter that selects this view in the operator's HTTP client. The API server ignores it. */
     static final String PARAMETER = "holdfastView=PROXY";
 
-    /** Users write the name, and it must not lead to another path. */
+    /** Validates the object's name to prevent path traversal, because users choose it. */
     private static final Pattern NAME = Pattern.compile("[a-z0-9][-.a-z0-9]{0,252}");
 
     private final String plural;
@@ -37,16 +37,17 @@ public enum ProxyView {
         this.plural = plural;
     }
 
-    /** Whether this view has the key. */
+    /** Whether this key is one of the proxy variables that are kept. */
     public static boolean has(String key) {
         return PROXIES.contains(key) || LISTS.contains(key);
     }
 
     /**
-     * Reads the variables from the API server, and blocks meanwhile. A value may be only the start of the real one.
+     * Reads the proxy variables from the API server, and blocks meanwhile. Values may be truncated.
      *
      * @return empty if there is no such object
-     * @throws io.fabric8.kubernetes.client.KubernetesClientException if the API server refuses, or does not answer
+     * @throws io.fabric8.kubernetes.client.KubernetesClientException if the API server rejects the request or does not
+     *     respond
      */
     public Optional<Map<String, String>> read(KubernetesClient client, String namespace, String name) {
         if (!NAME.matcher(name).matches()) {

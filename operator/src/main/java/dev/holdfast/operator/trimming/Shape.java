@@ -12,28 +12,28 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** What to keep of a JSON value. Each shape has a greatest size. */
+/** A schema that says which parts of a JSON value are kept. Each shape has a maximum size. */
 sealed interface Shape {
 
-    /** Any value, as far as the room of its resource lasts. */
+    /** Keeps a value of any type, as far as the size budget of its resource allows. */
     Shape REST = new Rest();
 
-    /** A text, number, boolean or null. A longer one is cut. */
+    /** Keeps a string, number, boolean or null. A longer string is dropped, and reported as truncation. */
     static Shape text(int longest) {
         return new Text(longest, false);
     }
 
-    /** The start of a text. The loss of its end does not count as a cut. */
+    /** Keeps the beginning of a string. Losing its end is not reported as truncation. */
     static Shape start(int longest) {
         return new Text(longest, true);
     }
 
-    /** An object without fields. {@link Fields#with} adds some. */
+    /** Keeps an object without any fields. {@link Fields#with} adds the fields to keep. */
     static Fields fields() {
         return new Fields(Map.of(), (_, _) -> null);
     }
 
-    /** A list. Items after the first {@code most} are cut. */
+    /** Keeps up to {@code most} items of an array. Further items are dropped, and reported as truncation. */
     static Items items(int most, Shape item) {
         return new Items(most, item, (_, _) -> true);
     }
@@ -43,9 +43,11 @@ sealed interface Shape {
     record Text(int longest, boolean keepsStart) implements Shape {}
 
     /**
-     * An object.
+     * The shape of a JSON object.
      *
-     * @param others the shape of another field, by its name and the resource as read so far; null skips the field */
+     * @param others returns the shape of a field that is not listed, given its name and the resource as parsed so far;
+     *     null skips the field
+     */
     record Fields(Map<String, Shape> named, BiFunction<String, JsonNode, @Nullable Shape> others) implements Shape {
 
         Fields with(Shape shape, String... names) {
@@ -54,7 +56,7 @@ sealed interface Shape {
             return new Fields(Map.copyOf(more), others);
         }
 
-        /** Also keeps all other fields, as far as the room lasts. */
+        /** Returns a copy that also keeps all unlisted fields, as far as the size budget allows. */
         Fields andRest() {
             return andRest(_ -> true);
         }
@@ -70,9 +72,11 @@ sealed interface Shape {
     }
 
     /**
-     * A list.
+     * The shape of a JSON array.
      *
-     * @param keeps gets an item and the resource as read so far. Other items take no room and do not count as cut */
+     * @param keeps selects the items to keep, given an item and the resource as parsed so far. Rejected items use no
+     *     budget, and are not reported as truncation
+     */
     record Items(int most, Shape item, BiPredicate<JsonNode, JsonNode> keeps) implements Shape {
 
         Items where(BiPredicate<JsonNode, JsonNode> test) {
@@ -81,11 +85,12 @@ sealed interface Shape {
     }
 
     /**
-     * A Kubernetes object.
+     * The shape of a Kubernetes object.
      *
-     * @param room for the values of shape {@link #REST} in each top-level field, in about the bytes that they take on
-     *     the heap
-     * @param finish gets the trimmed object and the top-level fields in which something was cut; may change the object
+     * @param room the size budget for the values of shape {@link #REST} in each top-level field, in approximate heap
+     *     bytes
+     * @param finish receives the trimmed object and the names of the top-level fields that were truncated; may modify
+     *     the object
      */
     record Resource(Fields fields, int room, BiConsumer<ObjectNode, Set<String>> finish) implements Shape {}
 }

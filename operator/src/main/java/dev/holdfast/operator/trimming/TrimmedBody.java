@@ -12,7 +12,7 @@ import java.util.concurrent.Flow;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** Passes on the trimmed body of a response. */
+/** A body subscriber that trims a JSON response as it arrives, and forwards the result. */
 final class TrimmedBody<T> implements BodySubscriber<T> {
 
     private final Trimmer trimmer;
@@ -61,7 +61,7 @@ final class TrimmedBody<T> implements BodySubscriber<T> {
     @Override
     public void onComplete() {
         if (trimmer.isUnfinished()) {
-            // An empty body would read as an object that does not exist.
+            // Fail the response, because an empty body would be taken for an object that does not exist.
             reader.onError(new IOException("the answer ends within an object"));
         } else {
             reader.onComplete();

@@ -18,16 +18,22 @@ import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Builds what a shape keeps of each JSON document in a stream of tokens. Not thread-safe. */
+/**
+ * Builds a trimmed JSON tree from a stream of tokens, for each document in it, as a {@link Shape} directs. Not
+ * thread-safe.
+ */
 final class TrimmedTree implements JsonScanner.Tokens {
 
-    /** About the bytes that a value takes on the heap, without its name and its text. */
+    /** Approximate heap size of one JSON value, excluding its field name and its text. */
     private static final int VALUE = 96;
 
     private static final int LONGEST_NAME = 512;
     private static final int DEEPEST = 32;
 
-    /** For a text where the shape expects an object. The field {@code status} of an error is one. */
+    /**
+     * Length limit of a string where the shape expects an object, such as the field {@code status} of an error
+     * response.
+     */
     private static final int UNEXPECTED = 64;
 
     private static final JsonNodeFactory NODES = JsonNodeFactory.instance;
@@ -36,23 +42,26 @@ final class TrimmedTree implements JsonScanner.Tokens {
     private final Consumer<ObjectNode> documents;
     private final Deque<Open> open = new ArrayDeque<>();
 
-    /** How many skipped objects and lists are open. */
+    /** The nesting depth within a skipped object or array; 0 if nothing is being skipped. */
     private int skipping;
 
-    /** The name of the next value. Null in a list, and if a name comes next. */
+    /** The field name of the next value. Null in an array, and if a field name comes next. */
     private @Nullable String name;
 
     /** The shape of the next value; null to skip it. */
     private @Nullable Shape next;
 
-    // Of the resource that is being read.
+    // The state of the resource that is being parsed.
 
     private JsonNode resource = NODES.missingNode();
     private final Set<String> cut = new HashSet<>();
     private String part = "";
     private int room;
 
-    /** An object or list that has not ended, with the state before it. A rejected item restores that state. */
+    /**
+     * An object or array that has not been closed yet, with the budget and truncation state at its start. That state is
+     * restored if it turns out to be an item that its array rejects.
+     */
     private record Open(Shape shape, ContainerNode<?> node, int room, boolean wasCut) {}
 
     TrimmedTree(Shape document, Consumer<ObjectNode> documents) {
@@ -61,7 +70,7 @@ final class TrimmedTree implements JsonScanner.Tokens {
         this.next = document;
     }
 
-    /** Whether a document has begun and not ended. */
+    /** Whether a document has begun but is not complete. */
     boolean isUnfinished() {
         return !open.isEmpty();
     }
@@ -183,7 +192,10 @@ final class TrimmedTree implements JsonScanner.Tokens {
         advance();
     }
 
-    /** Takes the room for the next value, or notes that it is cut. */
+    /**
+     * Charges the next value to the size budget, if its shape has no limit of its own. Returns false, and records a
+     * truncation, if the value is too large or nested too deeply.
+     */
     private boolean fits(Shape shape, int size) {
         if (!(shape instanceof Rest)) {
             return true;
@@ -205,7 +217,9 @@ final class TrimmedTree implements JsonScanner.Tokens {
         }
     }
 
-    /** Removes the value that has just ended, if it is an item that its list does not keep. */
+    /**
+     * Removes the value that was just added, if it is an array item that fails the filter or exceeds the item limit.
+     */
     private void judgeItem(int roomBefore, boolean wasCut) {
         if (open.element().shape instanceof Items items && open.element().node instanceof ArrayNode list) {
             boolean isWanted = items.keeps().test(list.get(list.size() - 1), resource);
@@ -221,7 +235,7 @@ final class TrimmedTree implements JsonScanner.Tokens {
         }
     }
 
-    /** Prepares for the next name, item or document. */
+    /** Prepares for the next field name, array item or document. */
     private void advance() {
         name = null;
         next = open.isEmpty()

@@ -10,7 +10,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import org.jspecify.annotations.Nullable;
 
-/** Passes on the trimmed events of a watch. Each message of its WebSocket is one event. */
+/** A WebSocket listener that trims the events of a watch, and forwards them. Each WebSocket message is one event. */
 final class TrimmedWatch implements WebSocket.Listener {
 
     private final Trimmer trimmer;

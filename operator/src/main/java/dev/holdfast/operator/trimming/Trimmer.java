@@ -22,10 +22,10 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** Trims the answer to one request, part by part. Not thread-safe. */
+/** Trims the response to one API request, chunk by chunk. Not thread-safe. */
 final class Trimmer {
 
-    /** A proxy may put a prefix before the path. */
+    /** Matches the path of a Kubernetes API request. It allows any prefix, because a proxy may add one. */
     private static final Pattern PATH = Pattern.compile(
             ".*?/(?:api/v1|apis/[^/]+/v[^/]+)(?:/namespaces/[^/]+)?/(?<plural>[^/]+)(?<name>/[^/]+(?:/status)?)?");
 
@@ -36,7 +36,7 @@ final class Trimmer {
     private final JsonScanner scanner;
     private final CharsetDecoder decoder = UTF_8.newDecoder().onMalformedInput(CodingErrorAction.REPLACE);
 
-    /** The first bytes of a character whose other bytes have not arrived. */
+    /** The leading bytes of a UTF-8 character whose remaining bytes have not arrived yet. */
     private ByteBuffer undecoded = ByteBuffer.allocate(0);
 
     private Trimmer(Shape shape, UnaryOperator<ObjectNode> edit) {
@@ -49,7 +49,7 @@ final class Trimmer {
         return new Trimmer(Kinds.REFUSAL, UnaryOperator.identity());
     }
 
-    /** For the answer to a request that succeeds. Empty if the answer stays whole. */
+    /** Returns the trimmer for a successful response to this request. Empty if the response is not trimmed. */
     static Optional<Trimmer> of(String method, URI uri) {
         Matcher path = PATH.matcher(uri.getPath());
         if (!path.matches()) {
@@ -63,7 +63,7 @@ final class Trimmer {
             return Optional.of(new Trimmer(Kinds.PROXY_VARIABLES, UnaryOperator.identity()));
         }
         if (isRead && isOne && path.group("plural").equals("secrets")) {
-            // Without a view, it is a Secret of the operator's own namespace.
+            // A request without a view is for a Secret in the operator's own namespace, which is not trimmed.
             return Stream.of(SecretView.values())
                     .filter(view -> query.contains(view.parameter()))
                     .findAny()
@@ -92,8 +92,8 @@ final class Trimmer {
     }
 
     /**
-     * Reports a foreign object as deleted, as the API server does with one that its selector no longer matches. A cache
-     * ignores that if it does not have the object.
+     * Returns the trimmer for watch events. It reports an object that should not be cached as deleted, as the API
+     * server does with one that no longer matches a selector. A cache that does not have the object ignores that event.
      */
     private static Trimmer ofWatch(Kind kind) {
         return new Trimmer(fields().with(text(64), "type").with(kind.shape(), "object"), event -> {
@@ -103,7 +103,7 @@ final class Trimmer {
         });
     }
 
-    /** Returns the trimmed documents that end in this part, one a line. Mostly there is none. */
+    /** Consumes a chunk, and returns the trimmed documents that it completes, one per line. Usually there are none. */
     String read(CharSequence part) {
         scanner.read(part);
         String documents = trimmed.toString();
@@ -112,7 +112,7 @@ final class Trimmer {
         return documents;
     }
 
-    /** The same for UTF-8. */
+    /** Like {@link #read(CharSequence)}, for a chunk of UTF-8 bytes. */
     String read(ByteBuffer part) {
         undecoded = ByteBuffer.allocate(undecoded.remaining() + part.remaining())
                 .put(undecoded)

@@ -7,20 +7,20 @@ import io.fabric8.kubernetes.client.http.HttpClient;
 import io.fabric8.kubernetes.client.jdkhttp.JdkHttpClientFactory;
 
 /**
- * Makes the HTTP clients of this process; the Kubernetes client finds it as a service. A client trims if its
- * configuration says so. So a client that is built from the configuration of another one trims too.
+ * Creates the HTTP clients of this process. Fabric8 finds it through the ServiceLoader. A client trims responses if its
+ * configuration has a marker header, so a client that is built from another one's configuration trims too.
  */
 public final class TrimmingFactory implements HttpClient.Factory {
 
-    /** The API server ignores this header. */
+    /** The header that marks a client configuration for trimming. The API server ignores it. */
     private static final String HEADER = "Holdfast-Trims";
 
-    /** The same configuration, for a client that trims. */
+    /** Returns a copy of the configuration that enables response trimming. */
     public static Config trimming(Config config) {
         return new ConfigBuilder(config).addToCustomHeaders(HEADER, "true").build();
     }
 
-    /** Makes clients that trim, whatever their configuration says. */
+    /** Returns a factory whose clients always trim, and report the state of their watches to the given tracker. */
     public static HttpClient.Factory reportingTo(Watches watches) {
         return new Trimming(watches);
     }

@@ -20,7 +20,10 @@ import java.util.concurrent.Executor;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLParameters;
 
-/** The JDK's client with trimmed answers and idle timeouts. The Kubernetes client above it buffers each body and each event. */
+/**
+ * Wraps the JDK's HTTP client to add response trimming and idle timeouts. Trimming must happen at this layer, because
+ * the Kubernetes client above it buffers each body and each event as a whole.
+ */
 final class TrimmingHttpClient extends HttpClient {
 
     private final HttpClient plain;

@@ -1,8 +1,9 @@
 /**
- * Trims the answers of the API server while they arrive. Users write the objects that the operator reads, and each may
- * have megabytes. No such object is ever in memory as a whole.
+ * Trims the API server's responses as they arrive, to limit the operator's memory. Users write the objects that the
+ * operator reads, and each can be megabytes in size. No such object is ever in memory as a whole.
  *
- * <p>Read {@code Kinds} first. It says what is kept of each kind, and a field that it does not name reads as absent.
+ * <p>Read {@code Kinds} first. It defines what is kept of each kind, and any field that it does not list reads as
+ * absent.
  */
 @NullMarked
 package dev.holdfast.operator.trimming;
