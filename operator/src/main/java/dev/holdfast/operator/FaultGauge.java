@@ -11,12 +11,12 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * A metric with one series of value 1 for each resource that has a fault. The resource's namespace is in the label
+ * A Prometheus gauge with one series of value 1 for each faulty resource. The resource's namespace is in the label
  * {@code resource_namespace}, because scrape jobs set {@code namespace} to that of the operator. Not thread-safe.
  */
 final class FaultGauge {
 
-    /** Keeps one namespace from using up all series, which would hide the faults of the others. */
+    /** Limits the series of one namespace, so that it cannot use up all series and hide the faults of the others. */
     private static final int MAX_SERIES_PER_NAMESPACE = 20;
 
     private static final int MAX_SERIES = 500;
@@ -25,7 +25,11 @@ final class FaultGauge {
     private final String label;
     private final Supplier<Stream<Subject>> subjects;
 
-    /** @param label the label for the resource's name */
+    /**
+     * Registers the gauge, without any series until the first {@link #refresh}.
+     *
+     * @param label the name of the metric label that holds the resource's name
+     */
     FaultGauge(
             MeterRegistry registry, String name, String description, String label, Supplier<Stream<Subject>> subjects) {
         this.gauge = MultiGauge.builder(name).description(description).register(registry);
@@ -33,7 +37,10 @@ final class FaultGauge {
         this.subjects = subjects;
     }
 
-    /** Replaces the series. Above the limits it keeps the first by name, so that a series lasts long enough for its alert. */
+    /**
+     * Replaces all series with those of the currently faulty resources. Above the limits it keeps the first ones by
+     * name, so that the selection is stable and a series lasts long enough for its alert to fire.
+     */
     void refresh() {
         var byNamespace = subjects.get()
                 .distinct()

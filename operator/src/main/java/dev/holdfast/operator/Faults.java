@@ -26,13 +26,16 @@ import java.util.stream.Stream;
 /** Selects the locks and node sets whose status calls for an alert. The alert rules decide how long a fault must last. */
 final class Faults {
 
-    /** A new external set votes after twice its {@code maxLeaseDuration}, which is at most ten minutes. */
+    /**
+     * Maximum age up to which a new node set may still be in its first quarantine. A new external set starts to vote
+     * after twice its {@code maxLeaseDuration}, which is at most ten minutes.
+     */
     private static final Duration MAX_FIRST_QUARANTINE = Duration.ofMinutes(20);
 
-    /** The reasons with which a lock repeats that its node set is not Ready. */
+    /** Reasons of a lock's Ready condition that mean that its node set, not the lock itself, is not Ready. */
     private static final Set<String> REASONS_OF_THE_SET = Set.of("NoQuorum", "NodeSetStarting");
 
-    /** A lock, node set or workload with a fault. */
+    /** Identifies a lock, node set or workload that has a fault. */
     record Subject(String namespace, String name) {
 
         static Subject of(HasMetadata resource) {
@@ -45,8 +48,8 @@ final class Faults {
     private Faults() {}
 
     /**
-     * The locks that are not Ready. Leaves out suspended locks, locks that only wait for a set that is not Ready
-     * itself, and locks whose workload was scaled to zero for a migration.
+     * Returns the locks that are not Ready. Excludes suspended and terminating locks, locks that only wait for a node
+     * set that is not Ready itself, and locks whose workload was scaled to zero for a migration.
      */
     static Stream<Subject> locksNotReady(
             Stream<DistributedLock> locks, Stream<RedisNodeSet> sets, String operatorNamespace) {
@@ -62,8 +65,8 @@ final class Faults {
     }
 
     /**
-     * The Ready locks of modes Leader and Shards that have pods, none of which starts. Leaves out suspended locks, and
-     * ignores pods that are terminating, have ended or have a scheduling gate.
+     * Returns the Ready locks of modes Leader and Shards whose pods are all stuck in phase Pending. Excludes suspended
+     * locks, and ignores pods that are terminating, have terminated or have a scheduling gate.
      */
     static Stream<Subject> locksWithOnlyPendingPods(Stream<DistributedLock> locks, Stream<Pod> pods) {
         Map<Subject, List<Pod>> podsByLock = new HashMap<>();
@@ -81,8 +84,9 @@ final class Faults {
     }
 
     /**
-     * A {@code WhenHeld} pod is Pending on purpose while it waits for its locks. That is a fault only if another pod's
-     * sidecar has started and its application has not, because that pod may hold the lock without working.
+     * Whether all pods of a lock are stuck in phase Pending. A {@code WhenHeld} pod is Pending on purpose while it
+     * waits for its locks. That counts as stuck only if another pod's sidecar has started and its application has not,
+     * because that pod may hold the lock without working.
      */
     private static boolean areStuck(List<Pod> pods) {
         return !pods.isEmpty()
@@ -93,14 +97,14 @@ final class Faults {
                         || pods.stream().anyMatch(LockHolders::hasStartedSidecar));
     }
 
-    /** The sets that are not Ready, except new ones that only wait for their first quarantine to end. */
+    /** Returns the node sets that are not Ready, except new ones that only wait for their first quarantine to end. */
     static Stream<Subject> setsNotReady(Stream<RedisNodeSet> sets, Instant now) {
         return sets.filter(set -> !isReady(conditions(set)))
                 .filter(set -> !set.isMarkedForDeletion() && !isInFirstQuarantine(set, now))
                 .map(Subject::of);
     }
 
-    /** The sets with {@code Configured=False}, and the Ready sets whose objects the API server refuses. */
+    /** Returns the node sets with {@code Configured=False}, and the Ready ones whose objects the API server rejects. */
     static Stream<Subject> setsWithRefusedConfiguration(Stream<RedisNodeSet> sets) {
         return sets.filter(set -> hasStatus(conditions(set), "Configured", "False")
                         || (isReady(conditions(set)) && hasRefusedObjects(set)))

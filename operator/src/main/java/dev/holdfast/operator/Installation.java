@@ -8,9 +8,12 @@ import java.net.HttpURLConnection;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Knows whether an operator of format 3 or older has run in this namespace. The chart cannot tell, because Argo CD renders
- * every upgrade as an installation. Each of those operators has left the Lease of its election, so the first newer one looks
- * for that before it campaigns, and records the result. The record is a Lease too, for which it has the rights. Thread-safe.
+ * Records whether this installation was upgraded, which means that an operator of compatibility format 3 or older has
+ * run in this namespace. The chart cannot tell, because Argo CD renders every upgrade as a fresh installation.
+ *
+ * <p>Each of those older operators has left its leader election Lease behind. So the first newer operator checks for
+ * that Lease before it campaigns, and stores the result. The record is a Lease too, because the operator already has
+ * the RBAC permissions for that kind. Thread-safe.
  */
 final class Installation {
     private static final String NAME = "holdfast-installation";
@@ -25,15 +28,18 @@ final class Installation {
         this.namespace = namespace;
     }
 
-    /** True until it is known, because the older defaults surprise nobody. */
+    /**
+     * Whether the installation was upgraded. True until {@link #load} succeeds, because the older defaults surprise
+     * nobody.
+     */
     boolean isUpgraded() {
         return !Boolean.FALSE.equals(isUpgraded);
     }
 
     /**
-     * Reads the record, or creates it. Call it before each campaign.
+     * Reads the installation record, or creates it if there is none. Call it before each campaign.
      *
-     * @return whether this call has found out
+     * @return true if this call loaded the record, false if an earlier call already had
      * @throws KubernetesClientException if a request fails
      */
     boolean load() {
@@ -57,7 +63,8 @@ final class Installation {
                             .build())
                     .create();
         } catch (KubernetesClientException e) {
-            // Another replica was faster, and the election may be its own.
+            // On a conflict, another replica created the record first. Use its result, because the election Lease that
+            // we saw may have been created by that replica.
             Lease other = e.getCode() == HttpURLConnection.HTTP_CONFLICT ? find(NAME) : null;
             if (other == null) {
                 throw e;

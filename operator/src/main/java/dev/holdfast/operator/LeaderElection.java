@@ -30,16 +30,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Elects the replica whose reconcile loops run, with Fabric8's elector. A replica that loses the Lease starts new loops
- * as a standby. The election of the Operator SDK would end the process instead, and the webhook with it. Between two
- * leaders, a {@link StandIn} shows the holders. Thread-safe.
+ * Elects the operator replica that runs the reconcile loops, using Fabric8's leader elector on a Kubernetes Lease. A
+ * replica that loses the Lease creates new loops and continues as a standby. The Operator SDK's own election would exit
+ * the process instead, and take the webhook down with it. While there is no leader, {@link StandIn} keeps Services and
+ * labels pointing at the lock holders. Thread-safe.
  *
- * <p>As with every lease, two replicas may reconcile at the same time for a moment. That is safe, because they write
+ * <p>As with every lease, two replicas may briefly reconcile at the same time. That is safe, because they either write
  * the same content or write conditionally.
  */
 final class LeaderElection implements AutoCloseable {
 
-    /** The length of a lease whose leader has left. */
+    /** The {@code leaseDurationSeconds} that a leader writes into the Lease to release it. */
     static final int RELEASED_SECONDS = 1;
 
     static final String LEASE = "holdfast-operator";
@@ -49,22 +50,34 @@ final class LeaderElection implements AutoCloseable {
     private static final Duration LEASE_DURATION = Duration.ofSeconds(15);
     private static final Duration RENEW_DEADLINE = Duration.ofSeconds(10);
     private static final Duration RETRY = Duration.ofSeconds(2);
+    /**
+     * Time without a renewal after which the Lease counts as abandoned, and the election restarts. It also limits how
+     * long a leader waits for its watches to recover.
+     */
     private static final Duration VACANT = LEASE_DURATION.multipliedBy(2);
 
-    /** A standby takes a released Lease within this time. */
+    /**
+     * How long a replica stays out of the election after it resigns. A standby takes the released Lease in this time.
+     */
     private static final Duration STAND_DOWN = RETRY.multipliedBy(3);
 
     private static final Duration STANDBY_POLL = Duration.ofMillis(500);
     private static final Duration CACHE_POLL = Duration.ofMillis(20);
 
-    /** Each campaign lists all objects, so the pause grows while they fail, as on an API server that is too slow. */
+    /**
+     * Maximum factor by which the retry period grows while campaigns keep failing. Each campaign lists all objects,
+     * which would further load an API server that is already too slow.
+     */
     private static final int LONGEST_BACKOFF = 8;
 
     private static final Duration PATIENCE = Duration.ofSeconds(10);
-    /** The elector notices the end of its lease only between two requests, so a request that hangs must fail soon. */
+    /**
+     * Timeout of API requests. It is short, because the elector notices that its Lease has expired only between two
+     * requests.
+     */
     private static final Duration REQUEST = Duration.ofSeconds(4);
 
-    /** Only a new pod helps, because the kubelet gives a restarted container the same token. */
+    /** Error message for HTTP 401. Only a new pod helps, because a restarted container gets the same token. */
     private static final String UNAUTHORIZED =
             "the API server refuses this pod's token, for example because the operator's ServiceAccount was created again;"
                     + " run kubectl rollout restart for the Deployment holdfast-operator";
@@ -77,7 +90,7 @@ final class LeaderElection implements AutoCloseable {
     private final String identity;
     private final Function<KubernetesClient, Reconciliation> loops;
     private final Thread thread = Thread.ofVirtual().name("leadership").unstarted(this::run);
-    /** Wakes the thread when one of the flags has changed. */
+    /** Wakes the election thread when one of the state flags has changed. */
     private final Semaphore news = new Semaphore(0);
 
     private final RedisIsolation isolation = new RedisIsolation();
@@ -92,11 +105,11 @@ final class LeaderElection implements AutoCloseable {
     private volatile BooleanSupplier lacksQuorum = () -> false;
 
     /**
-     * Starts nothing yet.
+     * Creates the election without starting it.
      *
-     * @param identity unique for each start of the process, because a restarted replica must not believe that it still
-     *     leads
-     * @param loops creates new loops for each campaign; may throw
+     * @param identity the holder identity for the Lease. It must be unique for each start of the process, so that a
+     *     restarted replica does not believe that it still leads
+     * @param loops creates new reconcile loops for each campaign; may throw
      */
     LeaderElection(
             KubernetesClient client,
@@ -107,8 +120,8 @@ final class LeaderElection implements AutoCloseable {
                 .withConfig(new ConfigBuilder(client.getConfiguration())
                         .withRequestTimeout(Math.toIntExact(REQUEST.toMillis()))
                         .withConnectionTimeout(Math.toIntExact(REQUEST.toMillis()))
-                        // The loops try again by themselves. An eviction that was refused must not be repeated,
-                        // because another node may be down by then.
+                        // Disable automatic retries, because the loops retry by themselves. A refused eviction must not
+                        // be repeated, because another Redis node may be down by then.
                         .withRequestRetryBackoffLimit(0)
                         .build())
                 .withKubernetesSerialization(client.getKubernetesSerialization())
@@ -119,9 +132,10 @@ final class LeaderElection implements AutoCloseable {
     }
 
     /**
-     * Returns after one request. If the API server does not answer, this replica tries again until {@link #close}.
+     * Checks access to the Lease with one request, and starts the election thread. If the API server is unreachable,
+     * that thread retries until {@link #close}.
      *
-     * @throws KubernetesClientException if the API server refuses access to the lease. Such a replica could never lead,
+     * @throws KubernetesClientException if the API server denies access to the Lease. Such a replica could never lead,
      *     but would look healthy
      */
     void start() {
@@ -163,7 +177,10 @@ final class LeaderElection implements AutoCloseable {
         }
     }
 
-    /** After a restore of etcd, a watch waits in silence for a version that does not exist yet, and still responds to pings. */
+    /**
+     * Detects a restore of etcd by a decrease of the Lease's resourceVersion, and then restarts the campaign. After a
+     * restore, a watch waits forever for a version that does not exist yet, although it still responds to pings.
+     */
     private void compareVersions(long before, String now) {
         if (now.matches("\\d{1,18}")) {
             long version = Long.parseLong(now);
@@ -176,7 +193,9 @@ final class LeaderElection implements AutoCloseable {
         }
     }
 
-    /** Compares the version at each read of the elector, so that a leader notices a restore of etcd within seconds. */
+    /**
+     * A Lease lock that checks the resourceVersion on each read, so that a leader detects an etcd restore in seconds.
+     */
     private final class CheckedLeaseLock extends LeaseLock {
         private long before;
 
@@ -197,7 +216,10 @@ final class LeaderElection implements AutoCloseable {
         }
     }
 
-    /** Why this replica cannot campaign: the API server refuses its token, or it waits for a {@link PreviousInstallation}. */
+    /**
+     * Returns why this replica cannot campaign: the API server rejects its token, or it waits for a
+     * {@link PreviousInstallation}. Empty if it can campaign.
+     */
     Optional<String> refusal() {
         return isUnauthorized ? Optional.of(UNAUTHORIZED) : conflict;
     }
@@ -211,7 +233,7 @@ final class LeaderElection implements AutoCloseable {
         return leading && lacksQuorum.getAsBoolean();
     }
 
-    /** Whether any loops have filled their caches since the start of this process. */
+    /** Whether the informer caches have been filled at least once since this process started. */
     boolean hasReadLocks() {
         return hasReadLocks;
     }
@@ -238,7 +260,8 @@ final class LeaderElection implements AutoCloseable {
                                         .orElse(
                                                 "cannot reconcile; the operator tries again. If that lasts, check that the whole chart is installed, with CRDs and roles"));
             }
-            news.drainPermits(); // The election that has just ended leaves one, which would end the pause.
+            // Discard the wake-up that the last election left behind, which would cut this backoff short.
+            news.drainPermits();
             if (!closed) {
                 awaitNews(pause.minusMillis(ThreadLocalRandom.current().nextLong(pause.toMillis() / 2)));
             }
@@ -256,7 +279,9 @@ final class LeaderElection implements AutoCloseable {
     }
 
     /**
-     * Runs new loops until the lease is lost, etcd is restored, or newer loops could read more namespaces.
+     * Runs one campaign with new reconcile loops: fills their caches, joins the election, and reconciles after winning
+     * it. Returns when the Lease is lost, this replica resigns or closes, etcd is restored, or a skipped namespace has
+     * become readable.
      *
      * @return whether this replica has resigned because of {@link RedisIsolation}
      */
@@ -314,7 +339,8 @@ final class LeaderElection implements AutoCloseable {
                 leading = false;
                 log.atInfo().addKeyValue("identity", identity).log("this replica stopped reconciling");
             }
-            // The loops have ended at this point, so another replica may lead. This waits for a running renewal.
+            // The loops are closed at this point, so another replica may lead. Cancelling waits for a renewal that is
+            // in flight.
             election.cancel(false);
             release();
         }
@@ -322,7 +348,8 @@ final class LeaderElection implements AutoCloseable {
     }
 
     /**
-     * Waits while pods use the Redis nodes of a {@link PreviousInstallation}. Meanwhile this replica is not ready.
+     * Blocks while pods still use the Redis nodes of a {@link PreviousInstallation}. Meanwhile this replica is not
+     * ready.
      *
      * @return false if this replica was closed meanwhile
      */
@@ -342,11 +369,11 @@ final class LeaderElection implements AutoCloseable {
     }
 
     /**
-     * Waits until the caches have all that has happened by now, such as the last writes of the former leader. A Lease can be won
-     * and renewed on a new connection while all watches are dead.
+     * Waits until the informer caches contain all changes up to now, such as the last writes of the former leader.
+     * Holding the Lease does not prove that: it can be won and renewed on a new connection while all watches are dead.
      *
      * @return false if the campaign has ended meanwhile
-     * @throws IllegalStateException if that takes so long that another replica should lead
+     * @throws IllegalStateException if the wait takes so long that another replica should lead
      */
     private boolean awaitCaches(Reconciliation started, AtomicBoolean lost) {
         long began = System.nanoTime();
@@ -363,19 +390,19 @@ final class LeaderElection implements AutoCloseable {
         return false;
     }
 
-    /** Returns false if nothing has happened for this time. */
+    /** Waits for a wake-up signal. Returns false on timeout. */
     private boolean awaitNews(Duration time) {
         try {
             return news.tryAcquire(time.toMillis(), TimeUnit.MILLISECONDS);
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
-            return true; // close() has given up waiting for this thread.
+            return true; // Interrupted by close(), which has given up waiting.
         }
     }
 
     /**
-     * Whether no replica renews the lease. Fabric8's elector ends silently after an unexpected exception, for example
-     * because of a damaged lease.
+     * Whether the Lease is missing or has not been renewed for a long time. This detects a dead elector: Fabric8's
+     * stops silently after an unexpected exception, for example because of a corrupt Lease.
      */
     private boolean isVacant() {
         try {
@@ -395,7 +422,9 @@ final class LeaderElection implements AutoCloseable {
         return client.leases().inNamespace(namespace).withName(LEASE);
     }
 
-    /** Shortens this replica's lease to one second, so that the next replica does not wait for the full length. */
+    /**
+     * Releases the Lease by shortening it to one second, so that the next leader need not wait for its full duration.
+     */
     private void release() {
         try {
             Lease lease = lease().get();
@@ -431,7 +460,7 @@ final class LeaderElection implements AutoCloseable {
         news.release();
     }
 
-    /** Ends the loops, then releases the lease. Waits up to ten seconds for both. */
+    /** Stops the reconcile loops, then releases the Lease. Waits up to ten seconds in total. */
     @Override
     public void close() {
         closed = true;

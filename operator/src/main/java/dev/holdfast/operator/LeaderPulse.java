@@ -6,15 +6,19 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides from readings of the operator's Lease whether a leader shows the holders of locks. It compares no clocks of
- * two machines. Times are monotonic nanoseconds. Not thread-safe.
+ * Decides from successive reads of the operator's Lease whether an active leader is keeping Services and labels up to
+ * date. It observes changes of the resourceVersion, and so never compares the clocks of two hosts. Times are monotonic
+ * nanoseconds. Not thread-safe.
  */
 final class LeaderPulse {
 
-    /** A leader renews its Lease every two seconds. */
+    /** Time without a Lease renewal after which the leader counts as absent. A leader renews every two seconds. */
     static final Duration SILENCE = Duration.ofSeconds(3);
 
-    /** The loops of a new leader wait up to ten seconds for the Redis nodes, of which one may be lost with the old. */
+    /**
+     * How long a new leader still counts as absent after a take-over. Its loops wait up to ten seconds for the Redis
+     * nodes, one of which may have been lost together with the old leader.
+     */
     static final Duration WARM_UP = Duration.ofSeconds(15);
 
     private final String identity;
@@ -25,12 +29,18 @@ final class LeaderPulse {
     private boolean isMissed;
     private boolean hasSeenRenewal;
 
-    /** @param identity of this replica, as the Lease names it */
+    /**
+     * @param identity this replica's holder identity in the Lease
+     */
     LeaderPulse(String identity) {
         this.identity = identity;
     }
 
-    /** @param lease null if there is none, or if the API server did not answer; that says nothing about the leader */
+    /**
+     * Updates the state from one read of the Lease.
+     *
+     * @param lease null if there is none or the read failed, which is no evidence that the leader is absent
+     */
     void observe(@Nullable Lease lease, long now) {
         if (lease == null || lease.getSpec() == null) {
             version = null;
@@ -50,17 +60,17 @@ final class LeaderPulse {
         }
     }
 
-    /** Whether the leader is silent or has left, or this replica has only just taken its place. */
+    /** Whether the leader has stopped renewing or has released the Lease, or this replica has only just replaced it. */
     boolean isMissed() {
         return isMissed;
     }
 
-    /** Whether the leader is missed, or no other replica has been seen to renew the Lease yet. */
+    /** Whether the leader is absent, or this replica has not yet seen another replica renew the Lease. */
     boolean mayBeLost() {
         return isMissed || !hasSeenRenewal;
     }
 
-    /** Whether this replica leads, and its loops need no help. */
+    /** Whether this replica leads and is past any warm-up, so that its own loops need no interim help. */
     boolean hasTakenOver(long now) {
         return leadsSince != null && (!followsAnother || now - leadsSince >= WARM_UP.toNanos());
     }

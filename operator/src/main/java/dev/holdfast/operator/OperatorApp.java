@@ -33,8 +33,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * All parts of a replica. Each replica serves the webhook and fills the caches of the reconcile loops. Only the leader
- * reconciles.
+ * Wires together and runs all components of one operator replica. Every replica serves the webhook and fills the
+ * informer caches. Only the leader reconciles.
  */
 final class OperatorApp implements AutoCloseable {
 
@@ -51,7 +51,7 @@ final class OperatorApp implements AutoCloseable {
             .setEventLoopPoolSize(1)
             .setWorkerPoolSize(1)
             .setInternalBlockingPoolSize(1)
-            // Otherwise Vert.x may need a writable directory, and the container has none.
+            // Disable Vert.x's file cache, which may need a writable directory. The container has none.
             .setFileSystemOptions(
                     new FileSystemOptions().setClassPathResolvingEnabled(false).setFileCachingEnabled(false)));
     private final WebhookServer webhook;
@@ -59,7 +59,7 @@ final class OperatorApp implements AutoCloseable {
     private final LeaderElection leadership;
     private final HttpServer health;
     private volatile boolean leaving;
-    /** Null before the first campaign. */
+    /** The reconcile loops of the latest campaign. Null before the first campaign. */
     private volatile @Nullable Reconciliation newestLoops;
 
     /** @param nodes connects to the Redis nodes */
@@ -89,7 +89,7 @@ final class OperatorApp implements AutoCloseable {
         return loops != null && loops.hasPodsOnClusterRedis(namespace, lock);
     }
 
-    /** The webhook gets no requests before the first loops exist. */
+    /** Whether the cluster runs OpenShift. False until the first loops exist, but the webhook gets no requests then. */
     private boolean isOpenShift() {
         Reconciliation loops = newestLoops;
         return loops != null && loops.setReconciler.isOpenShift();
@@ -132,7 +132,9 @@ final class OperatorApp implements AutoCloseable {
         return loops;
     }
 
-    /** Why this replica cannot serve the webhook. It does not need to lead for that. */
+    /**
+     * Returns the reasons why this replica is not ready to serve the webhook. Not being the leader is not one of them.
+     */
     List<String> obstacles() {
         List<String> obstacles = new ArrayList<>();
         if (leaving) {
@@ -140,14 +142,18 @@ final class OperatorApp implements AutoCloseable {
         }
         webhook.listenFailure().or(certificate::obstacle).ifPresent(obstacles::add);
         leadership.refusal().ifPresent(obstacles::add);
-        // Shows a wrong installation. Later, a replica without loops stays ready, because the webhook needs none.
+        // Failing readiness until the caches were filled once reveals a broken installation. After that, a replica
+        // stays ready even without loops, because the webhook does not need them.
         if (!leadership.hasReadLocks()) {
             obstacles.add("the operator has not read the locks yet");
         }
         return obstacles;
     }
 
-    /** Serves the kubelet and Prometheus, read-only and on every address. */
+    /**
+     * Serves the kubelet's probes and the Prometheus metrics. These endpoints are read-only and listen on all
+     * addresses.
+     */
     private void serveProbesAndMetrics(HttpServerRequest request) {
         HttpServerResponse response = request.response();
         if (!HttpMethod.GET.equals(request.method())) {
@@ -155,7 +161,7 @@ final class OperatorApp implements AutoCloseable {
             return;
         }
         switch (String.valueOf(request.path())) {
-            // Any answer is enough. If this checked more, a fault elsewhere would restart the operator.
+            // Liveness checks nothing else, so that an outage of a dependency does not restart the operator.
             case "/livez", "/livez/" -> response.end("ok\n");
             case "/readyz", "/readyz/" -> {
                 List<String> obstacles = obstacles();
@@ -170,7 +176,7 @@ final class OperatorApp implements AutoCloseable {
     }
 
     /**
-     * Answers probes first, then starts the webhook and the reconcile loops in the background.
+     * Starts the server for probes, then starts the webhook and the leader election in the background.
      *
      * @throws IllegalArgumentException if another process listens on the port for probes; the message says what to do
      */
@@ -194,7 +200,7 @@ final class OperatorApp implements AutoCloseable {
         return health.actualPort();
     }
 
-    /** 0 before it has a certificate. */
+    /** Returns the port on which the webhook listens, or 0 until it has a certificate. */
     int webhookPort() {
         return webhook.port();
     }
@@ -207,7 +213,7 @@ final class OperatorApp implements AutoCloseable {
         return leadership.awaitsQuorum();
     }
 
-    /** Makes this replica unready. Everything else continues. */
+    /** Begins the shutdown by failing the readiness probe. Everything else keeps running. */
     void leave() {
         leaving = true;
     }

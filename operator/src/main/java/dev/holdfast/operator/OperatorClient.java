@@ -15,10 +15,11 @@ import io.fabric8.kubernetes.client.utils.KubernetesSerialization;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * Builds clients that keep only those parts of objects that the operator reads, and only up to a size. Users write
- * these objects, and the operator caches them. The package {@code trimming} says what is kept.
+ * Builds Kubernetes clients that trim responses: they keep only the fields that the operator reads, and only up to a
+ * size limit. This limits memory, because users write these objects and the operator caches them. The package
+ * {@code trimming} defines what is kept.
  *
- * <p>So never write such an object back as a whole. Patch the field that changes, or use {@link SecretView#forUpdate}.
+ * <p>Never write a trimmed object back as a whole. Patch the field that changes, or use {@link SecretView#forUpdate}.
  */
 final class OperatorClient {
 
@@ -26,8 +27,8 @@ final class OperatorClient {
 
     static KubernetesClientBuilder builder() {
         JsonMapper json = JsonMapper.builder()
-                // The API server writes some empty lists as null. The model has empty lists by default, so null is
-                // skipped.
+                // Skip nulls, which the API server writes for some empty lists, so that the model keeps its default
+                // empty lists.
                 .defaultSetterInfo(JsonSetter.Value.forValueNulls(Nulls.SKIP))
                 // A newer version may have written fields and values that this one does not know.
                 .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
@@ -37,7 +38,7 @@ final class OperatorClient {
         return new Trimming().withKubernetesSerialization(new KubernetesSerialization(json, true));
     }
 
-    /** Its clients trim, with any configuration. */
+    /** A client builder that enables response trimming in whatever configuration it is given. */
     private static final class Trimming extends KubernetesClientBuilder {
 
         private boolean isConfigured;
@@ -45,10 +46,12 @@ final class OperatorClient {
         @Override
         public KubernetesClientBuilder withConfig(Config config) {
             isConfigured = true;
-            // With HTTP/2, the JDK's client fails each request beyond the hundred that one connection may carry.
+            // Use HTTP/1.1. With HTTP/2, the JDK's client fails each request beyond the 100 concurrent streams of one
+            // connection.
             return super.withConfig(TrimmingFactory.trimming(new ConfigBuilder(config)
                     .withHttp2Disable(true)
-                    // Fabric8 doubles this pause five times, without jitter. So a watch waits for 5 to 8 s at most.
+                    // Randomize the initial reconnect delay, because Fabric8 adds no jitter. It doubles the delay five
+                    // times, so a watch waits at most 5 to 8 s.
                     .withWatchReconnectInterval(ThreadLocalRandom.current().nextInt(150, 250))
                     .build()));
         }

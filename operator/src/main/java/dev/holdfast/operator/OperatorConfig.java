@@ -17,20 +17,20 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * The operator's settings, from its environment.
+ * The operator's settings, read from environment variables.
  *
  * @param namespace the operator's namespace
  * @param pod the name of this replica's pod
  * @param injection settings of the webhook; the operator reconciles locks in the same namespaces
  * @param clusterNodeSet the spec of the cluster's RedisNodeSet, from the chart; empty if there is none
- * @param webhookCertificate the directory with {@code tls.crt} and {@code tls.key} of another program; empty if the
+ * @param webhookCertificate the directory with an externally issued {@code tls.crt} and {@code tls.key}; empty if the
  *     operator issues the certificate
- * @param webhookPort 0 for any port, in tests only
- * @param healthPort like {@code webhookPort}, but another port
- * @param secretPropagationTimeout how long kubelets may take to bring a changed Secret to pods
- * @param ownNodeSet the spec of the RedisNodeSet for a namespace that asks for its own nodes, from the chart
- * @param clusterName for node sets that clusters share; empty if the cluster has no name
- * @param trustsWallClocks see {@link NodeSetSettings}; empty for true unless the installation was upgraded
+ * @param webhookPort the webhook's port; 0 picks any free port, in tests only
+ * @param healthPort the port for probes and metrics; 0 picks any free port, in tests only
+ * @param secretPropagationTimeout how long kubelets may take to propagate a changed Secret to pods
+ * @param ownNodeSet the spec of the RedisNodeSet for a namespace that requests its own Redis nodes, from the chart
+ * @param clusterName this cluster's name in node sets that several clusters share; empty if it has no name
+ * @param trustsWallClocks see {@link NodeSetSettings}; if empty, it is true unless the installation was upgraded
  * @param hostNetworkCidrs the source addresses of the replicas if they run on the host's network; otherwise empty
  */
 record OperatorConfig(
@@ -49,13 +49,16 @@ record OperatorConfig(
 
     private static final int WEBHOOK_PORT = 9443;
     private static final int HEALTH_PORT = 8080;
-    /** The kubelet updates a pod's files every minute, from a cache that may be a minute old. The rest is a margin. */
+    /**
+     * Default time for a changed Secret to reach all pods. The kubelet syncs a pod's files every minute, from a cache
+     * that may be a minute old. The rest is a safety margin.
+     */
     private static final Duration SECRET_PROPAGATION_TIMEOUT = Duration.ofMinutes(5);
 
     private static final ObjectMapper JSON = new ObjectMapper();
 
     /**
-     * Checks only what the chart's schema has not checked.
+     * Parses the settings from environment variables. Validates only what the chart's schema has not validated.
      *
      * @throws IllegalArgumentException if a variable is missing or invalid; the message says what to set
      */
@@ -116,7 +119,7 @@ record OperatorConfig(
         };
     }
 
-    /** The distinct items of a comma-separated list, in their order. */
+    /** Splits a comma-separated list into its distinct, non-empty items, in their order. */
     private static List<String> items(String list) {
         return Arrays.stream(list.split(",", -1))
                 .map(String::strip)
@@ -125,12 +128,12 @@ record OperatorConfig(
                 .toList();
     }
 
-    /** Throws if the text is invalid. */
+    /** Parses the value of an environment variable, and throws if it is invalid. */
     private interface Parser<T> {
         T parse(String text) throws JsonProcessingException;
     }
 
-    /** An empty variable counts as not set. */
+    /** Typed access to environment variables. A blank variable counts as not set. */
     private record Variables(Map<String, String> environment) {
 
         String text(String variable, String otherwise) {
@@ -138,7 +141,11 @@ record OperatorConfig(
             return text.isEmpty() ? otherwise : text;
         }
 
-        /** @param wanted what to set */
+        /**
+         * Returns the value of a mandatory variable.
+         *
+         * @param wanted describes a valid value, for the error message
+         */
         String require(String variable, String wanted) {
             String text = text(variable, "");
             if (text.isEmpty()) {
@@ -147,7 +154,11 @@ record OperatorConfig(
             return text;
         }
 
-        /** @param wanted what to set instead of an invalid text */
+        /**
+         * Parses an optional variable, or returns the default if it is not set.
+         *
+         * @param wanted describes a valid value, for the error message
+         */
         <T> T parse(String variable, T otherwise, String wanted, Parser<T> parser) {
             String text = text(variable, "");
             try {

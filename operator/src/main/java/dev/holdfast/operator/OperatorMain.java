@@ -11,7 +11,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One replica as a process. Exit codes: 0 after SIGTERM, 1 if the API server refuses it, 2 for a bad configuration.
+ * Entry point of the operator process. Exit codes: 0 after SIGTERM, 1 if the API server denies access, 2 for an invalid
+ * configuration.
  */
 public final class OperatorMain {
 
@@ -19,10 +20,15 @@ public final class OperatorMain {
 
     private static final int CANNOT_START = 1;
     private static final int BAD_CONFIGURATION = 2;
-    /** The API server may still know this replica's address for this long. */
+    /**
+     * How long the webhook keeps serving after SIGTERM, because the API server may still send requests to this replica.
+     */
     private static final Duration LINGER = Duration.ofSeconds(3);
 
-    /** Enough for new Redis pods and the quarantine of a default lease. It leaves time to close within the grace period. */
+    /**
+     * How long a leader that shuts down waits for the cluster's Redis to regain its quorum. This is enough for new
+     * Redis pods and the quarantine of a default lease, and leaves time to close within the termination grace period.
+     */
     private static final Duration LONGEST_WAIT_FOR_QUORUM = Duration.ofSeconds(17);
 
     private static final Duration POLL = Duration.ofMillis(200);
@@ -36,10 +42,11 @@ public final class OperatorMain {
             return;
         }
         Thread.setDefaultUncaughtExceptionHandler(OperatorMain::logUncaught);
-        // A Redis node gets a new IP address when its pod moves.
+        // Cache DNS results only briefly, because a Redis node gets a new IP address when its pod moves.
         Security.setProperty("networkaddress.cache.ttl", "1");
         Security.setProperty("networkaddress.cache.negative.ttl", "1");
-        // In seconds. When the first request on a dead connection times out, the other dead ones have left the pool.
+        // Close idle HTTP connections after 4 s. By the time the first request on a dead connection times out, the
+        // other dead connections have then left the pool.
         System.setProperty("jdk.httpclient.keepalive.timeout", "4");
         try {
             OperatorConfig config = OperatorConfig.read(System.getenv());
@@ -52,13 +59,13 @@ public final class OperatorMain {
             log.error(e.getMessage());
             Runtime.getRuntime().halt(BAD_CONFIGURATION);
         } catch (RuntimeException e) {
-            // A replica that serves the webhook but never reconciles would look healthy.
+            // Exit, because a replica that serves the webhook but never reconciles would look healthy.
             log.atError().setCause(e).log("cannot start; check that the whole chart is installed, with CRDs and roles");
             Runtime.getRuntime().halt(CANNOT_START);
         }
     }
 
-    /** Answers the webhook a little longer, because the API server may still call this replica. */
+    /** Shuts down gracefully. The webhook keeps serving for a moment, because the API server may still call it. */
     private static void stop(OperatorApp replica) {
         replica.leave();
         try {
@@ -71,7 +78,10 @@ public final class OperatorMain {
         Runtime.getRuntime().halt(0);
     }
 
-    /** If the Redis pods were deleted too, their quarantine would begin only when the next leader has started. */
+    /**
+     * Delays the shutdown while the cluster's Redis has no quorum, up to a timeout. If the Redis pods were deleted
+     * together with the operator, their quarantine would otherwise begin only after the next leader has started.
+     */
     static void awaitQuorum(BooleanSupplier isMissing, Duration longest) throws InterruptedException {
         if (isMissing.getAsBoolean()) {
             log.info("this replica ends when the cluster's Redis has a quorum again, or in some seconds");
@@ -82,7 +92,7 @@ public final class OperatorMain {
         }
     }
 
-    /** Uses the logger, so that every line of this process is JSON. */
+    /** Reports an uncaught exception through the logger, so that every output line of this process is JSON. */
     private static void logUncaught(Thread thread, Throwable bug) {
         log.atError().setCause(bug).addKeyValue("thread", thread.getName()).log("uncaught exception");
     }

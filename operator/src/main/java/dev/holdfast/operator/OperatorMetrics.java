@@ -17,7 +17,7 @@ import java.util.function.ToIntFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** The operator's metrics, for Prometheus. Only a {@link FaultGauge} has series for single resources. Thread-safe. */
+/** The operator's Prometheus metrics. Only {@link FaultGauge} has series for individual resources. Thread-safe. */
 final class OperatorMetrics {
 
     private final PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
@@ -44,13 +44,18 @@ final class OperatorMetrics {
                 .register(registry);
     }
 
-    /** Both texts come from small fixed sets. */
+    /**
+     * Counts one admission request of the webhook. Both labels come from small fixed sets, which limits cardinality.
+     */
     void countAdmission(String decision, String reason) {
         registry.counter("holdfast.admissions", "decision", decision, "reason", reason)
                 .increment();
     }
 
-    /** The counter has no labels, so that it exists before its first increment, which Prometheus would miss otherwise. */
+    /**
+     * Registers the counter of quarantines that were ended by relying on wall clocks. It has no labels, so that its
+     * series exists before the first increment, which Prometheus would otherwise miss.
+     */
     void showClockRecoveries(NodeClient nodes) {
         FunctionCounter.builder("holdfast.operator.clock.recoveries", nodes, NodeClient::clockRecoveries)
                 .description("How often this replica ended a quarantine while too few other Redis nodes could be read")
@@ -64,9 +69,14 @@ final class OperatorMetrics {
                 .register(registry);
     }
 
-    /** @param newest returns null before the first loops exist */
+    /**
+     * Registers the gauges that are computed from the reconcile loops and their caches.
+     *
+     * @param newest supplies the current loops, or null before the first ones exist
+     */
     void showLoops(Supplier<@Nullable Reconciliation> newest, BooleanSupplier isLeading) {
-        // A former leader keeps its outdated caches until it reaches the API server again.
+        // Some gauges are reported by the leader only, because a former leader keeps its stale caches until it reaches
+        // the API server again.
         Supplier<@Nullable Reconciliation> leading = () -> isLeading.getAsBoolean() ? newest.get() : null;
         count(
                 "holdfast.operator.caches.current",
@@ -161,7 +171,7 @@ final class OperatorMetrics {
         return new ReconcileMetrics(registry);
     }
 
-    /** In Prometheus's text format. */
+    /** Returns all metrics in the Prometheus text format. */
     synchronized String scrape() {
         faults.forEach(FaultGauge::refresh);
         return registry.scrape();

@@ -9,19 +9,21 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Detects that pods still use the cluster's Redis of an installation in another namespace. An operator that reconciled then would
- * replace the users of those Redis nodes, and the pods would lose their locks.
+ * Detects that pods still use the cluster's Redis of a Holdfast installation in another namespace. If this operator
+ * reconciled then, it would replace the ACL users of those Redis nodes, and the pods would lose their locks.
  *
- * <p>Helm refuses such an installation, but Argo CD only renders the chart, so the operator checks too. Any team can create a
- * node set named {@code cluster}, and that must not stop the operator. So the evidence is a condition in the set's status, which
- * operators write only for their own cluster's Redis, and remove from a set in any other namespace.
+ * <p>Helm refuses such an installation, but Argo CD only renders the chart, so the operator checks too. Any team can
+ * create a node set named {@code cluster}, and that must not stop the operator. So the evidence is the capacity
+ * condition in the set's status: an operator writes it only for its own cluster's Redis, and removes it from a set in
+ * any other namespace.
  */
 final class PreviousInstallation {
 
     private PreviousInstallation() {}
 
     /**
-     * Says why this operator must not reconcile yet, and what to do. Empty if it may.
+     * Returns a message that explains why this operator must not reconcile yet, and what to do. Empty if there is no
+     * conflict.
      *
      * @param pods the injected pods that have not terminated
      */

@@ -21,8 +21,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.LongStream;
 
 /**
- * The metrics of one set of reconcile loops. Their names are released, and the Operator SDK has changed its own since.
- * Thread-safe.
+ * Records the Operator SDK's metrics for one instance of the reconcile loops. It replaces the SDK's implementation,
+ * because these metric names are released and the SDK has since changed its own. Thread-safe.
  */
 final class ReconcileMetrics implements Metrics {
 
@@ -34,8 +34,8 @@ final class ReconcileMetrics implements Metrics {
     private final Map<String, AtomicInteger> executions = new ConcurrentHashMap<>();
 
     /**
-     * By controller. A count would drift, because versions of the SDK differ in what they report for a resource that is
-     * deleted while it waits.
+     * The queued resources, by controller name. A plain counter would drift, because SDK versions differ in what they
+     * report for a resource that is deleted while it is queued.
      */
     private final Map<String, Set<ResourceID>> queues = new ConcurrentHashMap<>();
 
@@ -48,7 +48,7 @@ final class ReconcileMetrics implements Metrics {
         Tags kind = Tags.of("kind", controller.getAssociatedGroupVersionKind().getKind());
         String name = controller.getConfiguration().getName();
         for (String prefix : new String[] {RUNNING, QUEUED}) {
-            // A gauge of earlier loops would keep its last value.
+            // Remove the gauge of earlier loops, which would otherwise stay at its last value.
             registry.find(PREFIX + prefix + name).gauges().forEach(registry::remove);
         }
         registry.gauge(PREFIX + RUNNING + name, kind, running(name));
@@ -91,7 +91,7 @@ final class ReconcileMetrics implements Metrics {
         queue(metadata).remove(ResourceID.fromResource(resource));
     }
 
-    /** Fabric8 throws one class for all failures of the network, so the cause says more. */
+    /** Returns the direct cause, if there is one, because Fabric8 wraps all network failures in one exception class. */
     private static Throwable cause(Throwable failure) {
         return Objects.requireNonNullElse(failure.getCause(), failure);
     }

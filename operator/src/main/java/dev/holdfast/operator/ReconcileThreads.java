@@ -9,12 +9,16 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 /**
- * Runs each reconciliation on a virtual thread. Only a limited number run at a time. Otherwise a thousand resources
- * would call the API server at once. A reconciliation releases its permit while it waits for Redis. Thread-safe.
+ * Runs each reconciliation on a virtual thread. A semaphore limits their concurrency, because a thousand resources
+ * would otherwise call the API server at once. A reconciliation releases its permit while it waits for Redis.
+ * Thread-safe.
  */
 final class ReconcileThreads implements Yielding {
 
-    /** An informer starts these threads, and the log fields of its event do not belong to the reconciliation. */
+    /**
+     * Creates threads that inherit no thread-locals. An informer starts them, and the log fields of its event do not
+     * belong to the reconciliation.
+     */
     private final ThreadFactory threads = Thread.ofVirtual()
             .name("reconcile-", 0)
             .inheritInheritableThreadLocals(false)
@@ -27,8 +31,10 @@ final class ReconcileThreads implements Yielding {
             Executors.newThreadPerTaskExecutor(task -> threads.newThread(() -> runWithPermit(task)));
 
     /**
-     * @param atATime how many reconciliations may run at a time
-     * @param mayRun blocks until a reconciliation may begin, or returns false if none will any more
+     * Creates the executor.
+     *
+     * @param atATime how many reconciliations may run concurrently
+     * @param mayRun blocks until a reconciliation may begin, or returns false if no more will run
      */
     ReconcileThreads(int atATime, BooleanSupplier mayRun) {
         this.mayRun = mayRun;

@@ -45,7 +45,10 @@ import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The reconcile loops of both resources, and their caches. A standby fills the caches, and runs no loop. */
+/**
+ * The controllers for DistributedLocks and RedisNodeSets, with their informer caches and periodic tasks. Each campaign
+ * for leadership creates a new instance. A standby fills the caches, but does not reconcile.
+ */
 final class Reconciliation implements AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger(Reconciliation.class);
@@ -61,7 +64,7 @@ final class Reconciliation implements AutoCloseable {
     final LockReconciler lockReconciler;
     final NodeSetReconciler setReconciler;
 
-    /** Completes when an informer has stopped for good. Only new loops help then. */
+    /** Completes with the cause when an informer has stopped permanently. The loops must then be recreated. */
     final CompletableFuture<Throwable> failure = new CompletableFuture<>();
 
     private final KubernetesClient client;
@@ -78,12 +81,12 @@ final class Reconciliation implements AutoCloseable {
     private volatile boolean areCachesFilled;
 
     /**
-     * Calls the API server, but does not start the loops yet. Leaves out namespaces whose locks the operator may not
-     * read. Otherwise one deleted namespace would stop the operator for all others.
+     * Creates the loops without starting them. Calls the API server to find the namespaces whose locks the operator may
+     * not read, and skips those. Otherwise one deleted namespace would stop the operator for all others.
      *
-     * @param clients builds the client of these loops, so that it knows only their watches
+     * @param clients builds a separate client for these loops, so that only their watches are tracked
      * @param watched the namespaces of locks; empty for all
-     * @param ownNodeSet the spec of the set for a namespace that asks for its own nodes
+     * @param ownNodeSet the spec of the node set for a namespace that requests its own Redis nodes
      */
     Reconciliation(
             KubernetesClientBuilder clients,
@@ -107,7 +110,7 @@ final class Reconciliation implements AutoCloseable {
                 .withUseSSAToPatchPrimaryResource(true)
                 .withExecutorService(threads.executor)
                 .withReconciliationTerminationTimeout(LAST_WORDS)
-                // The default handler ends the process, and the webhook with it.
+                // The default handler exits the process, which would take the webhook down too.
                 .withInformerStoppedHandler(
                         (_, cause) -> Optional.ofNullable(cause).ifPresent(failure::complete))
                 .withMetrics(metrics));
@@ -202,12 +205,12 @@ final class Reconciliation implements AutoCloseable {
         return served;
     }
 
-    /** Whether the operator may now read a namespace that these loops left out. New loops would include it. */
+    /** Whether a skipped namespace has become readable, so that the loops should be recreated to include it. */
     boolean isOutdated() {
         try {
             return leftOut.stream().anyMatch(this::mayRead);
         } catch (KubernetesClientException _) {
-            return false; // Unknown until the API server answers.
+            return false; // Unknown until the API server responds.
         }
     }
 
@@ -219,19 +222,22 @@ final class Reconciliation implements AutoCloseable {
         });
     }
 
-    /** Returns when the caches are filled. Throws if the API server refuses a request. */
+    /** Starts the informers, and blocks until their caches are filled. Throws if the API server rejects a request. */
     void fillCaches() {
         locks.start(false);
         nodeSets.start(false);
         areCachesFilled = true;
     }
 
-    /** While this is false, the replica at most routes, and does not judge pods by its caches. */
+    /**
+     * Whether all informer caches are filled and up to date. If not, the replica at most routes traffic to the holders,
+     * and draws no conclusions about pods from its caches.
+     */
     boolean hasCurrentCaches() {
         return canRoute() && watches.areCurrent();
     }
 
-    /** While this is false, the replica changes nothing. */
+    /** Whether the caches needed to route traffic to the holders are up to date. If not, the replica writes nothing. */
     boolean canRoute() {
         return areCachesFilled && !isClosed.get() && watches.canRoute();
     }
@@ -248,19 +254,22 @@ final class Reconciliation implements AutoCloseable {
         }
     }
 
-    /** Starts the loops, with all that has happened since {@link #fillCaches}. */
+    /** Starts reconciling, beginning with all events since {@link #fillCaches}. */
     void reconcile() {
         nodeSets.startEventProcessing();
         locks.startEventProcessing();
     }
 
-    /** Starts without an election. */
+    /** Fills the caches and starts reconciling at once, without a leader election. */
     void start() {
         fillCaches();
         reconcile();
     }
 
-    /** Answers from the cache of pods, which every replica has. */
+    /**
+     * Whether the lock has live pods, and all of them use the cluster's Redis for it. Reads the pod
+     * cache, so it works on a standby too.
+     */
     boolean hasPodsOnClusterRedis(String namespace, String lock) {
         return lockReconciler.hasPodsOnClusterRedis(namespace, lock);
     }
@@ -273,12 +282,15 @@ final class Reconciliation implements AutoCloseable {
                 new LivingPods().cached());
     }
 
-    /** Shows holders without these loops. Call it after {@link #fillCaches}. */
+    /** Creates the task that updates the holders' Services and labels while no loops run. Requires filled caches. */
     HolderSweep newSweep() {
         return new HolderSweep(locks, lockReconciler);
     }
 
-    /** Call it again and again while this replica does not lead. It needs no caches, and blocks for round trips. */
+    /**
+     * Tracks quarantines on the cluster's Redis while the leader may be lost, and pauses that tracking otherwise.
+     * Call it periodically on a standby. It needs no caches, and blocks on network calls.
+     */
     void standBy(boolean mayLeaderBeLost) {
         RedisNodeSet cluster = mayLeaderBeLost && settings.clusterNodeSet().isPresent()
                 ? client.resources(RedisNodeSet.class)
@@ -291,12 +303,15 @@ final class Reconciliation implements AutoCloseable {
                 .ifPresentOrElse(setReconciler::watchAsStandby, setReconciler::pauseWatch);
     }
 
-    /** Whether the status of the cluster's Redis says so. Call it after {@link #fillCaches}. */
+    /** Whether the status of the cluster's Redis reports no quorum. Call it after {@link #fillCaches}. */
     boolean lacksQuorum() {
         return clusterSetWithoutQuorum().isPresent();
     }
 
-    /** See {@link RedisIsolation}. Call it after {@link #fillCaches}. */
+    /**
+     * Whether this replica cannot reach the Ready pods of the cluster's Redis; see {@link RedisIsolation}. Call it
+     * after {@link #fillCaches}.
+     */
     boolean isIsolatedFromRedis() {
         return clusterSetWithoutQuorum()
                 .filter(set -> RedisIsolation.isShownBy(
@@ -345,7 +360,7 @@ final class Reconciliation implements AutoCloseable {
         return refusedWorkloads.list();
     }
 
-    /** Applies the cluster's node set. Only the leader does this. */
+    /** Creates or updates the RedisNodeSet of the cluster's Redis. Only the leader calls this. */
     void applyClusterNodeSet() {
         setReconciler.applyClusterNodeSet();
     }
@@ -353,7 +368,7 @@ final class Reconciliation implements AutoCloseable {
     @Override
     public void close() {
         if (isClosed.getAndSet(true)) {
-            return; // The SDK's threads have ended.
+            return; // The SDK's threads have already stopped.
         }
         rollbackGuard.close();
         refusalPoller.close();
@@ -363,8 +378,7 @@ final class Reconciliation implements AutoCloseable {
         setReconciler.endWatch();
         sharedSets.close();
         namespaces.stop();
-        // The client stays open, because an engine may outlive these loops, and read the bound of its quarantine with
-        // it.
-        // Its idle connections and threads end by themselves.
+        // The client stays open, because a lock engine may outlive these loops and still use it to read a lease bound.
+        // Its idle connections and threads shut down by themselves.
     }
 }

@@ -10,18 +10,25 @@ import java.util.Collection;
 import java.util.OptionalLong;
 
 /**
- * Decides when a leader that cannot reach the cluster's Redis lets another replica try. Such a leader reports a lost quorum
- * for locks that work, and can neither pause a lock nor tell an unreachable holder to hand over. Thread-safe.
+ * Decides when an operator leader that cannot reach the cluster's Redis should resign, so that another replica can try.
+ * Such a leader reports a lost quorum for locks that work, and can neither pause a lock nor request a hand-over from an
+ * unreachable holder. Thread-safe.
  */
 final class RedisIsolation {
 
-    /** Kubernetes needs 50 s to notice a lost node. After that, the Redis pods there are no longer Ready. */
+    /**
+     * How long the isolation must last before the leader resigns. Kubernetes needs 50 s to notice a lost Kubernetes
+     * node. After that, the Redis pods there are no longer Ready, and so no longer indicate isolation.
+     */
     static final Duration GRACE = Duration.ofMinutes(1);
 
     private OptionalLong since = OptionalLong.empty();
     private boolean hasResigned;
 
-    /** Whether a quorum of the nodes is unreachable although their pods are Ready, so that the fault may be this replica's. */
+    /**
+     * Whether a quorum of Redis nodes is unreachable although their pods are Ready, which suggests that this replica's
+     * network is at fault.
+     */
     static boolean isShownBy(RedisNodeSetStatus status, Collection<Pod> pods) {
         long readyButUnreachable = status.nodes().stream()
                 .filter(node -> node.state() == State.Unreachable)
@@ -33,8 +40,8 @@ final class RedisIsolation {
     }
 
     /**
-     * True only once until this replica has reached Redis again, because all replicas may be cut off. Call it again and again
-     * while this replica leads.
+     * Whether the leader should resign now. Returns true only once until this replica has reached Redis again, because
+     * all replicas may be cut off. Call it periodically while this replica leads.
      *
      * @param now monotonic, in nanoseconds
      */

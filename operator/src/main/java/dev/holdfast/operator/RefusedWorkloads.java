@@ -29,9 +29,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds the workloads with locks whose new pods the API server refuses, as {@code kubectl holdfast check} does. A quota
- * or a policy refuses a pod without telling the operator, so only the workload's {@code FailedCreate} Event shows it. An
- * Event outlives its cause by an hour, so each one is checked against the workload's present state.
+ * Finds the workloads with locks whose new pods the API server rejects, as {@code kubectl holdfast check} does. A quota
+ * or an admission policy rejects a pod without notifying the operator, so only the workload's {@code FailedCreate}
+ * Event shows it. An Event outlives its cause by an hour, so each one is verified against the workload's current state.
  *
  * <p>One thread polls, and any thread may read the result.
  */
@@ -40,27 +40,32 @@ final class RefusedWorkloads {
     static final Duration POLL_INTERVAL = Duration.ofSeconds(30);
 
     /**
-     * The API server reads all Events from etcd to filter them, which is expensive in a large cluster. So the next poll
-     * waits this many times as long as the last one took.
+     * The next poll is delayed by this multiple of the last poll's duration. The API server reads all Events from etcd
+     * to filter them, which is expensive in a large cluster.
      */
     private static final int BACKOFF_FACTOR = 50;
 
     private static final Duration MAX_BACKOFF = Duration.ofMinutes(4);
 
-    /** Limits the memory and the requests of one poll. */
+    /** Maximum number of workloads that one poll collects, which limits its memory and its requests. */
     private static final int MAX_WORKLOADS = 2000;
 
     private static final Map<String, String> GROUP_BY_KIND =
             Map.of("ReplicaSet", "apps", "StatefulSet", "apps", "DaemonSet", "apps", "Job", "batch");
 
-    /** Users can write any text into an Event, and the name becomes part of a URL. */
+    /**
+     * Validates a workload's name, because users can write any text into an Event, and the name becomes part of a URL.
+     */
     private static final Pattern NAME = Pattern.compile("[a-z0-9][a-z0-9.-]{0,252}");
 
-    /** Matches a refusal by Holdfast's webhook or policies, which also refuse pods with a misspelled label. */
+    /**
+     * Matches the message of a rejection by Holdfast's webhook or admission policies. Those also reject pods with a
+     * misspelled label.
+     */
     private static final Pattern REFUSED_BY_HOLDFAST =
             Pattern.compile("webhook \"[\\w.-]*holdfast\\.dev\"|ValidatingAdmissionPolicy 'holdfast-");
 
-    /** What a poll keeps of a {@code FailedCreate} Event. */
+    /** The fields that are kept of a {@code FailedCreate} Event. Kind, name and uid identify the workload. */
     private record FailedCreate(
             String namespace, String kind, String name, String uid, String time, boolean isByHoldfast) {}
 
@@ -71,7 +76,9 @@ final class RefusedWorkloads {
     private long nextPollNanos;
     private volatile List<Subject> refused = List.of();
 
-    /** @param namespaces empty for all */
+    /**
+     * @param namespaces the namespaces to poll; empty for all
+     */
     RefusedWorkloads(
             KubernetesClient client, Set<String> namespaces, Supplier<Stream<Pod>> cachedPods, LongSupplier nanoClock) {
         this.client = client;
@@ -81,12 +88,16 @@ final class RefusedWorkloads {
         this.nextPollNanos = nanoClock.getAsLong();
     }
 
-    /** The result of the last poll, with names like {@code Deployment/reports}. Empty if that poll failed. */
+    /**
+     * Returns the workloads that the last poll found, named like {@code Deployment/reports}. Empty if that poll failed.
+     */
     Stream<Subject> list() {
         return refused.stream();
     }
 
-    /** Updates the result, unless the backoff of the last poll still lasts. Blocks for the API server. */
+    /**
+     * Refreshes the list of workloads, unless the backoff after the last poll is still running. Blocks on API requests.
+     */
     void poll() {
         long start = nanoClock.getAsLong();
         if (start - nextPollNanos < 0) {
@@ -104,7 +115,7 @@ final class RefusedWorkloads {
         }
     }
 
-    /** The last refusal of each workload, by its uid. */
+    /** Returns the latest {@code FailedCreate} Event of each workload, by the workload's uid. */
     private Map<String, FailedCreate> lastRefusals() {
         Map<String, FailedCreate> last = new HashMap<>();
         if (namespaces.isEmpty()) {
@@ -114,7 +125,7 @@ final class RefusedWorkloads {
             try {
                 collect(namespace, last);
             } catch (KubernetesClientException e) {
-                // The operator's rights in a namespace are deleted with it.
+                // Tolerate 403: deleting a namespace also deletes the operator's permissions in it.
                 throwUnlessForbidden(e);
             }
         }
@@ -158,7 +169,7 @@ final class RefusedWorkloads {
                         .find()));
     }
 
-    /** Returns the workload if it uses Holdfast, and still waits for the pod that was refused. */
+    /** Returns the Event's workload if it uses Holdfast and still lacks the pod that was rejected. */
     private Optional<Subject> confirm(FailedCreate refusal) {
         return read(refusal)
                 .filter(it -> it.getMetadata().getUid().equals(refusal.uid) && !it.isMarkedForDeletion())
@@ -181,7 +192,7 @@ final class RefusedWorkloads {
                     .withName(refusal.name)
                     .get());
         } catch (KubernetesClientException e) {
-            // The role of an older chart cannot read Jobs and DaemonSets.
+            // Tolerate 403: the role of an older chart cannot read Jobs and DaemonSets.
             throwUnlessForbidden(e);
             return Optional.empty();
         }
@@ -197,7 +208,7 @@ final class RefusedWorkloads {
         return workload.get("spec", "template", "metadata", "annotations", PodContract.LOCKS_ANNOTATION) != null;
     }
 
-    /** Whether its controller still tries to create pods. */
+    /** Whether the workload has fewer pods than it wants, so that its controller still tries to create some. */
     private static boolean lacksPods(String kind, GenericKubernetesResource workload) {
         return switch (kind) {
             case "Job" -> number(workload, "status", "active") == 0 && !isOverOrSuspended(workload);
@@ -208,7 +219,7 @@ final class RefusedWorkloads {
         };
     }
 
-    /** Each condition of a Job says that it is over or suspended. */
+    /** Whether a Job has finished or is suspended. Any condition with status True means one of the two. */
     private static boolean isOverOrSuspended(GenericKubernetesResource job) {
         List<Map<String, Object>> conditions = job.get("status", "conditions");
         return conditions != null && conditions.stream().anyMatch(it -> "True".equals(it.get("status")));
@@ -219,7 +230,10 @@ final class RefusedWorkloads {
         return value instanceof Number number ? number.longValue() : 0;
     }
 
-    /** A pod that was admitted after the refusal shows that the workload lacks pods for another reason, such as a rollout. */
+    /**
+     * Whether a pod of the workload was created after the rejection. If so, the workload lacks pods for another reason,
+     * such as a rollout.
+     */
     private boolean hasNewerPod(FailedCreate refusal) {
         return cachedPods
                 .get()
@@ -227,7 +241,10 @@ final class RefusedWorkloads {
                         && pod.getMetadata().getCreationTimestamp().compareTo(refusal.time) > 0);
     }
 
-    /** Names the Deployment of a ReplicaSet and the CronJob of a Job, because those names last. */
+    /**
+     * Returns {@code Kind/name} of the workload's controller, if it has one, or else of the workload. The name of a
+     * Deployment or CronJob is stable, unlike those of its ReplicaSets or Jobs.
+     */
     private static String displayName(FailedCreate refusal, HasMetadata workload) {
         return workload.getMetadata().getOwnerReferences().stream()
                 .filter(owner -> Boolean.TRUE.equals(owner.getController()))

@@ -17,8 +17,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Tells the chart's policy {@code holdfast-rollback} which resources an older operator would break. A policy cannot read other
- * namespaces, so the annotations of an empty Secret name one resource of each kind. Not thread-safe.
+ * Publishes which resources an older operator would break, so that the chart's admission policy
+ * {@code holdfast-rollback} can check a rollback. A policy cannot read other namespaces, so this task names one such
+ * resource per category in the annotations of an empty Secret. Not thread-safe.
  */
 final class RollbackGuard implements Runnable {
     private static final String NAME = "holdfast-rollback";

@@ -11,11 +11,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Lets Services and labels follow the holders while no leader does. A machine can take a holder and the operator's
- * leader with it, and the lock has its next holder long before the operator's Lease expires.
+ * Keeps Services and pod labels pointing at the lock holders while the operator has no active leader. A failed
+ * Kubernetes node can take down both a holder and the operator's leader, and the lock then has its next holder long
+ * before the operator's Lease expires.
  *
- * <p>A shorter Lease would change the leader whenever the API server is slow, and the old one would list all objects
- * again. A stand-in that errs only writes what the leader writes too.
+ * <p>A shorter Lease is no alternative: the leader would change whenever the API server is slow, and the old leader
+ * would list all objects again. If this class runs although there is a leader, it only writes what the leader writes
+ * too.
  */
 final class StandIn implements AutoCloseable {
 
@@ -31,14 +33,14 @@ final class StandIn implements AutoCloseable {
     private final Thread thread = Thread.ofVirtual().name("stand-in").unstarted(this::run);
     private volatile boolean closed;
     private volatile boolean mayLeaderBeLost = true;
-    /** Null while a leader does the work. */
+    /** The task that updates Services and labels. Null while a leader does that work. */
     private @Nullable HolderSweep sweep;
 
     /**
-     * Starts nothing yet.
+     * Creates the reconciler without starting it.
      *
      * @param lease reads the operator's Lease from the API server
-     * @param sweeps creates a sweep over filled caches
+     * @param sweeps creates the task that updates Services and labels from the filled caches
      */
     StandIn(Supplier<@Nullable Lease> lease, String identity, Supplier<HolderSweep> sweeps, BooleanSupplier canRoute) {
         this.lease = lease;
@@ -47,12 +49,16 @@ final class StandIn implements AutoCloseable {
         this.canRoute = canRoute;
     }
 
-    /** Works until {@link #close}, or until this replica's own loops have taken over. */
+    /**
+     * Starts the background thread. It runs until {@link #close}, or until this replica's own loops have taken over.
+     */
     void start() {
         thread.start();
     }
 
-    /** As of the last reading of the Lease; true before the first. */
+    /**
+     * Whether the operator's leader may be lost, according to the last read of the Lease. True before the first read.
+     */
     boolean mayLeaderBeLost() {
         return mayLeaderBeLost;
     }
@@ -80,7 +86,7 @@ final class StandIn implements AutoCloseable {
         try {
             return lease.get();
         } catch (KubernetesClientException _) {
-            return null; // The election logs that.
+            return null; // LeaderElection already logs this failure.
         }
     }
 
@@ -94,13 +100,13 @@ final class StandIn implements AutoCloseable {
         }
         long began = System.nanoTime();
         while (!closed && System.nanoTime() - began < time.toNanos()) {
-            // An API server that fails must not get the same requests ten times a second.
+            // Back off after a failure, so that a failing API server does not get the same requests ten times a second.
             boolean hasFailed = canRoute.getAsBoolean() && !running.showChanges();
             Thread.sleep(hasFailed ? READ : SWEEP);
         }
     }
 
-    /** Does not wait for requests that are under way. */
+    /** Stops the background thread, without waiting for requests that are in flight. */
     @Override
     public void close() {
         closed = true;

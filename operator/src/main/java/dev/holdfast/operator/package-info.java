@@ -1,4 +1,4 @@
-/** The operator. It creates what locks need in the cluster, and shows which pods hold them. */
+/** The operator. It creates the Kubernetes objects that locks need, and reports which pods hold them. */
 @NullMarked
 package dev.holdfast.operator;
 
