@@ -7,8 +7,8 @@ import (
 	"unsafe"
 )
 
-// Now reads CLOCK_BOOTTIME. Go's own clock stands still while the machine is suspended, but a lease runs on.
-func Now() time.Duration {
+// systemNow reads CLOCK_BOOTTIME. Go's own clock stands still while the machine is suspended, but a lease runs on.
+func systemNow() time.Duration {
 	const boottime = 7
 	var now syscall.Timespec
 	if _, _, err := syscall.RawSyscall(syscall.SYS_CLOCK_GETTIME, boottime, uintptr(unsafe.Pointer(&now)), 0); err != 0 {

@@ -6,5 +6,5 @@ import "time"
 
 var start = time.Now()
 
-// Now reads Go's monotonic clock.
-func Now() time.Duration { return time.Since(start) }
+// systemNow reads Go's monotonic clock.
+func systemNow() time.Duration { return time.Since(start) }

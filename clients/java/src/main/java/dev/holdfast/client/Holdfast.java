@@ -40,8 +40,9 @@ public final class Holdfast implements AutoCloseable {
     private static final Duration LONGEST_KEPT = Duration.ofHours(24);
     static final Duration RETRY = Duration.ofMillis(200);
 
-    final KeyLines lines = new KeyLines();
-    final PodKeys podKeys = new PodKeys();
+    final TimeSource clock;
+    final KeyLines lines;
+    final PodKeys podKeys;
     private final Sidecar sidecar;
     private final ScheduledThreadPoolExecutor timer;
     private final Map<String, Leader> leaders = new ConcurrentHashMap<>();
@@ -51,7 +52,14 @@ public final class Holdfast implements AutoCloseable {
     private volatile boolean isClosed;
 
     Holdfast(Sidecar sidecar) {
+        this(sidecar, TimeSource.SYSTEM);
+    }
+
+    Holdfast(Sidecar sidecar, TimeSource clock) {
         this.sidecar = sidecar;
+        this.clock = clock;
+        lines = new KeyLines(clock);
+        podKeys = new PodKeys(clock);
         timer = new ScheduledThreadPoolExecutor(1, task -> {
             Thread thread = new Thread(task, "holdfast");
             thread.setDaemon(true);
@@ -376,12 +384,12 @@ public final class Holdfast implements AutoCloseable {
         if (lock.isEmpty()) {
             throw new HoldfastException("the name of the lock is empty; name a DistributedLock of this pod", null);
         }
-        long begun = System.nanoTime();
+        long begun = clock.nanoTime();
         while (true) {
             if (isClosed()) {
                 throw new HoldfastException("this client was closed", null);
             }
-            long asked = System.nanoTime();
+            long asked = clock.nanoTime();
             CompletableFuture<Answer> call = question.get();
             try {
                 return new TimedAnswer(awaiter.await(call), asked);
@@ -396,13 +404,13 @@ public final class Holdfast implements AutoCloseable {
                 throw e;
             } catch (ExecutionException e) {
                 Throwable cause = Objects.requireNonNull(e.getCause());
-                Duration tried = Duration.ofNanos(System.nanoTime() - begun);
+                Duration tried = Duration.ofNanos(clock.nanoTime() - begun);
                 boolean mayHelp = cause instanceof IOException;
                 if (!mayHelp || (tried.compareTo(patience) > 0 && tried.compareTo(RETRY) > 0)) {
                     throw new HoldfastException(String.valueOf(cause.getMessage()), cause);
                 }
             }
-            Thread.sleep(pause.get().toMillis());
+            clock.sleep(pause.get());
         }
     }
 

@@ -41,7 +41,8 @@ final class KeyCall {
     private final String name;
     private final List<String> keys;
     private final Function<Wait, CompletableFuture<Answer>> sender;
-    private final long begun = System.nanoTime();
+    private final TimeSource clock;
+    private final long begun;
     private Duration wait = Duration.ZERO;
 
     /** Whether {@link #wait} also limits retries, and a response that is late. */
@@ -61,6 +62,8 @@ final class KeyCall {
         this.name = name;
         this.keys = keys.stream().map(key -> lock + '/' + key).sorted().toList();
         this.sender = sender;
+        this.clock = holdfast.clock;
+        this.begun = clock.nanoTime();
     }
 
     /** Waits while another process holds the key. */
@@ -126,7 +129,7 @@ final class KeyCall {
         TimedAnswer first = send(Wait.atMost(Duration.ZERO));
         while (first.answer() instanceof NotHeld refused
                 && refused.isContended()
-                && System.nanoTime() - begun < Holdfast.PATIENCE.toNanos()) {
+                && clock.nanoTime() - begun < Holdfast.PATIENCE.toNanos()) {
             Thread.sleep(ThreadLocalRandom.current().nextLong(Holdfast.RETRY.toMillis()));
             first = send(Wait.atMost(Duration.ZERO));
         }
@@ -135,7 +138,7 @@ final class KeyCall {
         }
         TimedAnswer second = send(Wait.forVanished());
         if (second.answer() instanceof Held held
-                && System.nanoTime() - first.asked() < refused.retryAfter().toNanos()) {
+                && clock.nanoTime() - first.asked() < refused.retryAfter().toNanos()) {
             holdfast.keyLease(lock, name, held, second.asked()).close();
             return first;
         }
@@ -167,7 +170,7 @@ final class KeyCall {
 
     private Result result(TimedAnswer reply) throws InterruptedException {
         return reply.answer() instanceof NotHeld refused && !refused.equals(TIMED_OUT)
-                ? new Result(Optional.empty(), new LastRefusal(refused, reply.asked(), System.nanoTime()))
+                ? new Result(Optional.empty(), new LastRefusal(refused, reply.asked(), clock.nanoTime()))
                 : new Result(lease(reply), null);
     }
 
@@ -211,7 +214,7 @@ final class KeyCall {
         return holdfast.ask(
                 lock,
                 request,
-                timeout().minusNanos(System.nanoTime() - begun),
+                timeout().minusNanos(clock.nanoTime() - begun),
                 holdfast.podKeys::retryDelay,
                 this::await);
     }
@@ -258,7 +261,7 @@ final class KeyCall {
     }
 
     private Duration rest() {
-        Duration rest = wait.minusNanos(System.nanoTime() - begun);
+        Duration rest = wait.minusNanos(clock.nanoTime() - begun);
         return rest.isNegative() ? Duration.ZERO : rest;
     }
 

@@ -4,7 +4,6 @@ import dev.holdfast.client.Sidecar.Answer.NotHeld;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
@@ -55,6 +54,12 @@ final class KeyLines {
     /** All lines share these, so that requests that wait do not fill the pod. */
     private final Semaphore extraPlaces = new Semaphore(256);
 
+    private final TimeSource clock;
+
+    KeyLines(TimeSource clock) {
+        this.clock = clock;
+    }
+
     /** The caller must close the line once. */
     KeyLine join(Id id) {
         return lines.compute(id, (same, present) -> {
@@ -88,7 +93,7 @@ final class KeyLines {
 
         /** After true, call {@link #exit}. */
         boolean enter(long nanos) throws InterruptedException {
-            return room.tryAcquire(nanos, TimeUnit.NANOSECONDS);
+            return clock.tryAcquire(room, nanos);
         }
 
         void exit() {

@@ -6,7 +6,6 @@ import java.util.LinkedHashSet;
 import java.util.Set;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.TimeUnit;
 
 /** Keeps the keys that a client holds or requests within the limit of a pod. Further calls wait in order. Thread-safe. */
 final class PodKeys {
@@ -30,6 +29,12 @@ final class PodKeys {
     /** Those, and the keys that wait for room. */
     private int wanted;
 
+    private final TimeSource clock;
+
+    PodKeys(TimeSource clock) {
+        this.clock = clock;
+    }
+
     /**
      * Waits for room. The caller must free the result.
      *
@@ -42,10 +47,10 @@ final class PodKeys {
             // Any call may use the reserve, unless more calls follow than the pod has room for.
             boolean needsReserve = want(keys) && !isUrgent;
             if (needsReserve) {
-                Thread.sleep(BEFORE_RESERVE.toMillis());
+                clock.sleep(BEFORE_RESERVE);
             }
             enqueue(reservation, isUrgent, needsReserve);
-            isAdmitted = reservation.admitted.await(nanos, TimeUnit.NANOSECONDS);
+            isAdmitted = clock.await(reservation.admitted, nanos);
         } finally {
             if (!isAdmitted) {
                 reservation.free();

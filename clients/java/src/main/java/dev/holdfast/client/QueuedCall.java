@@ -28,6 +28,7 @@ final class QueuedCall {
         Result send() throws InterruptedException;
     }
 
+    private final TimeSource clock;
     private final KeyLines lines;
     private final PodKeys podKeys;
     private final List<String> keys;
@@ -41,6 +42,7 @@ final class QueuedCall {
      * @param timeout how long after that the call counts as unavailable
      */
     QueuedCall(Holdfast holdfast, List<String> keys, long begun, Duration timeout) {
+        this.clock = holdfast.clock;
         this.lines = holdfast.lines;
         this.podKeys = holdfast.podKeys;
         this.isNested = holdfast.hasKeyOfThisThread();
@@ -153,7 +155,7 @@ final class QueuedCall {
 
     /** Only the sidecar knows whether the key is held. Calls whose waits end together share one response. */
     private Result afterWait(KeyLine expired, Sender sender) throws InterruptedException {
-        long endedAt = System.nanoTime();
+        long endedAt = clock.nanoTime();
         enterInTime(expired);
         try {
             LastRefusal refusal = expired.refusal;
@@ -175,7 +177,7 @@ final class QueuedCall {
             return result;
         } catch (HoldfastException e) {
             if (e.getCause() instanceof IOException) {
-                line.failure = new Failure(e, System.nanoTime());
+                line.failure = new Failure(e, clock.nanoTime());
             }
             throw e;
         }
@@ -195,6 +197,6 @@ final class QueuedCall {
     }
 
     private long left(Duration time) {
-        return TimeUnit.NANOSECONDS.convert(time) - (System.nanoTime() - begun);
+        return TimeUnit.NANOSECONDS.convert(time) - (clock.nanoTime() - begun);
     }
 }
