@@ -42,8 +42,7 @@ final class SlotContender {
     private volatile Optional<Holder> holder = Optional.empty();
 
     // Only tasks of the engine use these fields.
-    private final boolean onlyFromVanished;
-    private final boolean onlyIfOverdue;
+    private final WaitPolicy policy;
     private final boolean isStandby;
     private final long arrivedAt;
     private final WaitQueue queue;
@@ -55,8 +54,6 @@ final class SlotContender {
     private Environment.@Nullable Timer next;
     private Environment.@Nullable Timer waitEnd;
     private volatile @Nullable Tick takeableSince;
-    private Optional<String> watched = Optional.empty();
-    private boolean hasOutlastedHolder;
     private Tick backOffSince;
     private long backOff;
     private boolean standingDown;
@@ -103,8 +100,7 @@ final class SlotContender {
         this.listener = listener;
         this.callbacks = callbacks;
         this.notices = notices;
-        this.onlyFromVanished = patience instanceof Patience.WhileVanished;
-        this.onlyIfOverdue = patience instanceof Patience.WhileVanished(var isSo) && isSo;
+        this.policy = WaitPolicy.of(patience, engine.environment, timing, startedAt);
         this.isStandby = patience instanceof Patience.Forever;
         this.wait = patience.longest();
         this.arrivedAt = engine.environment.wallMicros();
@@ -128,7 +124,7 @@ final class SlotContender {
     /** See {@link Contender#stand}. */
     void stand(Standing standing, int preference, boolean isAsking) {
         engine.run(() -> {
-            if (wait > 0 && !onlyFromVanished) {
+            if (wait > 0 && policy.usesPriority()) {
                 long place = standing.place(arrivedAt, preference);
                 queue.move(
                         isAsking ? claims.newAskingWaiterId(place) : claims.newWaiterId(place), standing, preference);
@@ -177,7 +173,7 @@ final class SlotContender {
             return;
         }
         watch = contenders.earlierWatch(name, watch);
-        if (!onlyFromVanished && wait > 0 && wait < Long.MAX_VALUE) {
+        if (wait > 0 && wait < Long.MAX_VALUE) {
             waitEnd = engine.after(wait, this::onWaitedLongEnough);
         }
         if (standDown > 0 && wait > 0) {
@@ -284,8 +280,8 @@ final class SlotContender {
         if (why instanceof Acquisition.HeldByAnother) {
             noteHolder();
         }
-        if ((onlyFromVanished && why instanceof Acquisition.Kept) || isInTime()) {
-            finish(why); // No holder vanished.
+        if (policy.isFinalRefusal(why, watch)) {
+            finish(why);
             return;
         }
         callListener(() -> listener.onRefusal(why));
@@ -294,8 +290,9 @@ final class SlotContender {
 
     private void waitOn() {
         Tick now = engine.now();
-        if (onlyFromVanished && wait == Long.MAX_VALUE) {
-            boundWait(now);
+        if (wait == Long.MAX_VALUE) {
+            policy.computeTimeoutNanos(lastRefusal, watch, queue.waiterId(), now)
+                    .ifPresent(nanos -> setTimeout(now, nanos));
         }
         if (now.mostSince(startedAt) >= wait) {
             giveUp(lastRefusal);
@@ -303,50 +300,20 @@ final class SlotContender {
         }
         state = State.WAITING;
         RecordWatch shared = queue.enter(watch, startedAt);
-        if (!onlyFromVanished) { // Otherwise it must notice each sign of life since its own first attempt.
+        if (policy.usesSharedWatch()) {
             watch = shared;
         }
         evaluate();
     }
 
-    /** Limits the wait to the rest of the holder's lease and one poll. Does not wait if too few nodes answer. */
-    private void boundWait(Tick now) {
-        long until = watch.untilTakeable(queue.waiterId(), startedAt, now);
-        if (until == Long.MAX_VALUE && onlyIfOverdue && lastRefusal instanceof Acquisition.Contended) {
-            until = timing.lease(); // Two contenders have split the votes of two nodes, and one of them must win.
+    /** Makes the wait time out {@code nanos} after {@code now}. With 0, the contender does not wait at all. */
+    private void setTimeout(Tick now, long nanos) {
+        if (nanos == 0) {
+            wait = 0;
+        } else {
+            wait = now.mostSince(startedAt) + nanos;
+            waitEnd = engine.after(nanos, this::onWaitedLongEnough);
         }
-        wait = until == Long.MAX_VALUE ? 0 : now.mostSince(startedAt) + until + timing.pollEvery();
-        if (wait > 0) {
-            waitEnd = engine.after(until + timing.pollEvery(), this::onWaitedLongEnough);
-        }
-    }
-
-    /** Whether a node showed a renewal, or a quorum showed another attempt. Fewer nodes may show a failed attempt. */
-    private boolean sawLiveHolder() {
-        Optional<String> holding = watch.holdingAttempt(startedAt);
-        watched = watched.or(() -> holding);
-        return watch.sawRenewal(startedAt) || (holding.isPresent() && !holding.equals(watched));
-    }
-
-    /** Only the first sight of a holder counts. A clock that is behind would later make a crashed one seem in time. */
-    private boolean isInTime() {
-        return onlyIfOverdue && watched.isEmpty() && watch.isInTime(startedAt, engine.environment.wallMicros());
-    }
-
-    /**
-     * Whether the lock has become free before the lease of the watched holder was over. That holder lived, whatever the
-     * clocks said. Once its lease is over, a free lock only shows that contenders have split the votes.
-     */
-    private boolean sawRelease() {
-        if (watched.isEmpty() || hasOutlastedHolder) {
-            return false;
-        }
-        hasOutlastedHolder = watch.holdingAttempt(startedAt).equals(watched);
-        return !hasOutlastedHolder;
-    }
-
-    private boolean isKept() {
-        return watch.keptMillis(startedAt, engine.environment.wallMicros() / 1000) > 0;
     }
 
     /** Tries to acquire the lock, or sets the time of the next evaluation. */
@@ -357,12 +324,12 @@ final class SlotContender {
         cancelNext();
         Tick now = engine.now();
         long until = watch.untilTakeable(queue.waiterId(), startedAt, now);
-        if (onlyFromVanished && until > 0 && (isInTime() || sawLiveHolder() || isKept())) {
+        if (until > 0 && policy.shouldStopWhileUnavailable(watch)) {
             giveUp(Attempt.refusal(engine, watch, startedAt, Duration.ofNanos(until))
                     .orElse(lastRefusal));
             return;
         }
-        if (onlyIfOverdue && until == 0 && sawRelease()) {
+        if (until == 0 && policy.shouldStopWhenAvailable(watch)) {
             finish(lastRefusal);
             return;
         }
@@ -440,7 +407,7 @@ final class SlotContender {
 
     /** Callers skip their work after a refusal. So if it may come from attempts that have all failed, this one tries again. */
     private void giveUp(Acquisition why) {
-        if (retries < MOST_RETRIES && isUncertain(why)) {
+        if (retries < MOST_RETRIES && policy.retriesUncertainRefusals() && isUncertain(why)) {
             state = State.ATTEMPTING;
             cancelNext();
             double jitter = 1 + engine.environment.random().nextDouble();
@@ -450,18 +417,14 @@ final class SlotContender {
         }
     }
 
-    /**
-     * With one node down, two contenders can split the votes. After an outage, even a quorum can show a failed attempt. A
-     * contender that waits only for an overdue holder must not take the lock on a release, so it believes what it sees.
-     */
+    /** With one node down, two contenders can split the votes. After an outage, even a quorum can show a failed attempt. */
     private boolean isUncertain(Acquisition why) {
-        return !onlyIfOverdue
-                && switch (why) {
-                    case Acquisition.Contended _ -> engine.failedLately() > 0;
-                    case Acquisition.HeldByAnother _ ->
-                        engine.nodes() - engine.failedLately() < engine.quorum && !watch.sawRenewal(startedAt);
-                    default -> false;
-                };
+        return switch (why) {
+            case Acquisition.Contended _ -> engine.failedLately() > 0;
+            case Acquisition.HeldByAnother _ ->
+                engine.nodes() - engine.failedLately() < engine.quorum && !watch.sawRenewal(startedAt);
+            default -> false;
+        };
     }
 
     private void cancelNext() {

@@ -1,0 +1,233 @@
+package dev.holdfast.redlock;
+
+import java.util.Optional;
+import java.util.OptionalLong;
+
+/**
+ * The decisions of a {@link SlotContender} that depend on the caller's wait mode: how long to wait, and which
+ * observations end the wait early.
+ *
+ * <p>{@link Standard} waits for any holder. The two try-lock policies, {@link WhileVanished} and {@link WhileOverdue},
+ * wait only for a holder that seems to have crashed. They remember what they have observed, so each contender needs its
+ * own instance. Only engine tasks call a policy's methods.
+ */
+sealed interface WaitPolicy {
+
+    /**
+     * Creates the policy of one contender.
+     *
+     * @param startedAt when the contender was created. Older observations of the lock are ignored
+     */
+    static WaitPolicy of(Patience patience, Environment environment, LeaseTiming timing, Tick startedAt) {
+        return switch (patience) {
+            case Patience.Once _, Patience.For _, Patience.Forever _ -> new Standard();
+            case Patience.WhileVanished(var onlyIfOverdue) ->
+                onlyIfOverdue
+                        ? new WhileOverdue(environment, timing, startedAt)
+                        : new WhileVanished(environment, timing, startedAt);
+        };
+    }
+
+    /** Whether the contender's priority sets its position in the queue. Otherwise it stays behind all other waiters. */
+    boolean usesPriority();
+
+    /** Whether the waiting contender replaces its own watch with the one that this process's waiters share. */
+    boolean usesSharedWatch();
+
+    /** Whether the contender retries after its timeout if the refusal may be due only to others' failed attempts. */
+    boolean retriesUncertainRefusals();
+
+    /** Whether this refusal of an attempt is the contender's result, without any wait or retry. */
+    boolean isFinalRefusal(Acquisition refusal, RecordWatch watch);
+
+    /**
+     * Computes the timeout of a contender that has none yet, when it begins to wait.
+     *
+     * @return the nanoseconds from {@code now} to the timeout, 0 for no wait at all, or empty to wait indefinitely
+     */
+    OptionalLong computeTimeoutNanos(Acquisition lastRefusal, RecordWatch watch, String waiterId, Tick now);
+
+    /** Whether the contender should stop waiting, given that the lock cannot be acquired yet. */
+    boolean shouldStopWhileUnavailable(RecordWatch watch);
+
+    /** Whether the contender should stop waiting without another attempt, although the lock can be acquired now. */
+    boolean shouldStopWhenAvailable(RecordWatch watch);
+
+    /** The policy of an ordinary contender, which waits for any holder until the caller's timeout, if there is one. */
+    final class Standard implements WaitPolicy {
+
+        @Override
+        public boolean usesPriority() {
+            return true;
+        }
+
+        @Override
+        public boolean usesSharedWatch() {
+            return true;
+        }
+
+        @Override
+        public boolean retriesUncertainRefusals() {
+            return true;
+        }
+
+        @Override
+        public boolean isFinalRefusal(Acquisition refusal, RecordWatch watch) {
+            return false;
+        }
+
+        @Override
+        public OptionalLong computeTimeoutNanos(Acquisition lastRefusal, RecordWatch watch, String waiterId, Tick now) {
+            return OptionalLong.empty();
+        }
+
+        @Override
+        public boolean shouldStopWhileUnavailable(RecordWatch watch) {
+            return false;
+        }
+
+        @Override
+        public boolean shouldStopWhenAvailable(RecordWatch watch) {
+            return false;
+        }
+    }
+
+    /**
+     * The try-lock policy of {@link Contender#WHILE_VANISHED}. The contender waits for the current holder's lease to
+     * expire, and stops as soon as it sees a renewal, another holder, or a lock that was released with {@code keepFor}.
+     */
+    sealed class WhileVanished implements WaitPolicy {
+
+        final Environment environment;
+        final LeaseTiming timing;
+        final Tick startedAt;
+
+        /** The attempt id of the first holder that a quorum showed during the wait; empty until there is one. */
+        Optional<String> firstHolderAttemptId = Optional.empty();
+
+        private WhileVanished(Environment environment, LeaseTiming timing, Tick startedAt) {
+            this.environment = environment;
+            this.timing = timing;
+            this.startedAt = startedAt;
+        }
+
+        @Override
+        public boolean usesPriority() {
+            return false;
+        }
+
+        /** Returns false, because a try-lock must notice every sign of a live holder since its own first attempt. */
+        @Override
+        public boolean usesSharedWatch() {
+            return false;
+        }
+
+        @Override
+        public boolean retriesUncertainRefusals() {
+            return true;
+        }
+
+        /** A refusal due to {@code keepFor} is final, because it shows that the last holder did not crash. */
+        @Override
+        public boolean isFinalRefusal(Acquisition refusal, RecordWatch watch) {
+            return refusal instanceof Acquisition.Kept;
+        }
+
+        /** Allows the rest of the holder's lease plus one poll interval, or no wait if too few nodes have responded. */
+        @Override
+        public OptionalLong computeTimeoutNanos(Acquisition lastRefusal, RecordWatch watch, String waiterId, Tick now) {
+            long remainingLeaseNanos = watch.untilTakeable(waiterId, startedAt, now);
+            return OptionalLong.of(
+                    remainingLeaseNanos == Long.MAX_VALUE
+                            ? timeoutNanosIfExpiryUnknown(lastRefusal)
+                            : remainingLeaseNanos + timing.pollEvery());
+        }
+
+        /** The timeout to use if too few nodes have responded to compute when the holder's lease expires. */
+        long timeoutNanosIfExpiryUnknown(Acquisition lastRefusal) {
+            return 0;
+        }
+
+        @Override
+        public boolean shouldStopWhileUnavailable(RecordWatch watch) {
+            return sawLiveHolder(watch) || watch.keptMillis(startedAt, environment.wallMicros() / 1000) > 0;
+        }
+
+        @Override
+        public boolean shouldStopWhenAvailable(RecordWatch watch) {
+            return false;
+        }
+
+        /**
+         * Whether any node showed a renewal, or a quorum showed a new holder. A new holder needs a quorum, because a
+         * minority may show a failed attempt. Also records the first holder.
+         */
+        private boolean sawLiveHolder(RecordWatch watch) {
+            Optional<String> holding = watch.holdingAttempt(startedAt);
+            firstHolderAttemptId = firstHolderAttemptId.or(() -> holding);
+            return watch.sawRenewal(startedAt) || (holding.isPresent() && !holding.equals(firstHolderAttemptId));
+        }
+    }
+
+    /**
+     * The try-lock policy of {@link Contender#WHILE_OVERDUE}. It adds two rules to {@link WhileVanished}: the contender
+     * does not wait for a holder whose lease is unexpired by the wall clock, and it does not acquire a lock that the
+     * holder releases during the wait.
+     */
+    final class WhileOverdue extends WhileVanished {
+
+        /** Whether the first holder's entry stayed unchanged for a whole lease, so that its lease has expired. */
+        private boolean firstHolderExpired;
+
+        private WhileOverdue(Environment environment, LeaseTiming timing, Tick startedAt) {
+            super(environment, timing, startedAt);
+        }
+
+        /** Returns false, because a retry could acquire a lock that a live holder has just released. */
+        @Override
+        public boolean retriesUncertainRefusals() {
+            return false;
+        }
+
+        @Override
+        public boolean isFinalRefusal(Acquisition refusal, RecordWatch watch) {
+            return super.isFinalRefusal(refusal, watch) || isHolderUnexpiredAtFirstSight(watch);
+        }
+
+        /**
+         * Allows a whole lease plus one poll interval after a split vote. Two contenders may have split the two nodes
+         * that respond, and one of them must still win.
+         */
+        @Override
+        long timeoutNanosIfExpiryUnknown(Acquisition lastRefusal) {
+            return lastRefusal instanceof Acquisition.Contended ? timing.lease() + timing.pollEvery() : 0;
+        }
+
+        @Override
+        public boolean shouldStopWhileUnavailable(RecordWatch watch) {
+            return isHolderUnexpiredAtFirstSight(watch) || super.shouldStopWhileUnavailable(watch);
+        }
+
+        /**
+         * Stops if the lock became free before the first holder's lease expired. That holder released the lock, so it
+         * was alive, whatever the wall clocks said. After the expiry, a free lock only means that contenders have split
+         * the votes.
+         */
+        @Override
+        public boolean shouldStopWhenAvailable(RecordWatch watch) {
+            if (firstHolderAttemptId.isEmpty() || firstHolderExpired) {
+                return false;
+            }
+            firstHolderExpired = watch.holdingAttempt(startedAt).equals(firstHolderAttemptId);
+            return !firstHolderExpired;
+        }
+
+        /**
+         * Whether the holder's lease is unexpired by the wall clock. Only the first observation of a holder counts,
+         * because a local clock that is behind would later make a crashed holder's lease look unexpired.
+         */
+        private boolean isHolderUnexpiredAtFirstSight(RecordWatch watch) {
+            return firstHolderAttemptId.isEmpty() && watch.isInTime(startedAt, environment.wallMicros());
+        }
+    }
+}
