@@ -32,7 +32,8 @@ public enum SecretView {
     /**
      * Reads this view of a Secret from the API server. Empty if the Secret does not exist.
      *
-     * @throws KubernetesClientException if the API server rejects the request or does not respond
+     * @throws io.fabric8.kubernetes.client.KubernetesClientException if the API server rejects the request or does not
+     *     respond
      */
     public Optional<Secret> read(KubernetesClient client, String namespace, String name) {
         // Encode the name to prevent path traversal, because users choose the name of external credentials.
