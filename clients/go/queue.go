@@ -55,10 +55,37 @@ func limiterFor(url string) *callLimiter {
 	return c.(*callLimiter)
 }
 
-// Calls of different kinds never wait behind each other.
+// A queueKind says which calls a keyQueue holds. Calls of different kinds never wait behind each other.
+type queueKind int
+
+const (
+	kindTimedWait    queueKind = iota // calls for one key with a Wait
+	kindWatchHolder                   // calls for one key without a Wait
+	kindMultiKey                      // calls of WithKeys
+	kindFinalAttempt                  // calls whose wait ended in another queue, and that send one non-waiting request
+	kindProbe                         // non-waiting first requests under load; one queue serves all keys
+)
+
+// permits returns how many permits a queue of this kind starts with, and how many it can reach with shared permits.
+// Queues of requests that wait in the sidecar start with one, so that those requests cannot exhaust the pod's keys.
+func (kind queueKind) permits() (initial, limit int) {
+	switch kind {
+	case kindMultiKey:
+		return 1, maxMultiKeyCallsPerKey
+	case kindFinalAttempt:
+		return maxCallsPerKey, maxCallsPerKey
+	case kindProbe:
+		return maxCallsInFlight, maxCallsInFlight
+	default:
+		return 1, maxCallsPerKey
+	}
+}
+
+// A queueID identifies a keyQueue among those of one sidecar.
 type queueID struct {
-	kind, lock, key string
-	holdsOtherKey   bool
+	kind          queueKind
+	path, key     string // The path of the request names the lock, and the key of a single-key call.
+	holdsOtherKey bool   // Callers that hold another key have their own queues, to avoid deadlocks.
 }
 
 // A line has calls for one key, of which a few are at the sidecar.
@@ -99,7 +126,7 @@ func (c *callLimiter) acquire(ctx context.Context, k keyRequest, send acquireFun
 		return call()
 	}
 	// All calls for the key keep this line, so that its refusal outlasts the call that got it.
-	finalQueue := c.join(queueID{"expired", k.path, fmt.Sprintf("%q", k.Keys), k.holdsOtherKey}, maxCallsPerKey)
+	finalQueue := c.join(queueID{kindFinalAttempt, k.path, fmt.Sprintf("%q", k.Keys), k.holdsOtherKey})
 	defer c.leave(finalQueue)
 	defer func() { result = c.trackGrants(finalQueue, k, result) }()
 	if o, hasOutcome := c.waitInQueues(ctx, k, call); hasOutcome {
@@ -126,7 +153,7 @@ func (c *callLimiter) sendWithProbe(ctx context.Context, k keyRequest, send acqu
 	if c.callsInFlight.Add(1) <= maxCallsInFlight || k.isTry || k.holdsOtherKey {
 		return send(ctx, k)
 	}
-	q := c.join(queueID{kind: "first"}, maxCallsInFlight)
+	q := c.join(queueID{kind: kindProbe})
 	defer c.leave(q)
 	if !q.acquirePermit(ctx, max(k.retryDeadline(), clock.Now()+time.Second)) {
 		return nil, response{}, overloadError(ctx)
@@ -143,15 +170,15 @@ func (c *callLimiter) sendWithProbe(ctx context.Context, k keyRequest, send acqu
 
 // wait has no outcome if the call's wait ends before it is sent.
 func (c *callLimiter) waitInQueues(ctx context.Context, k keyRequest, call func() callOutcome) (o callOutcome, hasOutcome bool) {
-	kind, keys, size, deadline := "wait", []string{""}, maxCallsPerKey, k.startedAt+min(max(k.maxWait, 0), forever/2)
+	kind, keys, deadline := kindTimedWait, []string{""}, k.startedAt+min(max(k.maxWait, 0), forever/2)
 	if k.Keys != nil {
-		kind, keys, size = "group", k.Keys, maxMultiKeyCallsPerKey // They are sorted, so groups never wait in a cycle.
+		kind, keys = kindMultiKey, k.Keys // They are sorted, so groups never wait in a cycle.
 	} else if k.watchesHolder() {
-		kind, deadline = "watch", forever
+		kind, deadline = kindWatchHolder, forever
 	}
 	var q *keyQueue
 	for _, key := range keys {
-		q = c.join(queueID{kind, k.path, key, k.holdsOtherKey}, size)
+		q = c.join(queueID{kind, k.path, key, k.holdsOtherKey})
 		defer c.leave(q)
 		if !q.acquirePermit(ctx, deadline) {
 			return callOutcome{err: context.Cause(ctx)}, ctx.Err() != nil
@@ -171,22 +198,18 @@ func (c *callLimiter) waitInQueues(ctx context.Context, k keyRequest, call func(
 	return c.recordOutcome(ctx, q, call()), true
 }
 
-func (c *callLimiter) join(id queueID, size int) *keyQueue {
+func (c *callLimiter) join(id queueID) *keyQueue {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	q := c.queues[id]
 	if q == nil {
-		q = &keyQueue{id: id, takenPermits: make(chan struct{}, size)}
+		q = newKeyQueue(id)
 		c.queues[id] = q
-		// Requests that wait must not fill the pod, so their line begins with one place.
-		for ; id.kind != "first" && id.kind != "expired" && q.withheldPermits < size-1; q.withheldPermits++ {
-			q.takenPermits <- struct{}{}
-		}
 	}
-	hasRoom := c.sharedPermits < maxSharedPermits-multiKeyOnlyPermits || (id.kind == "group" && c.sharedPermits < maxSharedPermits)
+	hasRoom := c.sharedPermits < maxSharedPermits-multiKeyOnlyPermits || (id.kind == kindMultiKey && c.sharedPermits < maxSharedPermits)
 	if q.callCount++; q.callCount > 1+q.sharedPermits && q.withheldPermits > 0 && hasRoom {
-		q.sharedPermits, q.withheldPermits, c.sharedPermits = q.sharedPermits+1, q.withheldPermits-1, c.sharedPermits+1
-		q.releasePermit()
+		c.sharedPermits++
+		q.addSharedPermitLocked()
 	}
 	return q
 }
@@ -227,6 +250,22 @@ func (c *callLimiter) recordOutcome(ctx context.Context, q *keyQueue, o callOutc
 		q.lastFailure = o
 	}
 	return o
+}
+
+func newKeyQueue(id queueID) *keyQueue {
+	initial, limit := id.kind.permits()
+	q := &keyQueue{id: id, takenPermits: make(chan struct{}, limit), withheldPermits: limit - initial}
+	for range q.withheldPermits {
+		q.takenPermits <- struct{}{}
+	}
+	return q
+}
+
+// addSharedPermitLocked lets one more call of this queue go to the sidecar, by releasing a withheld permit.
+func (q *keyQueue) addSharedPermitLocked() {
+	q.sharedPermits++
+	q.withheldPermits--
+	<-q.takenPermits
 }
 
 func (q *keyQueue) acquirePermit(ctx context.Context, deadline time.Duration) bool {

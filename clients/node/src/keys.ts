@@ -18,6 +18,7 @@ const CANCEL_HEADER = { "Holdfast-Cancel": "true" };
 /** With it, the sidecar ends the waiting requests of a frozen process. */
 const PID_HEADER = { "Holdfast-Pid": String(process.pid) };
 
+type QueueKind = "timedWait" | "watchHolder" | "multiKey" | "finalAttempt" | "probe";
 type KeyWork<T> = (term: Term, response: Response) => T | PromiseLike<T>;
 type HeldKeys = { ids: string[]; term: Term }[];
 type Acquisition = [Term, Response];
@@ -132,7 +133,7 @@ export class KeyCall {
     this.#isNonWaiting = false;
     if (options.ifAvailable) return await this.#reserveAndSend(options);
     // All calls for the key keep this line, so that its refusal outlasts the call that got it.
-    const finalQueue = this.#join("expired", JSON.stringify(this.#keyIds), MAX_CALLS_PER_KEY);
+    const finalQueue = this.#join("finalAttempt", JSON.stringify(this.#keyIds), MAX_CALLS_PER_KEY);
     try {
       return (await this.#waitInQueues(options)) ?? (await this.#finalAttempt(finalQueue, options));
     } finally {
@@ -141,8 +142,8 @@ export class KeyCall {
   }
 
   /** Calls of different kinds never wait behind each other. */
-  #join(kind: string, id: string, initialPermits: number, maxPermits = initialPermits): KeyQueue {
-    return this.#limiter.join(`${kind} ${String(this.#holdsOtherKey)} ${id}`, initialPermits, maxPermits, kind === "group");
+  #join(kind: QueueKind, id: string, initialPermits: number, maxPermits = initialPermits): KeyQueue {
+    return this.#limiter.join(`${kind} ${String(this.#holdsOtherKey)} ${id}`, initialPermits, maxPermits, kind === "multiKey");
   }
 
   /** Returns nothing if the call's wait ends before it is sent. */
@@ -150,7 +151,9 @@ export class KeyCall {
     const { waitMs = 0, signal } = options;
     const watchesHolder = waitMs === 0 && !this.#keys;
     // In sorted order, groups never wait in a cycle.
-    const queues = [...this.#keyIds].sort().map((id) => (this.#keys ? this.#join("group", id, 1, MAX_MULTI_KEY_CALLS_PER_KEY) : this.#join(watchesHolder ? "watch" : "wait", id, 1, MAX_CALLS_PER_KEY)));
+    const queues = [...this.#keyIds].sort().map((id) =>
+      this.#keys ? this.#join("multiKey", id, 1, MAX_MULTI_KEY_CALLS_PER_KEY) : this.#join(watchesHolder ? "watchHolder" : "timedWait", id, 1, MAX_CALLS_PER_KEY),
+    );
     const withPermit: KeyQueue[] = [];
     try {
       for (const queue of queues) {
@@ -226,7 +229,7 @@ export class KeyCall {
   /** Returns nothing if the call must go on with its wait. */
   async #sendProbe(options: KeyOptions): Promise<Acquisition | undefined> {
     const isFinalAttempt = this.#isNonWaiting;
-    const queue = this.#join("first", "", MAX_CALLS_IN_FLIGHT);
+    const queue = this.#join("probe", "", MAX_CALLS_IN_FLIGHT);
     const hasPermit = await queue.acquirePermit(Math.max(this.#retryDeadline(options), now() + 1000), options.signal);
     try {
       if (!hasPermit) throw overloadError(options.signal);

@@ -3,7 +3,7 @@ import math
 import os
 import random
 from contextvars import ContextVar
-from typing import Self
+from typing import Literal, Self
 from urllib.parse import quote
 
 from ._clock import Duration, now, to_seconds
@@ -20,6 +20,7 @@ _MAX_KEYS_PER_CALL = 16  # The sidecar refuses a call with more.
 _MAX_CALLS_PER_KEY = 4
 _MAX_MULTI_KEY_CALLS_PER_KEY = 32
 _MAX_CALLS_IN_FLIGHT = 64
+_QueueKind = Literal["timed_wait", "watch_holder", "multi_key", "final_attempt", "probe"]
 _random = random.SystemRandom()  # Applications seed the global generator, perhaps alike in all pods.
 
 # The keys of the blocks from which a call comes.
@@ -132,24 +133,22 @@ class KeyCall:
     async def _acquire_through_queues(self) -> Term:
         """Sends the call when it is due."""
         # All calls for the key keep this line, so that its refusal outlasts the call that got it.
-        final_queue = self._key_queue("expired", tuple(self._key_ids), _MAX_CALLS_PER_KEY)
+        final_queue = self._key_queue("final_attempt", tuple(self._key_ids), _MAX_CALLS_PER_KEY)
         self._watches_holder, self._is_non_waiting = not self._wait and "keys" not in self._body, False
         return await self._wait_in_queues() or await self._final_attempt(final_queue)
 
-    def _key_queue(self, kind: str, key: object, initial_permits: int, max_permits: int = 0) -> KeyQueue:
+    def _key_queue(self, kind: _QueueKind, key: object, initial_permits: int, max_permits: int = 0) -> KeyQueue:
         """Calls of different kinds never wait behind each other."""
         return self._limiter.queue((kind, self._holds_other_key, key), initial_permits, max_permits or initial_permits)
 
     async def _wait_in_queues(self) -> Term | None:
         """Returns None if the call's wait ends before it is sent."""
         if "keys" in self._body:  # In sorted order, groups never wait in a cycle.
-            queues = [
-                self._key_queue("group", key, 1, _MAX_MULTI_KEY_CALLS_PER_KEY) for key in sorted(set(self._key_ids))
-            ]
+            key_ids = sorted(set(self._key_ids))
+            queues = [self._key_queue("multi_key", key, 1, _MAX_MULTI_KEY_CALLS_PER_KEY) for key in key_ids]
         else:
-            queues = [
-                self._key_queue("watch" if self._watches_holder else "wait", self._key_ids[0], 1, _MAX_CALLS_PER_KEY)
-            ]
+            kind: _QueueKind = "watch_holder" if self._watches_holder else "timed_wait"
+            queues = [self._key_queue(kind, self._key_ids[0], 1, _MAX_CALLS_PER_KEY)]
         try:
             for queue in queues:
                 if not await queue.acquire_permit(
@@ -215,7 +214,7 @@ class KeyCall:
 
     async def _send_probe(self) -> Term | None:
         """Returns None if the call must go on with its wait."""
-        queue, is_final_attempt = self._key_queue("first", "", _MAX_CALLS_IN_FLIGHT), self._is_non_waiting
+        queue, is_final_attempt = self._key_queue("probe", "", _MAX_CALLS_IN_FLIGHT), self._is_non_waiting
         try:
             if not await queue.acquire_permit(self._waiter, max(self._retry_deadline(), now() + 1)):
                 raise overload_error()
