@@ -19,22 +19,22 @@ import (
 )
 
 const (
-	maxRequestWait   = 5 * time.Minute // of one request
+	maxRequestWait   = 5 * time.Minute // the longest wait that the sidecar accepts in one request
 	maxKeepFor       = 24 * time.Hour
 	pingTimeout      = 5 * time.Second
-	maxExpiredGrants = 3
-	maxKeysPerCall   = 16 // of one call
+	maxExpiredGrants = 3 // A call fails after this many leases that had expired when their response arrived.
+	maxKeysPerCall   = 16
 )
 
-// With it, the sidecar ends the waiting requests of a frozen process.
+// pidHeader names this process in each acquire request, so that the sidecar can drop its waiting requests if it freezes.
 var pidHeader = http.Header{"Holdfast-Pid": {strconv.Itoa(os.Getpid())}}
 
 // An Option changes how keys are acquired.
 type Option func(*keyRequest)
 
 // Wait sets how long to wait while another caller holds a key. Without it, [Client.WithKey] waits only until that
-// holder shows that it lives, for a third of its lease at most, and takes the key if that holder releases it or has
-// crashed. [Client.TryWithKey] does not wait for a holder that lives.
+// holder renews its lease, which takes a third of the lease at most, and acquires the key if that holder releases it or
+// has crashed. [Client.TryWithKey] does not wait for a live holder.
 //
 // If the context has a deadline, choose a wait that leaves time for the work, such as half of the time until the
 // deadline. Otherwise the calls for a busy key get it just before their deadline, and the client logs one warning.
@@ -43,8 +43,8 @@ func Wait(duration time.Duration) Option {
 	return func(r *keyRequest) { r.maxWait = duration }
 }
 
-// KeepFor lets no caller get the key for a while after work that has returned nil, from one second to 24 hours.
-// It is only for one key. The time counts from the release, so see [Client.Once] before you use it for a scheduled job.
+// KeepFor keeps the key locked for a duration, from one second to 24 hours, after the work has returned nil.
+// It is only for single-key calls. The time counts from the release, so see [Client.Once] before you use it for a scheduled job.
 // If the lock has several holders, it keeps only the caller's slot.
 func KeepFor(duration time.Duration) Option {
 	return func(r *keyRequest) { r.keepFor = &duration }
@@ -73,7 +73,7 @@ func (c *Client) Once(ctx context.Context, lock, key string, keepFor time.Durati
 		if hasRun || !errors.Is(err, ErrHeld) {
 			return hasRun, err
 		}
-		if ctx.Err() != nil { // Its cause may be the ErrHeld of another call, as in an errgroup.
+		if ctx.Err() != nil { // The context's cause may be the ErrHeld of another call, as in an errgroup.
 			return false, context.Cause(ctx)
 		}
 		if errors.Is(err, errKept) {
@@ -82,7 +82,8 @@ func (c *Client) Once(ctx context.Context, lock, key string, keepFor time.Durati
 	}
 }
 
-var errKept = fmt.Errorf("%w", ErrHeld) // Its last holder has released it with keepFor.
+// errKept is the ErrHeld of a key that is still locked because its last holder released it with KeepFor.
+var errKept = fmt.Errorf("%w", ErrHeld)
 
 // WithKey runs work while this process holds a key of a lock of mode Mutex. A key is any text that is not empty.
 // It does not skip a job that runs elsewhere; [Client.Once] does.
@@ -101,8 +102,8 @@ func (c *Client) WithKey(ctx context.Context, lock, key string, work func(contex
 }
 
 // TryWithKey is like [Client.WithKey], but returns [ErrHeld] at once while another caller holds the key, and never takes
-// the key on that holder's release. A holder that has crashed counts as holding until its lease is over. A later call
-// waits for up to one lease and the lock's lockDelay, and gets the key.
+// the key on that holder's release. A holder that has crashed counts as holding until its lease has expired. A call
+// after that waits for up to one lease plus the lock's lockDelay, and acquires the key.
 //
 // With a sidecar of an earlier release, ErrHeld may take a third of a lease. With [Wait], it returns [ErrRefused].
 func (c *Client) TryWithKey(ctx context.Context, lock, key string, work func(context.Context, Lease) error, options ...Option) error {
@@ -132,12 +133,13 @@ func (c *Client) WithKeys(ctx context.Context, lock string, keys []string, work 
 	})
 }
 
-// A heldKey finds the term of outer work in a context.
+// A heldKeyContextKey maps a key to its term in the context of the work that holds it, to detect reentrant calls.
 type heldKeyContextKey struct{ url, lock, name string }
 
-// A holder finds the term of the innermost work under any key.
+// An innermostKeyContextKey maps to the term of the innermost work in a context, to detect that a caller holds any key.
 type innermostKeyContextKey struct{ url string }
 
+// runWithKeys validates the options, acquires the keys, renews them while work runs, and releases them.
 func (c *Client) runWithKeys(ctx context.Context, lock string, names []string, k keyRequest, options []Option, work func(context.Context, *term, response) error) error {
 	for _, name := range names {
 		if outer, ok := ctx.Value(heldKeyContextKey{c.url, lock, name}).(*term); ok && outer.validFor() > 0 {
@@ -200,11 +202,13 @@ func (r response) releaseRequest() request {
 	return request{method: http.MethodDelete, path: "/v1/leases/" + r.LeaseID}
 }
 
-// isKnownRequest reports that the sidecar knows the request's id with another wait, or that its lease has ended.
+// isDuplicateRequest reports whether the sidecar has rejected a repeated request ID, because the original request had
+// another wait or its lease has ended. Unlike a refusal, such a 409 names no holder.
 func (r response) isDuplicateRequest() bool {
 	return r.status == http.StatusConflict && r.Holder == nil
 }
 
+// A keyRequest is one call for keys. Its exported fields are the JSON body of the acquire request.
 type keyRequest struct {
 	Keys      []string `json:"keys,omitempty"`
 	Wait      string   `json:"wait,omitempty"`
@@ -215,35 +219,36 @@ type keyRequest struct {
 	keepFor       *time.Duration
 	maxWait       time.Duration
 	startedAt     time.Duration // a reading of clock.Now
-	isTry         bool          // Then tryAcquire sets Wait and WaitFor.
-	isOnce        bool          // It refuses a lock with several holders.
-	holdsOtherKey bool          // Its caller holds another key.
-	isNonWaiting  bool          // Its request must not wait, and a refusal is final.
+	isTry         bool          // The call is TryWithKey, for which tryAcquire sets Wait and WaitFor.
+	isOnce        bool          // The call is Once, which refuses a lock with several holders.
+	holdsOtherKey bool          // The call comes from work that holds another key.
+	isNonWaiting  bool          // The request is a probe or a final attempt: it does not wait, and is not repeated after a refusal.
 }
 
-// size is how many of the pod's keys the call needs. The sidecar refuses a call with too many.
+// keyCount returns how many keys the call counts toward the pod's limit. It is capped, so that a call with too many keys
+// reaches the sidecar, which rejects it.
 func (k keyRequest) keyCount() int {
 	return min(max(len(k.Keys), 1), maxKeysPerCall)
 }
 
-// watches reports that the call waits only until the holder shows that it lives.
+// watchesHolder reports whether the call has no Wait, and so waits only until the key's holder renews or releases it.
 func (k keyRequest) watchesHolder() bool {
 	return k.maxWait <= 0 && k.Keys == nil && !k.isNonWaiting
 }
 
-// timeoutAt is when the call stops retrying.
+// retryDeadline returns the reading of clock.Now at which the call stops retrying and fails with ErrUnavailable.
 func (k keyRequest) retryDeadline() time.Duration {
 	return k.startedAt + min(max(k.maxWait, requestTimeout), forever/2)
 }
 
-// tryAcquire takes a key that is free, or whose holder has crashed.
+// tryAcquire acquires a key only if it is free or its holder has crashed. It emulates that for an older sidecar.
 func (c *Client) tryAcquire(ctx context.Context, k keyRequest) (*term, response, error) {
 	k.WaitFor = "overdue"
 	t, r, err := c.acquireWithRetries(ctx, k)
 	if r.status != http.StatusBadRequest {
 		return t, r, err
 	}
-	// The sidecar is too old for "overdue". It may be upgraded at any time, so the next call asks again.
+	// The sidecar is too old for "overdue". That is not cached, because it may be upgraded at any time.
 	k.Wait, k.WaitFor = "0ms", ""
 	for begun := time.Now(); ; sleep(ctx, rand.N(retryDelay), nil) {
 		t, r, err = c.acquireWithRetries(ctx, k)
@@ -253,7 +258,7 @@ func (c *Client) tryAcquire(ctx context.Context, k keyRequest) (*term, response,
 		if string(r.Holder) != "null" {
 			break
 		}
-		// After split votes nobody may hold the key, and simultaneous callers must not all give up.
+		// A refusal without a holder means split votes. Retry, or else all competing callers could give up on a free key.
 		if time.Since(begun) >= requestTimeout {
 			return nil, r, err
 		}
@@ -261,12 +266,14 @@ func (c *Client) tryAcquire(ctx context.Context, k keyRequest) (*term, response,
 	held, expiresAt := err, r.sentAt+time.Duration(r.RetryAfterMs)*time.Millisecond
 	k.Wait, k.WaitFor = "", "vanished"
 	if t, r, err = c.acquireWithRetries(ctx, k); err == nil && clock.Now() < expiresAt {
-		c.release(t, r.releaseRequest()) // The holder's lease cannot have expired yet, so it has released the key.
+		c.release(t, r.releaseRequest()) // The key came before the holder's lease expired, so the holder was alive.
 		return nil, r, held
 	}
 	return t, r, err
 }
 
+// acquireWithRetries sends acquire requests until the keys are granted, the wait is over, or the retry deadline passes.
+// If ctx is cancelled while a request has no response, it cancels that request in the background.
 func (c *Client) acquireWithRetries(ctx context.Context, k keyRequest) (*term, response, error) {
 	limiter, expiredGrants, isResponseMissing := limiterFor(c.url), 0, false
 	for ctx.Err() == nil {
@@ -319,8 +326,8 @@ func (c *Client) acquireWithRetries(ctx context.Context, k keyRequest) (*term, r
 	return nil, response{}, context.Cause(ctx)
 }
 
-// findLease returns the lease of a request whose response did not arrive, without waiting again. If the sidecar
-// knows the id, it refuses another wait, and responds to the original request at once.
+// recoverLease fetches the lease of a request whose response was lost, without waiting again. It repeats the request ID
+// without a wait. If the sidecar rejects that as a duplicate, it responds to the original request at once.
 func (c *Client) recoverLease(ctx context.Context, k keyRequest) (response, error) {
 	r, err := c.sendWithLivenessChecks(ctx, 0, k.withoutWait())
 	if r.isDuplicateRequest() {
@@ -333,7 +340,8 @@ func (k keyRequest) withoutWait() keyRequest {
 	return keyRequest{path: k.path, Keys: k.Keys, RequestID: k.RequestID}
 }
 
-// abandon ends a cancelled request, and releases its lease. The transport may have read its response, and dropped it.
+// cancelRequest cancels a request in the sidecar, and releases its lease if it has one. Closing the connection is not
+// enough, because the transport may already have read the grant and dropped it.
 func (c *Client) cancelRequest(k keyRequest) {
 	ctx, header := context.Background(), http.Header{"Holdfast-Cancel": {"true"}}
 	r, _ := c.sendWithTimeout(ctx, requestTimeout, request{method: http.MethodPost, path: k.path, body: k.withoutWait(), header: header})
@@ -346,7 +354,8 @@ func (c *Client) cancelRequest(k keyRequest) {
 	}
 }
 
-// sendWhileAlive has no timeout, because lockDelay may add minutes to the wait. It checks that the sidecar lives.
+// sendWithLivenessChecks sends an acquire request without a timeout, because lockDelay may add minutes to the wait.
+// Once the response is overdue, it pings the sidecar periodically, and gives up when a ping gets no response.
 func (c *Client) sendWithLivenessChecks(ctx context.Context, wait time.Duration, k keyRequest) (response, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

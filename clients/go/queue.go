@@ -15,37 +15,41 @@ import (
 	"github.com/holdfast-dev/holdfast/clients/go/internal/clock"
 )
 
-// clients/conformance/README.md explains these limits, which all clients share.
+// The limits of the callLimiter. The clients of all languages use the same values.
 const (
-	maxPodKeys              = 1000 // The sidecar holds or awaits no more.
-	reservedPodKeys         = 100  // for tries, and for the further keys of holders
+	maxPodKeys              = 1000 // the sidecar's limit on the keys that a pod holds or requests at once
+	reservedPodKeys         = 100  // the part of maxPodKeys that is kept for TryWithKey and for callers that hold another key
 	maxCallsPerKey          = 4
 	maxMultiKeyCallsPerKey  = 32
-	maxSharedPermits        = 256 // of all queues together, beyond the probe one of each
-	multiKeyOnlyPermits     = 64  // of those, only for groups, which may otherwise wait for a key that they do not need
-	maxCallsInFlight        = 64
-	maxPendingCancellations = 4
+	maxSharedPermits        = 256 // the pool of extra permits from which all key queues grow
+	multiKeyOnlyPermits     = 64  // the part of maxSharedPermits kept for WithKeys, so that it seldom waits for a key that it does not need
+	maxCallsInFlight        = 64  // Further calls send a non-waiting probe first. It also limits the concurrent probes.
+	maxPendingCancellations = 4   // With this many cancellations in flight, no further regular call is admitted.
 )
 
 const forever = time.Duration(math.MaxInt64)
 
-// A queue makes this process's calls for keys wait here instead of in the sidecar, where each would need a connection
-// and one of the pod's keys. All clients of a sidecar share it. Its times are readings of clock.Now.
+// A callLimiter queues calls for keys inside this process, because each call that waits in the sidecar occupies a
+// connection and counts toward the pod's key limit. A call takes a permit from the queue of each of its keys, reserves
+// its share of the pod's keys, and then sends its requests. If its wait ends in a queue, it makes one final attempt.
+//
+// The design note is in the Java client's QueuedCall, and clients/conformance/README.md has the rules and their tests.
+// All Clients with the same URL share one limiter. It is safe for concurrent use. Its times are readings of clock.Now.
 type callLimiter struct {
-	callsInFlight atomic.Int32 // callCount that have room, and no callOutcome yet
+	callsInFlight atomic.Int32 // calls that have reserved their keys and have no outcome yet
 
 	deadlineWarningOnce sync.Once
 
 	mu                              sync.Mutex
 	queues                          map[queueID]*keyQueue
-	admittedKeys                    int // keys that are held or requested
-	admittedOrWaitingKeys           int // those, and the keys that wait for room
-	pendingCancellations            int // requests
-	sharedPermits                   int // places that queues have taken
-	priorityWaiters, regularWaiters list.List
+	admittedKeys                    int       // keys that are held, or requested from the sidecar
+	admittedOrWaitingKeys           int       // admittedKeys, plus the keys of the calls that wait in reserveKeys
+	pendingCancellations            int       // cancelled requests that the sidecar has not ended yet
+	sharedPermits                   int       // permits that the queues have taken from the shared pool
+	priorityWaiters, regularWaiters list.List // FIFO lists of keyReservation. Only priority waiters may use the reserved keys.
 }
 
-var limitersByURL sync.Map // by URL
+var limitersByURL sync.Map // from a sidecar's URL to its *callLimiter
 
 func limiterFor(url string) *callLimiter {
 	c, ok := limitersByURL.Load(url)
@@ -88,18 +92,19 @@ type queueID struct {
 	holdsOtherKey bool   // Callers that hold another key have their own queues, to avoid deadlocks.
 }
 
-// A line has calls for one key, of which a few are at the sidecar.
+// A keyQueue is a FIFO semaphore for the calls of one kind for one key. Only calls with a permit go to the sidecar.
 type keyQueue struct {
 	id           queueID
-	takenPermits chan struct{}
+	takenPermits chan struct{} // has one element for each permit that a call holds or that is withheld
 
-	// The mutex of the queue guards these fields.
+	// callLimiter.mu guards the following fields.
 	callCount                      int
-	sharedPermits, withheldPermits int           // places that it has taken, and that it may still take
-	lastRefusal, lastFailure       callOutcome   // the lastOutcomes ones
+	sharedPermits, withheldPermits int           // permits that the queue has taken from the shared pool, and may still take
+	lastRefusal, lastFailure       callOutcome   // the latest 409 and the latest ErrUnavailable, which queued calls may share
 	lastGrantAt                    time.Duration // when a call last got the key
 }
 
+// A callOutcome is the result of a call for keys: a term or an error, and the time at which the call got it.
 type callOutcome struct {
 	term     *term
 	response response
@@ -111,7 +116,8 @@ type callOutcome struct {
 
 type acquireFunc func(context.Context, keyRequest) (*term, response, error)
 
-// acquire sends the call when it is due. After a success, the caller must free its keys.
+// acquire takes a call through the queues, and runs send when the call is admitted. After a success, the caller must
+// call freeKeys when it has released the keys.
 func (c *callLimiter) acquire(ctx context.Context, k keyRequest, send acquireFunc) (result callOutcome) {
 	call := func() (o callOutcome) {
 		if o.err = c.reserveKeys(ctx, k); o.err == nil {
@@ -125,7 +131,7 @@ func (c *callLimiter) acquire(ctx context.Context, k keyRequest, send acquireFun
 	if k.isTry {
 		return call()
 	}
-	// All calls for the key keep this line, so that its refusal outlasts the call that got it.
+	// Every call joins the final-attempt queue at once, so that the queue and its last refusal live as long as any call.
 	finalQueue := c.join(queueID{kindFinalAttempt, k.path, fmt.Sprintf("%q", k.Keys), k.holdsOtherKey})
 	defer c.leave(finalQueue)
 	defer func() { result = c.trackGrants(finalQueue, k, result) }()
@@ -133,7 +139,8 @@ func (c *callLimiter) acquire(ctx context.Context, k keyRequest, send acquireFun
 		return o
 	}
 
-	// Only the sidecar knows whether the key is held. Calls whose waits end together share one response.
+	// The wait ended in a queue, but only the sidecar knows whether the key is held. So the call sends one non-waiting
+	// request, or shares the refusal of a recent one.
 	now := clock.Now()
 	if !finalQueue.acquirePermit(ctx, max(k.retryDeadline(), now+time.Second)) {
 		return callOutcome{err: overloadError(ctx)}
@@ -146,8 +153,9 @@ func (c *callLimiter) acquire(ctx context.Context, k keyRequest, send acquireFun
 	return c.recordOutcome(ctx, finalQueue, call())
 }
 
-// ask keeps renewals and releases from waiting behind many requests. A request that waits costs the sidecar nothing, but
-// only one that does not wait shows which kind a call needs. So among many calls, each first sends one of those.
+// sendWithProbe sends the call's request. If many calls are in flight, it first sends a non-waiting probe, and sends the
+// waiting request only after a refusal. Probes are limited, so that renewals and releases never queue behind many
+// acquisitions. Requests that wait for a held key cost the sidecar almost nothing, and are not limited here.
 func (c *callLimiter) sendWithProbe(ctx context.Context, k keyRequest, send acquireFunc) (*term, response, error) {
 	defer c.callsInFlight.Add(-1)
 	if c.callsInFlight.Add(1) <= maxCallsInFlight || k.isTry || k.holdsOtherKey {
@@ -168,11 +176,12 @@ func (c *callLimiter) sendWithProbe(ctx context.Context, k keyRequest, send acqu
 	return send(ctx, k)
 }
 
-// wait has no outcome if the call's wait ends before it is sent.
+// waitInQueues takes a permit from the queue of each key, and then runs call. It returns no outcome if the wait ends
+// first. The wait of a call without a Wait ends when an earlier call is refused.
 func (c *callLimiter) waitInQueues(ctx context.Context, k keyRequest, call func() callOutcome) (o callOutcome, hasOutcome bool) {
 	kind, keys, deadline := kindTimedWait, []string{""}, k.startedAt+min(max(k.maxWait, 0), forever/2)
 	if k.Keys != nil {
-		kind, keys = kindMultiKey, k.Keys // They are sorted, so groups never wait in a cycle.
+		kind, keys = kindMultiKey, k.Keys // The keys are sorted, so multi-key calls cannot deadlock on permits.
 	} else if k.watchesHolder() {
 		kind, deadline = kindWatchHolder, forever
 	}
@@ -188,7 +197,8 @@ func (c *callLimiter) waitInQueues(ctx context.Context, k keyRequest, call func(
 	if !k.watchesHolder() {
 		return call(), true
 	}
-	// This call has no deadline of its own. The calls ahead of it have watched the holder for it.
+	// A call without a Wait has no deadline in the queue. Instead it adopts what the calls ahead of it have found since
+	// it began: that the holder is alive, or that the sidecar is still unavailable after this call's retry deadline.
 	refusal, failure := c.lastOutcomes(q)
 	if refusal.err != nil && refusal.at >= k.startedAt {
 		return callOutcome{}, false
@@ -198,6 +208,8 @@ func (c *callLimiter) waitInQueues(ctx context.Context, k keyRequest, call func(
 	return c.recordOutcome(ctx, q, call()), true
 }
 
+// join registers a call with a queue, which it creates if needed. If the queue has more calls than permits, it gets one
+// more permit from the shared pool, if any is left. The caller must call leave.
 func (c *callLimiter) join(id queueID) *keyQueue {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -214,6 +226,7 @@ func (c *callLimiter) join(id queueID) *keyQueue {
 	return q
 }
 
+// leave undoes join. The last call deletes the queue, and returns its shared permits to the pool.
 func (c *callLimiter) leave(q *keyQueue) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -229,7 +242,7 @@ func (c *callLimiter) lastOutcomes(q *keyQueue) (refusal, failure callOutcome) {
 	return q.lastRefusal, q.lastFailure
 }
 
-// trackGrants records a grant in the line, and returns the outcome with its time and wasGranted.
+// trackGrants records the time of a successful call in the queue, and returns the outcome with at and keyWasGranted set.
 func (c *callLimiter) trackGrants(q *keyQueue, k keyRequest, o callOutcome) callOutcome {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -240,7 +253,8 @@ func (c *callLimiter) trackGrants(q *keyQueue, k keyRequest, o callOutcome) call
 	return o
 }
 
-// record ignores a cancelled call, whose cause may be the error of any other call.
+// recordOutcome stores a refusal or a failure in the queue, for later calls to share. It ignores a cancelled call,
+// because the cause of its context may be the error of an unrelated call.
 func (c *callLimiter) recordOutcome(ctx context.Context, q *keyQueue, o callOutcome) callOutcome {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -274,7 +288,8 @@ func (q *keyQueue) acquirePermit(ctx context.Context, deadline time.Duration) bo
 
 func (q *keyQueue) releasePermit() { <-q.takenPermits }
 
-// push reports whether the channel had room in time. Go serves blocked senders in the order of their arrival.
+// sendBefore sends to the channel, and reports whether that succeeded before the deadline and before ctx was cancelled.
+// Go serves blocked senders in FIFO order.
 func sendBefore(ctx context.Context, channel chan<- struct{}, deadline time.Duration) bool {
 	select {
 	case channel <- struct{}{}:
@@ -292,12 +307,13 @@ func sendBefore(ctx context.Context, channel chan<- struct{}, deadline time.Dura
 	return false
 }
 
-// A reservation waits for room among the pod's keys. Its channel is full until it has that room.
+// A keyReservation is a call that waits until its keys fit into the pod's limit. Its channel is full until it is admitted.
 type keyReservation struct {
 	keys    int
 	pending chan struct{}
 }
 
+// reserveKeys blocks until the call's keys fit into the pod's limit, or until its retry deadline.
 func (c *callLimiter) reserveKeys(ctx context.Context, k keyRequest) error {
 	r, waiting := keyReservation{k.keyCount(), make(chan struct{}, 1)}, &c.regularWaiters
 	r.pending <- struct{}{}
@@ -306,7 +322,7 @@ func (c *callLimiter) reserveKeys(ctx context.Context, k keyRequest) error {
 	if k.isTry || k.holdsOtherKey {
 		waiting = &c.priorityWaiters
 	} else if c.admittedKeys+r.keys > maxPodKeys-reservedPodKeys && c.admittedOrWaitingKeys <= maxPodKeys {
-		// Any call may use the reserve, unless more calls follow than the pod has room for.
+		// A regular call may use the reserved keys too, if all calls still fit into the pod's limit after a short delay.
 		c.mu.Unlock()
 		sleep(ctx, retryDelay, nil)
 		if c.mu.Lock(); c.admittedOrWaitingKeys <= maxPodKeys {
@@ -322,7 +338,7 @@ func (c *callLimiter) reserveKeys(ctx context.Context, k keyRequest) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(r.pending) == 0 {
-		return nil // It has got its room just now.
+		return nil // The call was admitted just as its wait ended.
 	}
 	waiting.Remove(element)
 	c.admittedOrWaitingKeys -= r.keys
@@ -347,7 +363,8 @@ func (c *callLimiter) admitFirstLocked(waiting *list.List, limit int) bool {
 	return true
 }
 
-// cancel ends a request in the background. That costs the sidecar more than a call, so further calls wait for it.
+// trackCancellation runs cancelRequest in the background, and counts it and its keys until it returns. A cancellation
+// costs the sidecar more than an acquisition, so too many pending ones hold up further calls.
 func (c *callLimiter) trackCancellation(keys int, cancelRequest func()) {
 	c.adjustCounts(keys, 1)
 	go func() {
@@ -360,6 +377,7 @@ func (c *callLimiter) freeKeys(keys int) {
 	c.adjustCounts(-keys, 0)
 }
 
+// adjustCounts adds to the numbers of admitted keys and of pending cancellations, and admits the waiters that now fit.
 func (c *callLimiter) adjustCounts(keys, pendingCancellations int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -369,7 +387,8 @@ func (c *callLimiter) adjustCounts(keys, pendingCancellations int) {
 	c.admitWaitersLocked()
 }
 
-// retryDelay grows with the number of calls, so that together they retry about a thousand times a second at most.
+// retryDelay returns a random backoff that grows by a millisecond with each admitted key, so that all calls together
+// retry about a thousand times a second at most.
 func (c *callLimiter) retryDelay() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -377,6 +396,7 @@ func (c *callLimiter) retryDelay() time.Duration {
 	return delay/2 + rand.N(delay)
 }
 
+// overloadError returns the error of a call that has timed out inside the limiter, or the cause of its cancellation.
 func overloadError(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)

@@ -9,13 +9,15 @@ import { RENEWALS_PER_LEASE, Term } from "./term.js";
 import type { KeyOptions } from "./types.js";
 
 const MAX_REQUEST_WAIT_MS = 300_000;
+/** A call fails after this many leases that had expired when their response arrived. */
 const MAX_EXPIRED_GRANTS = 3;
 const MAX_KEYS_PER_CALL = 16;
 const MAX_CALLS_PER_KEY = 4;
 const MAX_MULTI_KEY_CALLS_PER_KEY = 32;
+/** Further calls send a non-waiting probe first. This also limits the concurrent probes. */
 const MAX_CALLS_IN_FLIGHT = 64;
 const CANCEL_HEADER = { "Holdfast-Cancel": "true" };
-/** With it, the sidecar ends the waiting requests of a frozen process. */
+/** Names this process in each acquire request, so that the sidecar can drop its waiting requests if it freezes. */
 const PID_HEADER = { "Holdfast-Pid": String(process.pid) };
 
 type QueueKind = "timedWait" | "watchHolder" | "multiKey" | "finalAttempt" | "probe";
@@ -23,24 +25,24 @@ type KeyWork<T> = (term: Term, response: Response) => T | PromiseLike<T>;
 type HeldKeys = { ids: string[]; term: Term }[];
 type Acquisition = [Term, Response];
 
-/** The keys of the work from which a call comes. */
+/** The keys that the enclosing work holds, in its async context. They reveal nested and reentrant calls. */
 const heldKeysStorage = new AsyncLocalStorage<HeldKeys>();
 
 function keysHeldByCaller(): HeldKeys {
   return heldKeysStorage.getStore()?.filter(({ term }) => term.validForMs() > 0) ?? [];
 }
 
-/** The reason of the caller's signal may be the `HeldError` of another call. */
+/** Whether the sidecar has refused this call's keys. The abort reason does not count, because it may be another call's `HeldError`. */
 function isRefusal(error: unknown, { signal }: KeyOptions): boolean {
   return error instanceof HeldError && error !== signal?.reason;
 }
 
-/** Whether the sidecar knows the request's id with another wait, or its lease has ended. */
+/** Whether the sidecar has rejected a repeated request ID, because the original request had another wait or its lease has ended. */
 function isDuplicateRequest(response: Response): boolean {
   return response.status === 409 && !("holder" in response);
 }
 
-/** One call for a key, or for a list of keys. */
+/** One call of the application for one or several keys: its way through the queues, all its requests, and its work. */
 export class KeyCall {
   readonly #sidecar: Sidecar;
   readonly #lock: string;
@@ -49,12 +51,12 @@ export class KeyCall {
   readonly #keyIds: string[];
   readonly #keys: string[] | undefined;
   readonly #limiter: CallLimiter;
-  /** How many of the pod's keys the call needs. The sidecar refuses a call with too many. */
+  /** How many keys the call counts toward the pod's limit. It is capped, so that a call with too many reaches the sidecar, which rejects it. */
   readonly #keyCount: number;
   #startedAt = 0;
-  /** Whether its caller holds another key. */
+  /** Whether the call comes from work that holds another key. */
   #holdsOtherKey = false;
-  /** Whether its request must not wait, and a refusal is final. */
+  /** Whether the current request is a probe or a final attempt, which does not wait and is not repeated after a refusal. */
   #isNonWaiting = false;
   #requestId = "";
   #requestBody = {};
@@ -76,7 +78,7 @@ export class KeyCall {
     return await this.#runAndRelease(await this.#acquireThroughQueues(options), options, work);
   }
 
-  /** Waits while another caller holds the key. Returns false if that caller has done the work. */
+  /** Implements `once`: waits for the key without a limit, and runs the work. Returns false if another caller has done the work. */
   async runOnce(options: KeyOptions, work: KeyWork<unknown>): Promise<boolean> {
     for (; ; await new Sleeper().sleep(2 * RETRY_DELAY_MS, options.signal)) {
       const acquired = await this.#acquireThroughQueues(options).catch((error: unknown) => {
@@ -118,7 +120,7 @@ export class KeyCall {
     }
   }
 
-  /** Sends the call when it is due. `#hold` frees its room in the queue. */
+  /** Takes the call through the queues, and acquires its keys. After a success, `#runAndRelease` frees them in the limiter. */
   async #acquireThroughQueues(options: KeyOptions): Promise<Acquisition> {
     const outer = keysHeldByCaller();
     const nested = this.#keyIds.find((id) => outer.some(({ ids }) => ids.includes(id)));
@@ -132,7 +134,7 @@ export class KeyCall {
     this.#holdsOtherKey = outer.length > 0;
     this.#isNonWaiting = false;
     if (options.ifAvailable) return await this.#reserveAndSend(options);
-    // All calls for the key keep this line, so that its refusal outlasts the call that got it.
+    // Every call joins the final-attempt queue at once, so that the queue and its last refusal live as long as any call.
     const finalQueue = this.#join("finalAttempt", JSON.stringify(this.#keyIds), MAX_CALLS_PER_KEY);
     try {
       return (await this.#waitInQueues(options)) ?? (await this.#finalAttempt(finalQueue, options));
@@ -141,16 +143,16 @@ export class KeyCall {
     }
   }
 
-  /** Calls of different kinds never wait behind each other. */
+  /** Joins this call's queue of one kind for one key. Callers that hold another key have their own queues, to avoid deadlocks. */
   #join(kind: QueueKind, id: string, initialPermits: number, maxPermits = initialPermits): KeyQueue {
     return this.#limiter.join(`${kind} ${String(this.#holdsOtherKey)} ${id}`, initialPermits, maxPermits, kind === "multiKey");
   }
 
-  /** Returns nothing if the call's wait ends before it is sent. */
+  /** Takes a permit from the queue of each key, and then sends the call. Returns undefined if the wait ends first. */
   async #waitInQueues(options: KeyOptions): Promise<Acquisition | undefined> {
     const { waitMs = 0, signal } = options;
     const watchesHolder = waitMs === 0 && !this.#keys;
-    // In sorted order, groups never wait in a cycle.
+    // The keys are sorted, so multi-key calls cannot deadlock on permits.
     const queues = [...this.#keyIds].sort().map((id) =>
       this.#keys ? this.#join("multiKey", id, 1, MAX_MULTI_KEY_CALLS_PER_KEY) : this.#join(watchesHolder ? "watchHolder" : "timedWait", id, 1, MAX_CALLS_PER_KEY),
     );
@@ -162,7 +164,8 @@ export class KeyCall {
       }
       const [queue] = queues;
       if (!watchesHolder || !queue) return await this.#reserveAndSend(options);
-      // This call has no deadline of its own. The calls ahead of it have watched the holder for it.
+      // A call without a wait has no deadline in the queue. Instead it adopts what the calls ahead of it have found since it
+      // began: that the holder is alive, or that the sidecar is still unavailable after this call's retry deadline.
       if (queue.lastRefusal && queue.lastRefusal.endedAt >= this.#startedAt) return undefined;
       if (queue.lastFailure && queue.lastFailure.endedAt >= this.#retryDeadline(options)) this.#throwSharedError(queue.lastFailure);
       return await this.#reserveAndSend(options, queue);
@@ -172,7 +175,10 @@ export class KeyCall {
     }
   }
 
-  /** Only the sidecar knows whether the key is held. Calls whose waits end together share one response. */
+  /**
+   * Sends one non-waiting request for a call whose wait ended in a queue, or shares the refusal of a recent one. The call
+   * cannot simply fail, because only the sidecar knows whether the key is held.
+   */
   async #finalAttempt(finalQueue: KeyQueue, options: KeyOptions): Promise<Acquisition> {
     const endedAt = now();
     if (!(await finalQueue.acquirePermit(Math.max(this.#retryDeadline(options), endedAt + 1000), options.signal))) throw overloadError(options.signal);
@@ -195,7 +201,7 @@ export class KeyCall {
     return this.#startedAt + Math.max(waitMs, REQUEST_TIMEOUT_MS);
   }
 
-  /** @param line learns why the call has not got its keys */
+  /** Reserves the call's keys, and sends its requests. Records a refusal or a failure in `queue`, for later calls to share. */
   async #reserveAndSend(options: KeyOptions, queue?: KeyQueue): Promise<Acquisition> {
     let hasReservation = false;
     try {
@@ -214,8 +220,9 @@ export class KeyCall {
   }
 
   /**
-   * Keeps renewals and releases from waiting behind many requests. A request that waits costs the sidecar nothing, but
-   * only one that does not wait shows which kind a call needs. So among many calls, each first sends one of those.
+   * Sends the call's request. If many calls are in flight, it first sends a non-waiting probe, and sends the waiting request
+   * only after a refusal. Probes are limited, so that renewals and releases never queue behind many acquisitions. Requests
+   * that wait for a held key cost the sidecar almost nothing, and are not limited here.
    */
   async #sendWithProbe(options: KeyOptions): Promise<Acquisition> {
     try {
@@ -226,7 +233,7 @@ export class KeyCall {
     }
   }
 
-  /** Returns nothing if the call must go on with its wait. */
+  /** Sends a non-waiting request. Returns undefined if it was refused and the call must send its waiting request. */
   async #sendProbe(options: KeyOptions): Promise<Acquisition | undefined> {
     const isFinalAttempt = this.#isNonWaiting;
     const queue = this.#join("probe", "", MAX_CALLS_IN_FLIGHT);
@@ -245,33 +252,37 @@ export class KeyCall {
     }
   }
 
-  /** Takes a key that is free, or whose holder has crashed. */
+  /** Acquires the key only if it is free or its holder has crashed. Emulates that for an older sidecar. */
   async #tryAcquire(options: KeyOptions): Promise<Acquisition> {
     try {
       return await this.#acquireWithRetries(options, { waitFor: "overdue" });
     } catch (error) {
       if (this.#lastResponse.status !== 400) throw error;
     }
-    // The sidecar is too old for "overdue". It may be upgraded at any time, so the next call asks again.
+    // The sidecar is too old for "overdue". That is not cached, because it may be upgraded at any time.
     for (const begun = now(); ; await new Sleeper().sleep(Math.random() * RETRY_DELAY_MS, options.signal)) {
       try {
         return await this.#acquireWithRetries(options, { wait: "0ms" });
       } catch (error) {
         if (!isRefusal(error, options) || this.#lastResponse.keptForMs) throw error;
         if (this.#lastResponse.holder) break;
-        // After split votes nobody may hold the key, and simultaneous callers must not all give up.
+        // A refusal without a holder means split votes. Retry, or else all competing callers could give up on a free key.
         if (now() - begun >= REQUEST_TIMEOUT_MS) throw error;
       }
     }
     const { sentAt, retryAfterMs = 0, detail } = this.#lastResponse;
     const [term, response] = await this.#acquireWithRetries(options, { waitFor: "vanished" });
     if (now() >= sentAt + retryAfterMs) return [term, response];
-    // The holder's lease cannot have expired yet, so it has released the key.
+    // The key came before the holder's lease expired, so the holder was alive, and the try must fail.
     await term.release(["DELETE", `/v1/leases/${response.leaseId}`]);
     throw new HeldError(detail);
   }
 
-  /** @param step of `#try`, which replaces the wait */
+  /**
+   * Sends acquire requests until the keys are granted, the wait is over, or the retry deadline passes.
+   *
+   * @param waitFields from `#tryAcquire`; they replace the call's wait in the body of the request
+   */
   async #acquireWithRetries({ waitMs = 0, signal }: KeyOptions, waitFields?: object): Promise<Acquisition> {
     let expiredGrants = 0;
     let isResponseMissing = false;
@@ -280,7 +291,7 @@ export class KeyCall {
       else this.#lastResponse = await this.#sendNewRequest(waitMs, signal, waitFields);
       const response = this.#lastResponse;
       const elapsed = now() - this.#startedAt;
-      // A refusal of a repeated step is final, because a new request could take the key on its holder's release.
+      // A refusal of a repeated try is final, because a new request could take the key on its holder's release.
       const isRefusalFinal = (!isResponseMissing || (waitFields && "holder" in response)) && (this.#isNonWaiting || elapsed >= waitMs);
       isResponseMissing = response.status === 0;
       if (response.leaseId) {
@@ -311,21 +322,21 @@ export class KeyCall {
     return this.#sendWithLivenessChecks(this.#requestBody, left, signal);
   }
 
-  /** Waits as long as the sidecar lives, because lockDelay may add minutes to the wait. */
+  /** Sends an acquire request, and waits for as long as the sidecar responds to pings, because lockDelay may add minutes to the wait. */
   #sendWithLivenessChecks(body: object, waitMs: number, signal?: AbortSignal): Promise<Response> {
     return this.#sidecar.send(["POST", this.#path, body, PID_HEADER], waitMs + PING_TIMEOUT_MS, signal, true);
   }
 
   /**
-   * Returns the lease of a request whose response did not arrive, without waiting again. If the sidecar knows the id, it
-   * refuses another wait, and responds to the original request at once.
+   * Fetches the lease of a request whose response was lost, without waiting again. It repeats the request ID without a wait.
+   * If the sidecar rejects that as a duplicate, it responds to the original request at once.
    */
   async #recoverLease(signal?: AbortSignal): Promise<Response> {
     const response = await this.#sendWithLivenessChecks({ keys: this.#keys, requestId: this.#requestId }, 0, signal);
     return isDuplicateRequest(response) ? this.#sendWithLivenessChecks(this.#requestBody, 0, signal) : response;
   }
 
-  /** Ends an aborted request, and releases its lease. Node may have read its response, and dropped it. */
+  /** Cancels an aborted request in the sidecar, and releases its lease if it has one. Node may already have read the grant and dropped it. */
   async #cancelRequest(): Promise<void> {
     let response = await this.#sidecar.send(["POST", this.#path, { keys: this.#keys, requestId: this.#requestId }, CANCEL_HEADER]);
     // An older sidecar ignores the header. It responds to the original request at once if that has a lease.

@@ -1,34 +1,39 @@
-// clients/conformance/README.md explains these queues and limits, which all clients share.
+// Queues calls for keys inside this process, because each call that waits in the sidecar occupies a connection and counts
+// toward the pod's key limit. A call takes a permit from the queue of each of its keys, reserves its share of the pod's keys,
+// and then sends its requests. If its wait ends in a queue, it makes one final attempt. KeyCall performs these steps.
+// The design note is in the Java client's QueuedCall, and clients/conformance/README.md has the rules and their tests.
 import { now } from "./clock.js";
 import { UnavailableError } from "./errors.js";
 import { type Response, RETRY_DELAY_MS } from "./sidecar.js";
 import { Sleeper } from "./sleeper.js";
 
-/** The sidecar holds or awaits no more. */
+/** The sidecar's limit on the keys that a pod holds or requests at once. */
 const MAX_POD_KEYS = 1000;
-/** For tries, and for the further keys of holders. */
+/** The part of `MAX_POD_KEYS` that is kept for calls with `ifAvailable` and for callers that hold another key. */
 const RESERVED_POD_KEYS = 100;
-/** Of all lines together, beyond those with which they begin. */
+/** The size of the pool of extra permits from which all key queues grow. */
 const MAX_SHARED_PERMITS = 256;
-/** Of those, only for groups, which may otherwise wait for a key that they do not need. */
+/** The part of `MAX_SHARED_PERMITS` that is kept for multi-key calls, so that they seldom wait for a key that they do not need. */
 const MULTI_KEY_ONLY_PERMITS = 64;
+/** With this many cancellations in flight, no further regular call is admitted. */
 const MAX_PENDING_CANCELLATIONS = 4;
+/** A longer wait is split into several sleeps, because `setTimeout` fires at once if its delay overflows. */
 const MAX_SLEEP_MS = 3_600_000;
 
-/** How a call has ended without its keys. */
+/** The refusal or failure of a call, which later calls in its queue may share. */
 export interface FailedOutcome {
   readonly error: unknown;
   readonly response: Response;
   readonly endedAt: number;
 }
 
-/** Returns whether another call has removed the sleeper from its queue in time. */
+/** Waits until another call admits the sleeper by removing it from `waiters`. Returns false after a timeout or an abort. */
 async function awaitRemoval(waiters: Set<Sleeper> | Map<Sleeper, number>, sleeper: Sleeper, deadline: number, signal?: AbortSignal): Promise<boolean> {
   while (waiters.has(sleeper) && now() < deadline && !signal?.aborted) await sleeper.sleep(Math.min(deadline - now(), MAX_SLEEP_MS), signal);
   return !waiters.delete(sleeper);
 }
 
-/** The calls of one kind for one key, of which a few are at the sidecar. */
+/** A FIFO semaphore for the calls of one kind for one key. Only calls with a permit go to the sidecar. */
 export class KeyQueue {
   callCount = 0;
   sharedPermits = 0;
@@ -41,7 +46,7 @@ export class KeyQueue {
     private availablePermits: number,
   ) {}
 
-  /** After true, call `exit`. */
+  /** Returns whether the call got a permit before the deadline. If so, the caller must call `releasePermit`. */
   async acquirePermit(deadline: number, signal?: AbortSignal): Promise<boolean> {
     if (this.availablePermits > 0) {
       this.availablePermits--;
@@ -58,20 +63,20 @@ export class KeyQueue {
   }
 }
 
-/** Makes calls for keys wait here instead of in the sidecar, where each would need a connection and one of the pod's keys. */
+/** Limits the calls for keys that go to one sidecar. It owns the key queues, and keeps the process within the pod's key limit. */
 export class CallLimiter {
-  /** All clients of a sidecar share one. */
+  /** The limiters by sidecar URL, so that all clients of a sidecar share one. */
   static readonly #byUrl = new Map<string, CallLimiter>();
 
-  /** How many calls have room, and no outcome yet. */
+  /** How many calls have reserved their keys and have no outcome yet. */
   callsInFlight = 0;
 
   readonly #queues = new Map<string, KeyQueue>();
   readonly #priorityWaiters = new Map<Sleeper, number>();
   readonly #regularWaiters = new Map<Sleeper, number>();
-  /** Keys that are held or requested. */
+  /** How many keys are held, or requested from the sidecar. */
   #admittedKeys = 0;
-  /** Those, and the keys that wait for room. */
+  /** The admitted keys, plus the keys of the calls that wait in `reserveKeys`. */
   #admittedOrWaitingKeys = 0;
   #pendingCancellations = 0;
   #sharedPermits = 0;
@@ -82,7 +87,10 @@ export class CallLimiter {
     return limiter;
   }
 
-  /** The line begins with `size` places, and grows to `most` while extra places are left. Call `leave` afterwards. */
+  /**
+   * Registers a call with a queue, which it creates if needed. If the queue has more calls than permits, it gets one more
+   * permit from the shared pool, up to `maxPermits`. The caller must call `leave`.
+   */
   join(id: string, initialPermits: number, maxPermits: number, isMultiKey: boolean): KeyQueue {
     let queue = this.#queues.get(id);
     if (!queue) this.#queues.set(id, (queue = new KeyQueue(id, initialPermits)));
@@ -100,11 +108,14 @@ export class CallLimiter {
     this.#sharedPermits -= queue.sharedPermits;
   }
 
-  /** Waits for room among the pod's keys. Call `free` afterwards, unless this rejects. */
+  /**
+   * Waits until the call's keys fit into the pod's limit. A call with priority goes first, and may use the reserved keys.
+   * Call `freeKeys` afterwards, unless this rejects.
+   */
   async reserveKeys(keys: number, hasPriority: boolean, deadline: number, signal?: AbortSignal): Promise<void> {
     this.#admittedOrWaitingKeys += keys;
     if (!hasPriority && this.#admittedKeys + keys > MAX_POD_KEYS - RESERVED_POD_KEYS && this.#admittedOrWaitingKeys <= MAX_POD_KEYS) {
-      // Any call may use the reserve, unless more calls follow than the pod has room for.
+      // A regular call may use the reserved keys too, if all calls still fit into the pod's limit after a short delay.
       await new Sleeper().sleep(RETRY_DELAY_MS, signal);
       hasPriority = this.#admittedOrWaitingKeys <= MAX_POD_KEYS;
     }
@@ -117,7 +128,10 @@ export class CallLimiter {
     throw overloadError(signal);
   }
 
-  /** Ending a request costs the sidecar more than a call, so further calls wait for that. */
+  /**
+   * Runs `cancelRequest`, and counts it and its keys until it resolves. A cancellation costs the sidecar more than an
+   * acquisition, so too many pending ones hold up further calls.
+   */
   async trackCancellation(keys: number, cancelRequest: () => Promise<void>): Promise<void> {
     this.#pendingCancellations++;
     this.#admittedKeys += keys;
@@ -133,7 +147,7 @@ export class CallLimiter {
     this.#admitWaiters();
   }
 
-  /** Grows with the number of calls, so that together they retry about a thousand times a second at most. */
+  /** Returns a random backoff that grows with the admitted keys, so that all calls together retry about a thousand times a second at most. */
   retryDelayMs(): number {
     return Math.max(RETRY_DELAY_MS, this.#admittedKeys) * (0.5 + Math.random());
   }
@@ -142,6 +156,7 @@ export class CallLimiter {
     if (this.#admitInOrder(this.#priorityWaiters, MAX_POD_KEYS) && this.#pendingCancellations < MAX_PENDING_CANCELLATIONS) this.#admitInOrder(this.#regularWaiters, MAX_POD_KEYS - RESERVED_POD_KEYS);
   }
 
+  /** Admits waiters in FIFO order while their keys fit into the limit. Returns whether no waiter is left. */
   #admitInOrder(waiters: Map<Sleeper, number>, limit: number): boolean {
     for (const [sleeper, keys] of waiters) {
       if (this.#admittedKeys + keys > limit) return false;

@@ -13,22 +13,22 @@ from ._queue import FailedOutcome, KeyQueue, Waiter, limiter_for, overload_error
 from ._sidecar import PING_TIMEOUT, REQUEST_TIMEOUT, RETRY_DELAY, Json, Request, Response, Sidecar, lock_path
 from ._term import Term
 
-_MAX_REQUEST_WAIT = 300
+_MAX_REQUEST_WAIT = 300  # The longest wait that the sidecar accepts in one request, in seconds.
 _MAX_KEEP_FOR = 24 * 3600
-_MAX_EXPIRED_GRANTS = 3
-_MAX_KEYS_PER_CALL = 16  # The sidecar refuses a call with more.
+_MAX_EXPIRED_GRANTS = 3  # A call fails after this many leases that had expired when their response arrived.
+_MAX_KEYS_PER_CALL = 16  # The sidecar rejects a call with more keys.
 _MAX_CALLS_PER_KEY = 4
 _MAX_MULTI_KEY_CALLS_PER_KEY = 32
-_MAX_CALLS_IN_FLIGHT = 64
+_MAX_CALLS_IN_FLIGHT = 64  # Further calls send a non-waiting probe first. It also limits the concurrent probes.
 _QueueKind = Literal["timed_wait", "watch_holder", "multi_key", "final_attempt", "probe"]
-_random = random.SystemRandom()  # Applications seed the global generator, perhaps alike in all pods.
+_random = random.SystemRandom()  # An application may give the global generator the same seed in all pods.
 
-# The keys of the blocks from which a call comes.
+# The keys that the enclosing ``with`` blocks hold, with their terms. They reveal nested and reentrant calls.
 _held_keys: ContextVar[tuple[tuple[str, Term], ...]] = ContextVar("holdfast", default=())
 
 
 class KeyCall:
-    """One call for a key, or for a list of keys."""
+    """One call of the application for one or several keys: its way through the queues, and all its requests."""
 
     def __init__(
         self,
@@ -57,20 +57,23 @@ class KeyCall:
             self._path, self._body, names = f"{lock_path(lock)}/keys/{quote(names, safe='')}/acquire", {}, [names]
         self._name = f"{lock}/{', '.join(names)}"
         self._key_ids = [f"{lock}/{name} at {sidecar.url}" for name in names]
-        self._unanswered_body: Json | None = None  # A request without a response.
+        self._unanswered_body: Json | None = None  # The body of a sent request that has no response yet.
         self._term: Term | None = None
         self._limiter = limiter_for(sidecar)
         self._waiter = Waiter(sidecar, min(len(set(names)), _MAX_KEYS_PER_CALL))
         self._started_at = 0.0
-        self._holds_other_key = False  # Its caller holds another key.
-        self._is_non_waiting = False  # Its request must not wait, and a refusal is final.
-        self._watches_holder = False  # It waits only until the holder shows that it lives.
+        self._holds_other_key = False  # The call comes from a block that holds another key.
+        self._is_non_waiting = False  # The request is a probe or a final attempt, so a refusal is not retried.
+        self._watches_holder = False  # The call has no wait, so it waits only until the holder renews or releases.
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
-        """For the blocking client. A signal handler may raise just before a block begins, or as its release begins."""
+        """Releases the keys if the blocking client has not done so.
+
+        That happens if a signal handler raises just before the block begins, or as its release begins.
+        """
         if self._term and not self._term.is_released:
             self._term.finish_blocking(has_failed=True)
         self._limiter.free_keys(self._waiter)
@@ -100,17 +103,17 @@ class KeyCall:
             term.cleanups.append(
                 self._sidecar.runtime.start_after(term.renewal_interval(), lambda: term.renew_until_lost(renewal))
             )
-        except BaseException:  # The start of a thread waits, so a signal handler may raise in it.
+        except BaseException:  # Starting a thread blocks briefly, so a signal handler may raise here.
             await term.release()
             raise
         if self._keep_for:
             term.keep_for_release = _release_request(term.grant, f"?keepFor={round(self._keep_for * 1000)}ms")
-        # With several slots, an inner call may get the same key again.
+        # If the lock has several slots, a nested call may acquire the same key, so the key's name is not recorded.
         _held_keys.set((*outer, *((key, term) for key in ([""] if "slot" in term.grant else self._key_ids))))
         return term
 
     async def acquire_unless_done(self) -> Term | None:
-        """Waits while another caller holds the key. Returns None if that caller has done the work."""
+        """Acquires the key for ``once``, however long that takes. Returns None if another caller has done the work."""
         if not self._keep_for:
             raise HoldfastError("keep_for is None; use one second to 24 hours")
         while True:
@@ -131,19 +134,19 @@ class KeyCall:
         return term
 
     async def _acquire_through_queues(self) -> Term:
-        """Sends the call when it is due."""
-        # All calls for the key keep this line, so that its refusal outlasts the call that got it.
+        """Takes the call through the queues of its keys, and makes a final attempt if its wait ends there."""
+        # Every call refers to the final-attempt queue, so that the queue and its last refusal live as long as any call.
         final_queue = self._key_queue("final_attempt", tuple(self._key_ids), _MAX_CALLS_PER_KEY)
         self._watches_holder, self._is_non_waiting = not self._wait and "keys" not in self._body, False
         return await self._wait_in_queues() or await self._final_attempt(final_queue)
 
     def _key_queue(self, kind: _QueueKind, key: object, initial_permits: int, max_permits: int = 0) -> KeyQueue:
-        """Calls of different kinds never wait behind each other."""
+        """Returns this call's queue of one kind for one key. Callers that hold another key have their own queues."""
         return self._limiter.queue((kind, self._holds_other_key, key), initial_permits, max_permits or initial_permits)
 
     async def _wait_in_queues(self) -> Term | None:
-        """Returns None if the call's wait ends before it is sent."""
-        if "keys" in self._body:  # In sorted order, groups never wait in a cycle.
+        """Takes a permit from the queue of each key, and then sends the call. Returns None if the wait ends first."""
+        if "keys" in self._body:  # The keys are sorted, so multi-key calls cannot deadlock on permits.
             key_ids = sorted(set(self._key_ids))
             queues = [self._key_queue("multi_key", key, 1, _MAX_MULTI_KEY_CALLS_PER_KEY) for key in key_ids]
         else:
@@ -157,7 +160,8 @@ class KeyCall:
                     return None
             if not self._watches_holder:
                 return await self._reserve_and_send()
-            # This call has no deadline of its own. The calls ahead of it have watched the holder for it.
+            # A call without a wait has no deadline in the queue. Instead it adopts what the calls ahead of it have
+            # found since it began: that the holder is alive, or that the sidecar is unavailable for too long.
             refusal, failure = queues[0].last_refusal, queues[0].last_failure
             if refusal and refusal.ended_at >= self._started_at:
                 return None
@@ -169,7 +173,10 @@ class KeyCall:
                 queue.leave(self._waiter)
 
     async def _final_attempt(self, final_queue: KeyQueue) -> Term:
-        """Only the sidecar knows whether the key is held. Calls whose waits end together share one response."""
+        """Sends one non-waiting request for a call whose wait ended in a queue, or shares a recent refusal of one.
+
+        The call cannot simply fail, because only the sidecar knows whether the key is held.
+        """
         ended_at, self._is_non_waiting = now(), True
         try:
             if not await final_queue.acquire_permit(self._waiter, max(self._retry_deadline(), ended_at + 1)):
@@ -186,7 +193,7 @@ class KeyCall:
         return self._started_at + max(self._wait, REQUEST_TIMEOUT)
 
     async def _reserve_and_send(self, queue: KeyQueue | None = None) -> Term:
-        """The line learns why the call has not got its keys."""
+        """Reserves the call's keys, and sends its requests. Records a refusal or a failure in the given queue."""
         try:
             await self._limiter.reserve_keys(
                 self._waiter, self._retry_deadline(), has_priority=self._holds_other_key or not self._blocking
@@ -200,10 +207,10 @@ class KeyCall:
             raise
 
     async def _send_with_probe(self) -> Term:
-        """Keeps renewals and releases from waiting behind many requests.
+        """Sends the call's request. If many calls are in flight, it first sends a non-waiting probe.
 
-        A request that waits costs the sidecar nothing, but only one that does not wait shows which kind a call needs.
-        So among many calls, each first sends one of those.
+        Probes are limited, so that renewals and releases never queue behind many acquisitions. The waiting request
+        follows only after a refusal. It costs the sidecar almost nothing while the key is held, and is not limited.
         """
         try:
             self._limiter.calls_in_flight.add(self._waiter)
@@ -213,7 +220,7 @@ class KeyCall:
             self._limiter.calls_in_flight.discard(self._waiter)
 
     async def _send_probe(self) -> Term | None:
-        """Returns None if the call must go on with its wait."""
+        """Sends a non-waiting request. Returns None if it was refused and the call must send its waiting request."""
         queue, is_final_attempt = self._key_queue("probe", "", _MAX_CALLS_IN_FLIGHT), self._is_non_waiting
         try:
             if not await queue.acquire_permit(self._waiter, max(self._retry_deadline(), now() + 1)):
@@ -229,13 +236,13 @@ class KeyCall:
             queue.leave(self._waiter)
 
     async def _try_acquire(self) -> Term:
-        """Takes a key that is free, or whose holder has crashed."""
+        """Acquires the key only if it is free or its holder has crashed. Emulates that for an older sidecar."""
         try:
             return await self._acquire_with_retries({"waitFor": "overdue"})
         except HoldfastError:
             if self._last_response.status != 400:
                 raise
-        # The sidecar is too old for "overdue". It may be upgraded at any time, so the next call asks again.
+        # The sidecar is too old for "overdue". That is not cached, because it may be upgraded at any time.
         begun = now()
         while True:
             try:
@@ -245,16 +252,19 @@ class KeyCall:
                     break
                 if refusal.body.get("keptForMs") or now() - begun >= REQUEST_TIMEOUT:
                     raise
-            # After split votes nobody may hold the key, and simultaneous callers must not all give up.
+            # A refusal without a holder means split votes. Retry, or all competing callers could give up on a free key.
             await self._sidecar.sleep(_random.uniform(0, RETRY_DELAY))
         term = await self._acquire_with_retries({"waitFor": "vanished"})
         if now() < refusal.sent_at + refusal.body["retryAfterMs"] / 1000:
-            await term.release()  # The holder's lease cannot have expired yet, so it has released the key.
+            await term.release()  # The key came before the holder's lease expired, so the holder was alive.
             raise HeldError(refusal.body.get("detail"))
         return term
 
     async def _acquire_with_retries(self, wait_fields: Json | None = None) -> Term:
-        """A step of ``_try`` replaces the wait."""
+        """Sends acquire requests until the keys are granted, the wait is over, or the retry deadline passes.
+
+        ``_try_acquire`` passes ``wait_fields``, which replace the call's wait in the body of the request.
+        """
         expired_grants = 0
         while expired_grants < _MAX_EXPIRED_GRANTS:
             self._sidecar.require_open()
@@ -273,13 +283,13 @@ class KeyCall:
                 await term.release()
                 expired_grants += 1
             elif response.status == 409:
-                # A refusal of a repeated step is final, because a new request could take the key on its release.
+                # A refusal of a repeated try is final, because a new request could get the key on its holder's release.
                 is_final = not earlier or (wait_fields and "holder" in response.body)
                 if is_final and (self._is_non_waiting or elapsed >= self._wait):
                     raise HeldError(response.body.get("detail"))
             elif not response.is_retryable() or elapsed >= max(self._wait, REQUEST_TIMEOUT):
                 raise response.error()
-            elif earlier or response.status:  # At first the sidecar may only have closed an idle connection.
+            elif earlier or response.status:  # Retry a first connection error at once: an idle socket may be closed.
                 await self._sidecar.sleep(self._limiter.retry_delay())
         raise UnavailableError("each lease was over when its response came; raise leaseDuration")
 
@@ -289,14 +299,15 @@ class KeyCall:
         wait = wait_fields or ({"waitFor": "vanished"} if watches_holder else {"wait": f"{math.ceil(left * 1000)}ms"})
         self._body["requestId"] = os.urandom(16).hex()
         self._unanswered_body = self._body | wait
-        # With the header, the sidecar ends the waiting requests of a frozen process.
+        # The header names this process, so that the sidecar can drop its waiting requests if it freezes.
         request = Request("POST", self._path, self._unanswered_body, f"Holdfast-Pid: {os.getpid()}\r\n")
         return await self._sidecar.send(request, left + PING_TIMEOUT, waits=True)
 
     async def _recover_lease(self, original: Json) -> Response:
-        """Returns the lease of a request whose response did not arrive, without waiting again.
+        """Fetches the lease of a request whose response was lost, without waiting again.
 
-        If the sidecar knows the id, it refuses another wait, and responds to the original request at once.
+        It repeats the request ID without a wait. If the sidecar rejects that as a duplicate, it responds to the
+        original request at once.
         """
         response = await self._sidecar.send(Request("POST", self._path, self._body), PING_TIMEOUT, waits=True)
         if _is_duplicate_request(response):
@@ -304,7 +315,7 @@ class KeyCall:
         return response
 
     async def _cancel_request(self, original: Json) -> None:
-        """Ends a cancelled request, and releases its lease."""
+        """Cancels a request in the sidecar, and releases its lease if it has one."""
         waiter = Waiter(self._sidecar, self._waiter.key_count)
         try:
             self._limiter.track_cancellation(waiter)
@@ -319,7 +330,7 @@ class KeyCall:
 
 
 def _is_duplicate_request(response: Response) -> bool:
-    """Returns whether the sidecar knows the request's id with another wait, or its lease has ended."""
+    """Returns whether the sidecar has rejected a repeated request ID, whose wait differs or whose lease has ended."""
     return response.status == 409 and "holder" not in response.body
 
 

@@ -1,9 +1,12 @@
-"""Makes calls for keys wait here instead of in the sidecar, where each would need a connection and a key of the pod.
+"""Queues calls for keys inside this process.
 
-The README of the conformance suite explains the limiters and their limits, which all clients share.
+Each call that waits in the sidecar occupies a connection and counts toward the pod's key limit. So a call takes a
+permit from the queue of each of its keys, reserves its share of the pod's keys, and only then sends its requests. If
+its wait ends in a queue, it makes one final attempt. ``KeyCall`` performs these steps. The design note is in the Java
+client's ``QueuedCall``, and clients/conformance/README.md has the rules and their tests.
 
-No mutex guards them, because its holder may be the same thread, under gevent or in a signal handler. Each call changes
-only its own entries, and may repeat that. A race can only let a few more calls pass, which the sidecar then refuses.
+This module uses no mutex, because under gevent or in a signal handler the same thread may already hold it. Instead each
+call changes only its own entries, idempotently. A race can only admit a few more calls, which the sidecar then refuses.
 """
 
 import asyncio
@@ -21,16 +24,17 @@ from ._fork import after_fork
 from ._runtime import AsyncioRuntime, pause
 from ._sidecar import REQUEST_TIMEOUT, RETRY_DELAY, Response, Sidecar
 
-_MAX_POD_KEYS = 1000  # The sidecar holds or awaits no more.
-_RESERVED_POD_KEYS = 100  # For tries, and for the further keys of holders.
-_MAX_SHARED_PERMITS = 256  # Of all lines together, beyond those with which they begin.
-_MULTI_KEY_ONLY_PERMITS = 64  # Of those, only for groups, which may otherwise wait for a key that they do not need.
-_MAX_PENDING_CANCELLATIONS = 4
+_MAX_POD_KEYS = 1000  # The sidecar's limit on the keys that a pod holds or requests at once.
+_RESERVED_POD_KEYS = 100  # The part of the pod's keys kept for non-blocking calls and for callers that hold a key.
+_MAX_SHARED_PERMITS = 256  # The pool of extra permits from which all key queues grow.
+# The part of the shared permits kept for multi-key calls, so that they seldom wait for a key that they do not need.
+_MULTI_KEY_ONLY_PERMITS = 64
+_MAX_PENDING_CANCELLATIONS = 4  # With this many cancellations in flight, no further regular call is admitted.
 _random = random.SystemRandom()
 
 
 class FailedOutcome(NamedTuple):
-    """How a call has ended without its keys."""
+    """The refusal or failure of a call, which later calls in its queue may share."""
 
     detail: str
     response: Response
@@ -38,7 +42,7 @@ class FailedOutcome(NamedTuple):
 
 
 class Waiter:
-    """One call in the queues, for this many keys. Only its own thread or task waits with it."""
+    """The entry of one call in the queues. Only the call's own thread or task waits on it; others wake it."""
 
     def __init__(self, sidecar: Sidecar, key_count: int) -> None:
         self.key_count = key_count
@@ -51,6 +55,7 @@ class Waiter:
             self._event.set()
 
     async def wait(self, is_ready: Callable[[], bool], deadline: float) -> bool:
+        """Waits until ``is_ready`` is true, and returns False if the deadline comes first."""
         if is_ready():
             return True
         try:
@@ -60,7 +65,7 @@ class Waiter:
                 self._sidecar.require_open()
                 if now() >= deadline:
                     return False
-                # It checks again, because a signal handler may raise in the call that would wake it.
+                # Poll now and then, because a signal handler may raise in the call that should wake this one.
                 await pause(min(deadline - now(), REQUEST_TIMEOUT), self._event)
             return True
         finally:
@@ -73,12 +78,12 @@ OrderedWaiters = OrderedDict[Waiter, None]
 
 def _first_waiters(waiters: OrderedWaiters, count: int) -> list[Waiter]:
     while True:
-        with contextlib.suppress(RuntimeError, KeyError):  # Without the GIL, another thread may change it meanwhile.
+        with contextlib.suppress(RuntimeError, KeyError):  # Without the GIL, the dict may change during iteration.
             return list(islice(waiters, count))
 
 
 class KeyQueue:
-    """The calls of one kind for one key, of which the first few are at the sidecar."""
+    """A FIFO queue of the calls of one kind for one key. The first few hold its permits, and may go to the sidecar."""
 
     def __init__(self, initial_permits: int, max_permits: int, shared_permits: "dict[KeyQueue, int]") -> None:
         self.last_refusal: FailedOutcome | None = None
@@ -89,7 +94,10 @@ class KeyQueue:
         self._waiters: OrderedWaiters = OrderedDict()
 
     async def acquire_permit(self, waiter: Waiter, deadline: float) -> bool:
-        """Returns whether the call has reached the front in time. Call ``exit`` in any case."""
+        """Joins the queue, and returns whether the call got a permit before the deadline. Call ``leave`` in any case.
+
+        If the queue now has more calls than permits, it takes one more permit from the shared pool, if any is left.
+        """
         self._waiters[waiter] = None
         shared = self._shared_permits_by_queue
         limit = _MAX_SHARED_PERMITS - (0 if waiter.key_count > 1 else _MULTI_KEY_ONLY_PERMITS)
@@ -116,28 +124,31 @@ class KeyQueue:
 
 
 class CallLimiter:
-    """The calls to one sidecar, of all threads or of one event loop."""
+    """Limits the calls for keys that go to one sidecar. All threads share one, and each event loop has its own."""
 
     def __init__(self) -> None:
-        self.calls_in_flight: set[Waiter] = set()  # The calls that have room, and no outcome yet.
+        self.calls_in_flight: set[Waiter] = set()  # Calls that have reserved their keys and have no outcome yet.
         self._queues: WeakValueDictionary[Hashable, KeyQueue] = WeakValueDictionary()
         self._shared_permits_by_queue: dict[KeyQueue, int] = {}
-        self._admitted_keys: dict[Waiter, int] = {}  # The keys that are held or requested.
-        self._admitted_or_waiting_keys: dict[Waiter, int] = {}  # Those, and the keys that wait for room.
+        self._admitted_keys: dict[Waiter, int] = {}  # For each call, how many keys it holds or has requested.
+        self._admitted_or_waiting_keys: dict[Waiter, int] = {}  # Also counts the calls that wait in reserve_keys.
         self._pending_cancellations: set[Waiter] = set()
         self._priority_waiters: OrderedWaiters = OrderedDict()
         self._regular_waiters: OrderedWaiters = OrderedDict()
 
     def queue(self, name: Hashable, initial_permits: int, max_permits: int) -> KeyQueue:
-        """A line lasts while a call refers to it. It grows from ``size`` places to ``most`` while any are left."""
+        """Returns the queue with this name, and creates it if needed. It exists as long as any call refers to it."""
         return self._queues.setdefault(name, KeyQueue(initial_permits, max_permits, self._shared_permits_by_queue))
 
     async def reserve_keys(self, waiter: Waiter, deadline: float, *, has_priority: bool) -> None:
-        """Waits for room among the pod's keys. Call ``free`` in any case."""
+        """Waits until the call's keys fit into the pod's limit. Call ``free_keys`` in any case.
+
+        A call with priority goes first, and may use the reserved keys. Raises ``UnavailableError`` at the deadline.
+        """
         self._admitted_or_waiting_keys[waiter] = waiter.key_count
         if self._priority_waiters or self._regular_waiters or not self._can_admit(waiter, has_priority=has_priority):
             if not has_priority and not self._has_room(waiter, has_priority=False) and self._all_calls_fit():
-                # Any call may use the reserve, unless more calls follow than the pod has room for.
+                # A regular call may use the reserved keys too, if all calls still fit the limit after a short delay.
                 await waiter.wait(lambda: False, now() + RETRY_DELAY)
                 has_priority = self._all_calls_fit()
             waiting = self._priority_waiters if has_priority else self._regular_waiters
@@ -150,7 +161,10 @@ class CallLimiter:
         self._stop_waiting(waiter)
 
     def track_cancellation(self, waiter: Waiter) -> None:
-        """Ending a request costs the sidecar more than a call, so further calls wait for ``free``."""
+        """Counts a pending cancellation and its keys until ``free_keys``.
+
+        A cancellation costs the sidecar more than an acquisition, so too many pending ones hold up further calls.
+        """
         self._pending_cancellations.add(waiter)
         self._admitted_keys[waiter] = self._admitted_or_waiting_keys[waiter] = waiter.key_count
 
@@ -161,7 +175,10 @@ class CallLimiter:
         self._stop_waiting(waiter)
 
     def retry_delay(self) -> float:
-        """Grows with the number of calls, so that together they retry about a thousand times a second at most."""
+        """Returns a random backoff in seconds, which grows by a millisecond with each admitted call.
+
+        So all calls together retry about a thousand times a second at most.
+        """
         return max(RETRY_DELAY, len(self._admitted_keys) / 1000) * _random.uniform(0.5, 1.5)
 
     def _stop_waiting(self, waiter: Waiter) -> None:
@@ -187,7 +204,8 @@ class CallLimiter:
         return len(demand) <= _MAX_POD_KEYS and sum(demand.copy().values()) <= _MAX_POD_KEYS
 
 
-# By the sidecar's URL. A blocking call must not wait behind the tasks of an event loop that it may block.
+# The limiters by sidecar URL. Threads and event loops have separate ones, because a blocking call must not wait behind
+# the tasks of an event loop that it may be blocking.
 _thread_limiters: dict[str, CallLimiter] = {}
 _event_loop_limiters: WeakKeyDictionary[asyncio.AbstractEventLoop, dict[str, CallLimiter]] = WeakKeyDictionary()
 after_fork(_thread_limiters.clear)
