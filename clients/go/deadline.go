@@ -9,12 +9,12 @@ import (
 	"github.com/holdfast-dev/holdfast/clients/go/internal/clock"
 )
 
-// warnIfWaitConsumedDeadline logs one warning for each sidecar if a failed call has spent over three quarters of its
-// timeout in the queue for a busy key. Calls get a key in order, so under overload each of them gets it too late to
-// finish, and almost none succeeds.
+// warnIfWaitConsumedDeadline logs a warning, once per sidecar, if a failed call spent over three quarters of its
+// context's timeout waiting for a busy key. Keys are granted in FIFO order, so under overload every call gets its key
+// too late to finish, and almost none succeeds.
 //
-// It ignores timeouts that a shorter wait would not prevent: those of slow work, and those of calls during which this
-// process never got the key, as in an outage or behind one slow holder.
+// It ignores timeouts that a shorter wait would not prevent: those caused by slow work, and those of calls during which
+// this process never got the key, as in an outage or behind one slow holder.
 func (c *callLimiter) warnIfWaitConsumedDeadline(ctx context.Context, k keyRequest, o callOutcome) {
 	deadline, hasDeadline := ctx.Deadline()
 	if !hasDeadline || !errors.Is(ctx.Err(), context.DeadlineExceeded) || !o.keyWasGranted || k.keepFor != nil {

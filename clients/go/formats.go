@@ -10,9 +10,11 @@ import (
 	"github.com/holdfast-dev/holdfast/clients/go/internal/keyname"
 )
 
-// The results of this file are the same in all languages and versions, or two pods could work on the same row.
+// The functions in this file must return the same results in all client languages and versions. Otherwise two pods
+// could disagree about a key's name or shard, and work on the same data.
 
-// ShardOf returns the shard of a key, from 0 to of-1. It uses the hash of Java's String.hashCode, as all clients do.
+// ShardOf maps a key to a shard number from 0 to of-1, where of is the number of shards. Like all Holdfast clients, it
+// hashes the key with the algorithm of Java's String.hashCode.
 func ShardOf(key string, of int) int {
 	var hash int32
 	for _, unit := range utf16.Encode([]rune(key)) {
@@ -25,7 +27,8 @@ func floorMod(number int64, divisor int) int {
 	return (int(number%int64(divisor)) + divisor) % divisor
 }
 
-// keyName returns the key itself, or its hash if it is too long for released sidecars.
+// keyName validates a key and returns the name to send to the sidecar: the key itself, or its hash if it exceeds the
+// length limit of released sidecars.
 func keyName(key string) (string, error) {
 	if key == "" || !utf8.ValidString(key) {
 		return "", fmt.Errorf("%w: the key is %q; use a text in UTF-8 that is not empty", ErrRefused, key)
@@ -33,7 +36,8 @@ func keyName(key string) (string, error) {
 	return keyname.Of(key), nil
 }
 
-// fenceName takes an empty name for a leader or a shard.
+// fenceName builds the value of [Lease.Fence], in the format lock[/name][#slot]. name is the name of the key, and is
+// empty for a leader or a shard.
 func fenceName(lock, name string, slot int) string {
 	if name != "" {
 		lock += "/" + strings.ReplaceAll(strings.ReplaceAll(name, "%", "%25"), "#", "%23")

@@ -1,8 +1,8 @@
-// Package holdfast runs work in one pod at a time, with the locks of the pod's Holdfast sidecar.
+// Package holdfast runs work in one pod at a time, using the locks of the pod's Holdfast sidecar.
 //
-// Each kind of work gets a context that ends before another pod can hold the lock, even if the sidecar is frozen.
-// [context.Cause] then wraps [ErrLost]. The lock is released when the work has returned or panicked, so
-// the work must wait for the goroutines that it starts.
+// Each work function gets a context that is cancelled before another pod can hold the lock, even if the sidecar is
+// frozen. [context.Cause] then wraps [ErrLost]. The lock is released when the work function returns or panics, so the
+// function must wait for the goroutines that it starts.
 package holdfast
 
 import (
@@ -12,25 +12,28 @@ import (
 	"strings"
 )
 
-// Test for these errors with [errors.Is].
+// The errors that a [Client] returns. They may be wrapped, so test for them with [errors.Is].
 var (
-	// ErrHeld means that another caller held a key for the whole wait, or when it was tried. The work has not run.
+	// ErrHeld means that another caller held the key for the whole wait, or at the time of a [Client.TryWithKey] call.
+	// The work has not run.
 	ErrHeld = errors.New("holdfast: another caller holds the key")
-	// ErrLost means that the lease was lost before the work had ended. Another pod may do the same work.
+	// ErrLost means that the lease was lost before the work finished. Another pod may do the same work.
 	ErrLost = errors.New("holdfast: the lease was lost")
-	// ErrUnavailable means that the sidecar did not respond or had no quorum for ten seconds, or for the wait if that
-	// is longer. The work has not run.
+	// ErrUnavailable means that the sidecar was unreachable or had no Redis quorum for ten seconds, or for the call's
+	// wait time if that is longer. The work has not run.
 	ErrUnavailable = errors.New("holdfast: the sidecar is unavailable")
-	// ErrNested means that the caller already runs work under this key, leadership or lock of shards.
-	// A goroutine that the work does not wait for can wait for the same key, with a context from outside the work.
-	// [context.WithoutCancel] is not enough, because it keeps the values that name the work's keys.
+	// ErrNested means that the caller is already running work under the same key, Leader lock or Shards lock. Locks are
+	// not reentrant.
+	//
+	// To let a detached goroutine wait for the key that the work holds, give it a context that is not derived from the
+	// work's context. [context.WithoutCancel] is not enough, because it keeps the values that record the held keys.
 	ErrNested = errors.New("holdfast: the lock is not reentrant")
-	// ErrRefused means that the call is wrong, for example because the pod has no such lock. A retry does not help.
+	// ErrRefused means that the call is invalid, for example because the pod has no such lock. A retry does not help.
 	ErrRefused = errors.New("holdfast: the call was refused")
 )
 
-// A Client calls one sidecar, and never uses a proxy. It is safe for concurrent use, and needs no closing.
-// It logs to the default logger of [log/slog].
+// A Client acquires locks through one sidecar. It is safe for concurrent use, does not need to be closed, and never
+// uses an HTTP proxy. It logs to the default logger of [log/slog].
 type Client struct {
 	url string
 }

@@ -11,13 +11,16 @@ import (
 	"github.com/holdfast-dev/holdfast/clients/go/internal/supervision"
 )
 
+// earlyReturnThreshold is the run time below which a leader's work function causes a warning. Such a function has
+// probably started a background task and returned, which gives up the leadership.
 const earlyReturnThreshold = time.Second
 
-// Lead runs work whenever this call leads a lock of mode Leader. Of all processes in all pods that call it, one leads.
-// After a hand-over or a loss, it waits until it leads again. It also waits for a sidecar that is unavailable.
+// Lead campaigns for a lock of mode Leader, and runs work each time this call becomes the leader. Among all processes
+// in all pods that call it, one leads. After a hand-over or a lost lease, Lead campaigns again. It keeps retrying while
+// the sidecar is unavailable.
 //
-// If the work returns while it leads, Lead resigns and returns the work's error. Otherwise it returns the cause of
-// ctx, [ErrRefused] or [ErrNested].
+// If work returns while this call is still the leader, Lead resigns and returns the work's error. Otherwise it returns
+// the cause of ctx, [ErrRefused] or [ErrNested].
 func (c *Client) Lead(ctx context.Context, lock string, work func(context.Context, Lease) error) error {
 	w, err := c.newWorker(lock)
 	if err != nil {
@@ -26,7 +29,7 @@ func (c *Client) Lead(ctx context.Context, lock string, work func(context.Contex
 	defer w.close()
 	w.joinBatcher()
 	for {
-		// Only an older sidecar waits with its response.
+		// An older sidecar treats this request as a long poll. A current one responds immediately.
 		r, err := w.pollWithRetry(ctx, "Leader", 30*time.Second+requestTimeout, "?until=held&timeout=30s")
 		if err != nil {
 			return err
@@ -41,13 +44,16 @@ func (c *Client) Lead(ctx context.Context, lock string, work func(context.Contex
 	}
 }
 
-// HasStandby reports whether this pod leads the lock while another pod waits for it, and could work. A leader that cannot
-// do its work can use that to decide whether giving way would help. An older sidecar causes [ErrRefused].
+// HasStandby reports whether this pod is the leader and another pod that is able to work is waiting for the lock. A
+// leader that cannot do its work can use this to decide whether resigning would help. HasStandby returns [ErrRefused]
+// if the sidecar is too old to support it.
 func (c *Client) HasStandby(ctx context.Context, lock string) (bool, error) {
 	r, err := c.sendWithTimeout(ctx, requestTimeout, request{method: http.MethodGet, path: lockPath(lock) + "/standby"})
 	return r.HasStandby, err
 }
 
+// runLeaderTerm runs work for the term that r grants, and then resigns. isDone is false if the term was unusable or was
+// lost, in which case Lead campaigns again.
 func (w *worker) runLeaderTerm(ctx context.Context, r response, work func(context.Context, Lease) error) (isDone bool, err error) {
 	t := newTerm(ctx, w.lock, r.grant, r.sentAt)
 	defer func() {
@@ -77,7 +83,7 @@ func (w *worker) runLeaderTerm(ctx context.Context, r response, work func(contex
 		t.logStopReason(err)
 		return false, nil
 	case ctx.Err() != nil:
-	case err != nil: // A go statement drops the result.
+	case err != nil: // Log the error too, because a caller that uses "go client.Lead(...)" discards it.
 		slog.Warn("this process no longer leads, because the work has failed", "lock", w.lock, "error", err)
 	case time.Since(startedAt) < earlyReturnThreshold:
 		w.earlyReturnWarning.Do(func() {
@@ -87,7 +93,9 @@ func (w *worker) runLeaderTerm(ctx context.Context, r response, work func(contex
 	return true, err
 }
 
-// pollDuringTerm goes on while the work stops, because a hand-over waits for that. An older sidecar does not wait.
+// pollDuringTerm polls the sidecar to extend the leader's validity until ctx is cancelled. It continues after the work
+// was told to stop, because the polls make a hand-over wait until the work has returned. An older sidecar does not
+// wait, so with one, polling stops when the term is lost.
 func (w *worker) pollDuringTerm(ctx context.Context, t *term) {
 	for delay := t.refreshInterval(pollsPerLease, w.pollAfter()); ; {
 		if sleep(ctx, delay, w.stateChanged); ctx.Err() != nil || (t.check() != nil && w.pollAfter() == 0) {

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfast-dev/holdfast/clients/go/internal/supervision"
 )
 
-// A Lease is a key or a leadership that this process holds. It is safe for concurrent use.
+// A Lease represents this process's hold on a key or on a Leader lock. It is safe for concurrent use.
 type Lease struct {
 	term  *term
 	token int64
@@ -21,43 +21,56 @@ type Lease struct {
 	slot  int
 }
 
-// FencingToken is greater than that of every earlier holder. Send it with each write, so that the resource can refuse
-// the late writes of a stalled holder.
+// FencingToken returns a number that is greater than the token of every earlier holder. Send it with each write, so
+// that the protected resource can reject the late writes of a stalled holder.
 func (l Lease) FencingToken() int64 { return l.token }
 
-// Fence is the name under which a resource stores the token. Compare only tokens of the same name.
+// Fence returns the name under which the protected resource should store the highest fencing token that it has seen.
+// Tokens are only comparable if they have the same fence name.
 func (l Lease) Fence() string { return l.fence }
 
-// Slot tells several holders of one lock apart, from 0.
+// Slot returns the zero-based index of this holder among the holders of the lock. For a [Shard], it is the shard
+// number.
 func (l Lease) Slot() int { return l.slot }
 
-// ValidFor returns how long no other process can hold the lock, even if the work must already stop. If this process
-// or its pod ends, that time may be cut short.
+// ValidFor returns the remaining validity: the time during which no other process can hold the lock. It can be positive
+// even after the work was told to stop. The validity may end early if this process exits or its pod terminates.
 func (l Lease) ValidFor() time.Duration { return l.term.validFor() }
 
-// Check returns an error that wraps [ErrLost] if the work must stop. It reads the clock, so it is also right just
-// after a pause of the process, when the context has not ended yet.
+// Check returns an error that wraps [ErrLost] if the work must stop. It reads the clock, so it is accurate even right
+// after a process pause, before the work's context has been cancelled.
 func (l Lease) Check() error { return l.term.check() }
 
-// A term lasts from an acquisition to its release. Only a response of the sidecar extends its deadline.
+// A term tracks one hold of a key, leadership or shard, from acquisition to release. It cancels the work's context
+// shortly before the validity expires. Only a response from the sidecar can extend the validity.
 type term struct {
-	ctx    context.Context // of the work
+	// ctx is passed to the work function, and is cancelled when the work must stop.
+	ctx    context.Context
 	cancel context.CancelCauseFunc
 	token  int64
-	name   string // for the log
+	name   string // describes the lock in log messages
 
-	mu               sync.Mutex
-	deadline         time.Duration // a reading of clock.Now
-	maxValidity      time.Duration // of all validForMs, because the first one may be short
-	expiryTimer      *time.Timer
-	timerDueAt       time.Duration // when the timer is due
-	accumulatedStall time.Duration // the delays of the timer since renewals are overdue
-	overrunTimer     *time.Timer
-	lossErr          error
-	isReleased       bool // after the release
+	mu sync.Mutex
+	// deadline is when the validity expires, as a clock.Now value.
+	deadline time.Duration
+	// maxValidity is the largest validForMs received so far, and serves as an estimate of the lease duration. The first
+	// value alone may be too short.
+	maxValidity time.Duration
+	// expiryTimer checks the deadline, and measures process stalls by how late it fires.
+	expiryTimer *time.Timer
+	// timerDueAt is when expiryTimer should fire, as a clock.Now value.
+	timerDueAt time.Duration
+	// accumulatedStall is the total time by which expiryTimer has fired late since renewals became overdue.
+	accumulatedStall time.Duration
+	// overrunTimer logs a warning if the work is still running after the validity has expired.
+	overrunTimer *time.Timer
+	// lossErr is the reason why the work must stop, or nil while the lease is held.
+	lossErr    error
+	isReleased bool
 }
 
-// After a pause of the process, the lease is over before the work can notice that.
+// overrunGracePeriod is how long work may keep running after its validity has expired before a warning is logged. After
+// a process pause, the lease has already expired when the work first has a chance to notice.
 const overrunGracePeriod = time.Second
 
 var (
@@ -80,11 +93,14 @@ func (t *term) newLease(lock, name string, slot int, token int64) Lease {
 	return Lease{term: t, token: token, fence: fenceName(lock, name, slot), slot: slot}
 }
 
-// workTimeLeftLocked leaves the last tenth of the lease for stopping.
+// workTimeLeftLocked returns the time until the work must be told to stop. The last tenth of the lease is reserved for
+// stopping.
 func (t *term) workTimeLeftLocked() time.Duration {
 	return t.deadline - clock.Now() - t.maxValidity/10
 }
 
+// extendLocked extends the deadline by a grant whose request was sent at sentAt. If the grant announces a hand-over, it
+// also tells the work to stop.
 func (t *term) extendLocked(g grant, sentAt time.Duration) {
 	if until := sentAt + time.Duration(g.WaitedMs+g.ValidForMs)*time.Millisecond; until > t.deadline {
 		t.deadline, t.maxValidity = until, max(t.maxValidity, time.Duration(g.ValidForMs)*time.Millisecond)
@@ -101,7 +117,8 @@ func (t *term) extendLocked(g grant, sentAt time.Duration) {
 	}
 }
 
-// scheduleExpiryCheckLocked lets the timer fire often once renewals are overdue, because its delay shows a stalled process.
+// scheduleExpiryCheckLocked resets expiryTimer. Once the remaining work time is half of the lease or less, renewals are
+// overdue, and the timer fires frequently so that its lateness reveals whether this process is stalled.
 func (t *term) scheduleExpiryCheckLocked() {
 	left := t.workTimeLeftLocked()
 	delay := left - t.maxValidity/2
@@ -114,6 +131,7 @@ func (t *term) scheduleExpiryCheckLocked() {
 	t.expiryTimer.Reset(delay)
 }
 
+// stallTimeLocked returns how long this process has been stalled since renewals became overdue.
 func (t *term) stallTimeLocked() time.Duration {
 	return t.accumulatedStall + max(0, clock.Now()-t.timerDueAt)
 }
@@ -126,6 +144,7 @@ func (t *term) onExpiryTimer() {
 	}
 }
 
+// markLostLocked tells the work to stop by cancelling its context. Only the first reason is kept.
 func (t *term) markLostLocked(reason error) {
 	if t.lossErr == nil {
 		t.lossErr = reason
@@ -134,7 +153,8 @@ func (t *term) markLostLocked(reason error) {
 	}
 }
 
-// scheduleOverrunWarningLocked reports work that outlives the validity, which a hand-over extends while the work stops.
+// scheduleOverrunWarningLocked logs a warning if the term is still not released shortly after its validity has expired.
+// The timer reschedules itself, because a hand-over keeps extending the validity while the work stops.
 func (t *term) scheduleOverrunWarningLocked() {
 	left := t.deadline - clock.Now()
 	t.overrunTimer = time.AfterFunc(cmp.Or(max(left, 0), overrunGracePeriod), func() {
@@ -150,6 +170,7 @@ func (t *term) scheduleOverrunWarningLocked() {
 	})
 }
 
+// check returns the reason why the work must stop, or nil. It marks the term as lost if the work time has run out.
 func (t *term) check() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -168,7 +189,8 @@ func (t *term) checkLocked() error {
 	return t.lossErr
 }
 
-// logStopReason reports why the work of a leader or a shard had to stop, and its error if that says more.
+// logStopReason logs why the work of a leader or a shard had to stop. It also logs err, the work's result, unless that
+// only reflects the cancellation.
 func (t *term) logStopReason(err error) {
 	if lost := t.check(); lost == errHandingOver {
 		slog.Info("this pod has stopped leading", "lock", t.name, "reason", lost)
@@ -180,11 +202,12 @@ func (t *term) logStopReason(err error) {
 	}
 }
 
-// update applies a later response. A grant without time or with another token ends the term.
+// update applies the response to a renewal or poll. If the grant has no validity or a different fencing token, the term
+// is lost.
 func (t *term) update(g grant, sentAt time.Duration, detail string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	_ = t.checkLocked() // After a stall, that is the reason, whatever the sidecar says.
+	_ = t.checkLocked() // Check the local deadline first, so that a stall is reported as the cause.
 	if g.FencingToken != t.token || g.ValidForMs == 0 {
 		t.deadline = 0
 		t.markLostLocked(fmt.Errorf("%w: %s", ErrLost, cmp.Or(detail, "this pod no longer holds the lock")))
@@ -201,14 +224,16 @@ func (t *term) validFor() time.Duration {
 
 const (
 	renewalsPerLease = 3
-	pollsPerLease    = 10 // for an older sidecar, which does not say when to poll
+	pollsPerLease    = 10 // fallback for older sidecars, whose responses have no pollAfterMs
 )
 
-// refreshInterval is pollAfter, or a part of the lease if that is 0. It is shorter after a slow response, which has used up a
-// part of its validity.
+// refreshInterval returns the delay until the next renewal or poll: pollAfter, or the lease duration divided by
+// requestsPerLease if pollAfter is 0. The delay is capped at half of the remaining work time, because a slow response
+// has already used up part of its validity.
 func (t *term) refreshInterval(requestsPerLease, pollAfter time.Duration) time.Duration {
 	if supervision.FromContext(t.ctx) != nil {
-		requestsPerLease, pollAfter = 4*requestsPerLease, 0 // A supervisor stops its program seconds before the deadline, so it needs a fresher one.
+		// holdfast-run stops its program seconds before the deadline, so it must refresh the deadline more often.
+		requestsPerLease, pollAfter = 4*requestsPerLease, 0
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -219,7 +244,8 @@ func (t *term) refreshInterval(requestsPerLease, pollAfter time.Duration) time.D
 	return max(interval, 10*time.Millisecond)
 }
 
-// joinLossError is the error of work that has ended. Success counts only if the lease has lasted.
+// joinLossError adds the loss of the lease, if any, to the error that the work returned. Work only counts as successful
+// if the lease was held until it returned.
 func (t *term) joinLossError(err error) error {
 	if lost := t.check(); lost != nil && !errors.Is(err, lost) {
 		return errors.Join(lost, err)
@@ -227,7 +253,8 @@ func (t *term) joinLossError(err error) error {
 	return err
 }
 
-// renewUntilLost goes on after the caller's context has ended, because the work may need time to stop.
+// renewUntilLost renews a key's lease until the term is lost or released. It ignores the cancellation of the caller's
+// context, because the work may need time to stop.
 func (c *Client) renewUntilLost(t *term, renewal request) {
 	for t.check() == nil {
 		r, err := c.sendWithTimeout(context.WithoutCancel(t.ctx), requestTimeout, renewal)
@@ -240,7 +267,8 @@ func (c *Client) renewUntilLost(t *term, renewal request) {
 	}
 }
 
-// release retries, because a sidecar that restarts resumes the lease. If that fails, the lease expires.
+// release ends the term, sends the release request r, and reports whether the sidecar confirmed it. It retries while
+// the sidecar is unavailable, because a restarted sidecar resumes the lease. If all attempts fail, the lease expires.
 func (c *Client) release(t *term, r request) (isConfirmed bool) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.ctx), min(max(t.validFor(), time.Second), requestTimeout))
 	defer cancel()

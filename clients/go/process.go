@@ -10,29 +10,33 @@ import (
 	"time"
 )
 
-// Workers that are due together wake up within this time.
+// batchDelay is how long the batcher collects polls before it sends them. Workers whose polls are due at the same time
+// all wake up within this delay.
 const batchDelay = 5 * time.Millisecond
 
-// A pollBatcher has the calls of Lead on one sidecar. From the second call on, they share one connection, and their polls
-// share requests, because a request costs the sidecar many times as much as a poll in it.
+// A pollBatcher combines the polls of all Lead calls that this process makes to one sidecar. Batching starts with the
+// second concurrent call. The workers then share one event stream and send their polls in shared requests, because an
+// HTTP request costs the sidecar far more than one more poll within it.
 type pollBatcher struct {
 	client *Client
 	path   string
 
-	// The mutex of processes guards these fields.
-	workers       map[string]*worker // by lock
-	closeStream   context.CancelFunc // nil until the second call
-	isUnsupported bool               // by an older sidecar
+	// These fields are guarded by the mutex of batchers.
+	workers       map[string]*worker // by lock name
+	closeStream   context.CancelFunc // closes the shared event stream; nil until a second worker joins
+	isUnsupported bool               // set if the sidecar is too old for batched polls
 	pending       []*batchedPoll
 	isSending     bool
 }
 
+// batchers holds the pollBatcher of each sidecar URL.
 var batchers = struct {
 	sync.Mutex
 	byURL map[string]*pollBatcher
 }{byURL: map[string]*pollBatcher{}}
 
-// A batchedPoll comes from the worker itself, so a worker that has ended or is blocked does not live on through others.
+// A batchedPoll is one worker's entry in a batch request. Each worker submits its own polls, so that the polls of other
+// workers cannot keep a finished or blocked worker alive in the sidecar.
 type batchedPoll struct {
 	Lock         string `json:"lock"`
 	Worker       string `json:"worker"`
@@ -40,11 +44,11 @@ type batchedPoll struct {
 	Ended        bool   `json:"ended,omitempty"`
 
 	done     chan struct{}
-	response *response // nil if the worker must poll alone
+	response *response // nil if the worker must send its own request instead
 	err      error
 }
 
-// joinBatcher adds a worker of Lead to its process.
+// joinBatcher registers a Lead worker with the pollBatcher of its sidecar. The second worker starts the batching.
 func (w *worker) joinBatcher() {
 	batchers.Lock()
 	defer batchers.Unlock()
@@ -61,8 +65,8 @@ func (w *worker) joinBatcher() {
 	}
 }
 
-// leave must come after all work of the worker. The sidecar takes the end of the connection as proof that the work of
-// all workers has ended, so only the last one closes it.
+// leave unregisters a worker, and must only be called after its work has returned. Only the last worker closes the
+// shared event stream, because the sidecar treats that as proof that the work of all workers has stopped.
 func (p *pollBatcher) leave(w *worker) {
 	batchers.Lock()
 	defer batchers.Unlock()
@@ -77,7 +81,8 @@ func (p *pollBatcher) leave(w *worker) {
 	}
 }
 
-// isBatching is false for the nil process of a worker with shards.
+// isBatching reports whether polls are currently batched. It accepts a nil receiver, because a RunShards worker has no
+// batcher.
 func (p *pollBatcher) isBatching() bool {
 	batchers.Lock()
 	defer batchers.Unlock()
@@ -88,7 +93,7 @@ func (p *pollBatcher) isBatchingLocked() bool {
 	return p.closeStream != nil && !p.isUnsupported
 }
 
-// onEvent wakes all workers if the data names no lock.
+// onEvent wakes the workers of the locks that a sidecar event lists, or all workers if it lists none.
 func (p *pollBatcher) onEvent(data string) {
 	var event struct{ Locks []string }
 	_ = json.Unmarshal([]byte(data), &event)
@@ -101,7 +106,8 @@ func (p *pollBatcher) onEvent(data string) {
 	}
 }
 
-// poll returns neither a response nor an error if the worker must poll alone.
+// poll adds the worker's poll to the next batch and waits for the response. It returns (nil, nil) if the worker must
+// send its own request instead.
 func (p *pollBatcher) poll(ctx context.Context, w *worker, running []*term) (*response, error) {
 	entry := &batchedPoll{Lock: w.lock, Worker: w.id}
 	for _, t := range running { // A leader has one term at most.
@@ -130,7 +136,8 @@ func (p *pollBatcher) enqueueLocked(poll *batchedPoll) {
 	}
 }
 
-// sendLoop has one request under way at a time, so a slow sidecar gets fewer and larger requests.
+// sendLoop sends batches until no polls are pending. Only one request is in flight at a time, so a slow sidecar gets
+// fewer and larger requests.
 func (p *pollBatcher) sendLoop() {
 	for hasMore := true; hasMore; {
 		time.Sleep(batchDelay)

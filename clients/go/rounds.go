@@ -8,24 +8,25 @@ import (
 )
 
 const (
-	defaultHandOverTimeout = 30 * time.Second // of a sidecar that does not report it
+	defaultHandOverTimeout = 30 * time.Second // used if the sidecar does not report the timeout
 	maxWarningInterval     = 10 * time.Minute
 )
 
-// A runningRound is one running call of the work for one shard.
+// A runningRound is a call of a shard's work function that has not returned yet.
 type runningRound struct {
 	shard int
 	age   time.Duration
 }
 
-// longRoundMonitor decides when to warn of rounds that outlast the lock's hand-over timeout. One warning covers all shards,
-// and the interval between warnings doubles, so that work whose rounds are always long does not flood the log.
+// A longRoundMonitor decides when to warn about rounds (calls of a shard's work function) that run longer than the
+// lock's hand-over timeout. One warning covers all shards. The interval between warnings doubles, so that an
+// application whose rounds are always long does not flood the log.
 type longRoundMonitor struct {
 	warningInterval time.Duration
-	nextWarningAt   time.Duration // a reading of clock.Now
+	nextWarningAt   time.Duration // a clock.Now value
 }
 
-// nextWarning returns the text to log now, or "".
+// nextWarning returns the warning to log now, or "" if no round exceeds the timeout or the next warning is not due yet.
 func (l *longRoundMonitor) nextWarning(lock string, rounds []runningRound, timeout, now time.Duration) string {
 	var long []runningRound
 	for _, each := range rounds {
@@ -37,7 +38,7 @@ func (l *longRoundMonitor) nextWarning(lock string, rounds []runningRound, timeo
 		return ""
 	}
 	if now-l.nextWarningAt > maxWarningInterval {
-		l.warningInterval = 0 // No round was long for a while, so this is a new problem.
+		l.warningInterval = 0 // Reset the backoff, because no round has been long for a while.
 	}
 	l.warningInterval = min(max(2*l.warningInterval, timeout), maxWarningInterval)
 	l.nextWarningAt = now + l.warningInterval

@@ -14,31 +14,32 @@ import (
 
 const maxShardBackoff = 30 * time.Second
 
-// A Shard is one part of a lock's work, which this process owns under one fencing token.
+// A Shard is one partition of a lock's work, which this process owns under one fencing token.
 type Shard struct {
 	Lease
 	shardCount int
 	selector   string
 }
 
-// Number is from 0 to Of()-1.
+// Number returns the index of this shard, from 0 to Of()-1.
 func (s Shard) Number() int { return s.slot }
 
-// Of is the number of shards. Use it instead of a constant, because the lock's number can change.
+// Of returns the total number of shards. Use it instead of a constant, because the lock can be resized.
 func (s Shard) Of() int { return s.shardCount }
 
-// Selector is the shardSelector with which a controller lists and watches the objects of this shard.
+// Selector returns the Kubernetes shardSelector with which a controller lists and watches the objects of this shard.
 func (s Shard) Selector() string { return s.selector }
 
-// Owns reports whether a key belongs to this shard, by [ShardOf].
+// Owns reports whether [ShardOf] maps a key to this shard.
 func (s Shard) Owns(key string) bool { return ShardOf(key, s.shardCount) == s.slot }
 
-// OwnsID reports whether an id or a hash belongs to this shard. Unlike %, it is right for negative numbers.
+// OwnsID reports whether a numeric ID or hash belongs to this shard. Unlike the % operator, it handles negative numbers
+// correctly.
 func (s Shard) OwnsID(id int64) bool { return floorMod(id, s.shardCount) == s.slot }
 
-// JoinShards returns when the other pods know this one. Call it before the application reports Ready, so that a rollout
-// can move the shards of an old pod straight to this one. Then call [Client.RunShards] at once. It returns the cause of
-// ctx, or [ErrRefused].
+// JoinShards registers this pod as a member of a lock of mode Shards, and returns when the other pods can see it. Call
+// it before the application reports Ready, so that a rollout can move the shards of an old pod directly to this one.
+// Call [Client.RunShards] immediately afterwards. The error is the cause of ctx, or [ErrRefused].
 func (c *Client) JoinShards(ctx context.Context, lock string) error {
 	_, err := readLockState(ctx, lock, "Shards", func() (response, error) {
 		return c.sendWithTimeout(ctx, requestTimeout, request{method: http.MethodGet, path: lockPath(lock)})
@@ -47,14 +48,15 @@ func (c *Client) JoinShards(ctx context.Context, lock string) error {
 }
 
 // RunShards runs work in one goroutine for each shard that this call owns of a lock of mode Shards. If several
-// processes of a pod call it, each shard has one of them.
-// Work that returns nil runs again after a second. Work that returns an error gives up its shard, and pauses for 1 to
-// 30 seconds if the shard comes back.
+// processes of a pod call it, each shard is assigned to one of them.
 //
-// A shard that must move waits for its work until the lock's shardHandOverTimeout, 30 seconds by default. RunShards logs
-// a warning while one call of work runs for longer than that.
+// If work returns nil, it is called again after one second. If it returns an error, the shard is given up. If that
+// shard is assigned to this call again, its work restarts after a backoff of 1 to 30 seconds.
 //
-// When ctx ends, RunShards hands each shard over after its work has ended, and returns the cause of ctx.
+// Before a shard moves to another owner, the hand-over waits for its work for up to the lock's shardHandOverTimeout, 30
+// seconds by default. RunShards logs a warning if one call of work runs longer than that.
+//
+// When ctx is cancelled, RunShards hands over each shard once its work has returned, and then returns the cause of ctx.
 // It can also return [ErrRefused] or [ErrNested].
 func (c *Client) RunShards(ctx context.Context, lock string, work func(context.Context, Shard) error) error {
 	w, err := c.newWorker(lock)
@@ -62,7 +64,7 @@ func (c *Client) RunShards(ctx context.Context, lock string, work func(context.C
 		return err
 	}
 	defer w.close()
-	// This checks the mode first, because a poll with an id would take the term of a Leader lock.
+	// Check the lock's mode first. If it were a Leader lock, a poll with a worker ID would take its term.
 	if err := c.JoinShards(ctx, lock); err != nil {
 		return err
 	}
@@ -81,19 +83,22 @@ func (c *Client) RunShards(ctx context.Context, lock string, work func(context.C
 	return context.Cause(ctx)
 }
 
+// A shardRunner holds the state of one RunShards call. It starts and stops the work of each shard according to the
+// sidecar's responses.
 type shardRunner struct {
 	*worker
 	work         func(context.Context, Shard) error
-	tasks        map[int]*shardTask // the last one of each shard
+	tasks        map[int]*shardTask // the most recent task of each shard, by shard number
 	roundMonitor longRoundMonitor
 }
 
+// A shardTask is the work on one shard during one term. The shard's next task inherits backoff and failedAt.
 type shardTask struct {
 	shard      Shard
 	backoff    time.Duration
 	failedAt   time.Time
 	isDone     atomic.Bool
-	roundStart atomic.Pointer[time.Duration] // a reading of clock.Now; nil between rounds
+	roundStart atomic.Pointer[time.Duration] // clock.Now when work was called; nil between calls
 }
 
 func (s *shardRunner) runningTasks() (tasks []*shardTask) {
@@ -134,6 +139,7 @@ func (s *shardRunner) warnAboutLongRounds(r response) {
 	}
 }
 
+// applyResponse updates the terms of the running shards from a poll response, and starts work for newly granted shards.
 func (s *shardRunner) applyResponse(ctx context.Context, r response) {
 	s.warnAboutLongRounds(r)
 	grants := map[int]grant{}
@@ -143,7 +149,8 @@ func (s *shardRunner) applyResponse(ctx context.Context, r response) {
 	}
 	running := s.runningTasks()
 	if len(running) > 0 && running[0].shard.shardCount != r.Of {
-		clear(grants) // Any old shard may have rows of a new one, so all old work ends first.
+		// The shard count has changed. An old shard can overlap with any new one, so stop all old work first.
+		clear(grants)
 	}
 	for _, task := range running {
 		task.shard.term.update(grants[task.shard.slot], r.sentAt, "")
@@ -168,6 +175,7 @@ func (s *shardRunner) applyResponse(ctx context.Context, r response) {
 	}
 }
 
+// runRounds waits for the shard's backoff, and then calls the work function repeatedly until it fails or must stop.
 func (s *shardRunner) runRounds(task *shardTask) {
 	t := task.shard.term
 	for sleep(t.ctx, task.backoff-time.Since(task.failedAt), nil); t.check() == nil && t.ctx.Err() == nil; sleep(t.ctx, time.Second, nil) {
@@ -190,7 +198,8 @@ func (s *shardRunner) runRounds(task *shardTask) {
 	t.logStopReason(nil)
 }
 
-// drain renews the shards until their work has ended. Only then does the pod leave, because that ends all renewals.
+// drain keeps renewing the shards until their work has returned, and then resigns from the lock. Resigning earlier
+// would stop the renewals. Because cancelledCtx is cancelled, shards granted meanwhile are released without any work.
 func (s *shardRunner) drain(cancelledCtx context.Context) {
 	send := func(r request) {
 		if r, err := s.client.sendWithTimeout(context.Background(), time.Second, r); err == nil {

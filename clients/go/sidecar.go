@@ -24,7 +24,7 @@ const (
 	retryDelay     = 100 * time.Millisecond
 )
 
-// All clients share their connections, so that a client for each call leaks none.
+// transport is shared by all clients, so that creating a Client for each call does not leak connections.
 var transport = &http.Transport{MaxIdleConnsPerHost: maxPodKeys, IdleConnTimeout: time.Minute, DisableCompression: true}
 
 type request struct {
@@ -33,11 +33,13 @@ type request struct {
 	header       http.Header
 }
 
-// A grant is what a response says about one key, leadership or shard.
+// A grant is the part of a sidecar response that describes one held key, leadership or shard.
 type grant struct {
-	FencingToken  int64  `json:"fencingToken"`
-	ValidForMs    int64  `json:"validForMs"`
-	WaitedMs      int64  `json:"waitedMs"`
+	FencingToken int64 `json:"fencingToken"`
+	ValidForMs   int64 `json:"validForMs"`
+	// WaitedMs is how long the request waited in the sidecar. ValidForMs counts from the end of that wait.
+	WaitedMs int64 `json:"waitedMs"`
+	// HandingOver means that the lock is moving to another pod, so the work must stop.
 	HandingOver   bool   `json:"handingOver"`
 	Unhealthy     string `json:"unhealthy"`
 	Slot          int    `json:"slot"`
@@ -45,29 +47,32 @@ type grant struct {
 	ShardSelector string `json:"shardSelector"`
 }
 
-// noSlot stands for a lock that has only one holder.
+// noSlot is the value of grant.Slot if the response has no slot, which means that the lock allows only one holder.
 const noSlot = -1
 
+// A response is the union of the fields of all sidecar responses that this client reads.
 type response struct {
 	grant
-	LeaseID       string             `json:"leaseId"`
-	FencingTokens map[string]int64   `json:"fencingTokens"`
-	Mode          string             `json:"mode"`
-	PollAfterMs   int64              `json:"pollAfterMs"`
-	Of            int                `json:"of"`
-	Shards        []grant            `json:"shards"`
-	Leaving       []grant            `json:"leaving"`
-	KeptForMs     int64              `json:"keptForMs"`
-	RetryAfterMs  int64              `json:"retryAfterMs"`
-	Holder        json.RawMessage    `json:"holder"`
-	HasStandby    bool               `json:"hasStandby"`
-	Detail        string             `json:"detail"`
-	Code          string             `json:"code"`
-	Polls         []*json.RawMessage `json:"polls"`
+	LeaseID       string           `json:"leaseId"`
+	FencingTokens map[string]int64 `json:"fencingTokens"`
+	Mode          string           `json:"mode"`
+	PollAfterMs   int64            `json:"pollAfterMs"`
+	Of            int              `json:"of"`
+	Shards        []grant          `json:"shards"`
+	// Shards that are being handed over. They are still renewed while their work stops.
+	Leaving      []grant            `json:"leaving"`
+	KeptForMs    int64              `json:"keptForMs"`
+	RetryAfterMs int64              `json:"retryAfterMs"`
+	Holder       json.RawMessage    `json:"holder"`
+	HasStandby   bool               `json:"hasStandby"`
+	Detail       string             `json:"detail"`
+	Code         string             `json:"code"`
+	Polls        []*json.RawMessage `json:"polls"`
 
 	HandOverTimeoutMs int64 `json:"handOverTimeoutMs"`
 
-	status int // 0 without a response
+	status int // the HTTP status, or 0 if no response arrived
+	// sentAt is the clock.Now value just before the request was sent. Validity is counted from this time.
 	sentAt time.Duration
 }
 
@@ -79,6 +84,7 @@ func lockPath(lock string) string {
 	return "/v1/locks/" + url.PathEscape(lock)
 }
 
+// startRequest sends a request and returns when the response headers have arrived. The caller must close the body.
 func (c *Client) startRequest(ctx context.Context, r request) (*http.Response, error) {
 	var body []byte
 	if r.body != nil {
@@ -107,7 +113,8 @@ func (c *Client) startRequest(ctx context.Context, r request) (*http.Response, e
 	return httpResponse, nil
 }
 
-// send returns no error for the statuses 409 and 410, whose meaning depends on the request.
+// send sends a request and parses the response. Retryable failures wrap ErrUnavailable, and permanent ones ErrRefused.
+// The statuses 409 and 410 are not errors here, because their meaning depends on the request.
 func (c *Client) send(ctx context.Context, r request) (response, error) {
 	result := response{sentAt: clock.Now(), grant: grant{Slot: noSlot}}
 	httpResponse, err := c.startRequest(ctx, r)
@@ -140,7 +147,7 @@ func (c *Client) sendWithTimeout(ctx context.Context, timeout time.Duration, r r
 	return c.send(ctx, r)
 }
 
-// readLockState reads a lock of this mode, and retries until the sidecar responds or ctx ends.
+// readLockState calls send until the sidecar responds or ctx is cancelled, and checks that the lock has the given mode.
 func readLockState(ctx context.Context, lock, mode string, send func() (response, error)) (response, error) {
 	for loggedAt := time.Now(); ctx.Err() == nil; sleep(ctx, retryDelay, nil) {
 		r, err := send()
@@ -158,8 +165,9 @@ func readLockState(ctx context.Context, lock, mode string, send func() (response
 	return response{}, context.Cause(ctx)
 }
 
-// streamEvents opens a stream whenever it is wanted, until ctx ends. It passes on the data of each event, and none at the end of
-// a stream. It never closes a stream that the sidecar keeps open, unless ctx ends.
+// streamEvents reads a server-sent event stream until ctx is cancelled, and reconnects whenever isWanted returns true.
+// It calls onEvent with the data of each event, and with "" when a connection closes. Only the cancellation of ctx
+// closes an open stream from this side.
 func (c *Client) streamEvents(ctx context.Context, events request, isWanted func() bool, onEvent func(data string)) {
 	for ; ctx.Err() == nil; sleep(ctx, time.Second, nil) {
 		if !isWanted() {
@@ -177,6 +185,7 @@ func (c *Client) streamEvents(ctx context.Context, events request, isWanted func
 	}
 }
 
+// sleep waits until the duration has passed, wake is signaled or ctx is cancelled. wake may be nil.
 func sleep(ctx context.Context, duration time.Duration, wake wakeSignal) {
 	timer := time.NewTimer(duration)
 	defer timer.Stop()

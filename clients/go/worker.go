@@ -15,36 +15,39 @@ import (
 	"github.com/holdfast-dev/holdfast/clients/go/internal/clock"
 )
 
-// A localLockState is this process's part in a lock of mode Leader or Shards. An older sidecar cannot tell two workers of a
-// pod apart, so all clients of the process share it.
+// A localLockState is the process-wide state for one lock of mode Leader or Shards. All Clients of the process share
+// it, because an older sidecar cannot distinguish two workers in the same pod.
 type localLockState struct {
+	// workerMutex is held by the worker that is using the lock, so that a second call fails with ErrNested.
 	workerMutex        sync.Mutex
-	lastTokens         map[int]int64 // the last one of each shard or slot
+	lastTokens         map[int]int64 // the most recent fencing token of each shard; a leader uses the key 0
 	oldSidecarWarning  sync.Once
 	earlyReturnWarning sync.Once
 }
 
+// localLockStates maps the URL of a lock to its *localLockState.
 var localLockStates sync.Map
 
-// admitTerm allows each token once. Its resignation may still be on its way, and would release the lock under new work.
+// admitTerm records the term's fencing token, and reports whether work may start under it. Each token is admitted only
+// once: the resign request for a used token may still be in flight, and would release the lock while new work runs.
 func (c *localLockState) admitTerm(slot int, t *term) bool {
 	isNew := c.lastTokens[slot] != t.token
 	c.lastTokens[slot] = t.token
 	return isNew && t.check() == nil && t.ctx.Err() == nil
 }
 
-// A worker is one call of Lead or RunShards. The sidecar gives each term to one worker of its pod.
+// A worker represents one call of Lead or RunShards. The sidecar assigns each term to one worker in its pod.
 type worker struct {
 	*localLockState
 	client       *Client
 	lock, id     string
 	stateChanged wakeSignal
-	pollAfterMs  atomic.Int64       // of the last response; 0 if the sidecar ignores ids
-	closeStream  context.CancelFunc // nil without a dedicated connection
-	batcher      *pollBatcher       // nil for shards
+	pollAfterMs  atomic.Int64       // from the last response; 0 if the sidecar is too old for worker IDs
+	closeStream  context.CancelFunc // closes the worker's own event stream; nil if it has none
+	batcher      *pollBatcher       // nil for RunShards
 }
 
-// newWorker returns a worker that the caller must end.
+// newWorker returns a worker that the caller must close, or ErrNested if this process already has one for the lock.
 func (c *Client) newWorker(lock string) (*worker, error) {
 	stored, _ := localLockStates.LoadOrStore(c.url+lockPath(lock), &localLockState{lastTokens: map[int]int64{}})
 	state := stored.(*localLockState)
@@ -58,8 +61,9 @@ func newID() string {
 	return fmt.Sprintf("%016x%016x", rand.Uint64(), rand.Uint64())
 }
 
-// ensureEventStream keeps the dedicated connection open, and wakes the worker after each event. It outlasts ctx, because the
-// sidecar takes its end as proof that the work has ended. If the process's connection replaces it, the sidecar ends it.
+// ensureEventStream starts the worker's own event stream, unless it was started before. Each event wakes the worker.
+// The stream ignores the cancellation of ctx, because the sidecar treats a closed stream as proof that the work has
+// stopped. If the batcher's shared stream replaces this one, the sidecar closes it.
 func (w *worker) ensureEventStream(ctx context.Context) {
 	if w.closeStream == nil {
 		ctx, w.closeStream = context.WithCancel(context.WithoutCancel(ctx))
@@ -68,7 +72,7 @@ func (w *worker) ensureEventStream(ctx context.Context) {
 	}
 }
 
-// close must come after all work.
+// close closes the worker's event stream and unregisters it. It must only be called after all of its work has returned.
 func (w *worker) close() {
 	if w.closeStream != nil {
 		w.closeStream()
@@ -79,7 +83,7 @@ func (w *worker) close() {
 	w.workerMutex.Unlock()
 }
 
-// pollOnce polls once, together with the other workers of the process if it can.
+// pollOnce sends one poll, in a batch with the polls of the process's other workers if possible.
 func (w *worker) pollOnce(ctx context.Context, timeout time.Duration, query string, running ...*term) (response, error) {
 	if w.batcher.isBatching() {
 		if r, err := w.batcher.poll(ctx, w, running); err != nil {
@@ -92,7 +96,8 @@ func (w *worker) pollOnce(ctx context.Context, timeout time.Duration, query stri
 	return w.client.sendWithTimeout(ctx, timeout, w.newRequest(query, running...))
 }
 
-// newRequest names the terms under which work still runs, so that a hand-over waits for that work.
+// newRequest builds a GET request for the lock with this worker's ID. It lists the fencing tokens of the terms whose
+// work is still running, so that a hand-over waits for that work.
 func (w *worker) newRequest(suffix string, running ...*term) request {
 	header := http.Header{"Holdfast-Worker": {w.id}}
 	var tokens []string
@@ -111,8 +116,9 @@ func (w *worker) resignRequest(body map[string]any) request {
 	return r
 }
 
-// pollWithRetry retries until the sidecar responds. A term that arrives after the next poll is due has used up much of its
-// validity, so new work would lose it at once. Unless work runs, one more poll replaces that response.
+// pollWithRetry polls until the sidecar responds. If a response grants a term but took longer than the poll interval,
+// much of its validity is used up, and new work would lose the lease almost immediately. In that case it polls once
+// more, unless work is already running.
 func (w *worker) pollWithRetry(ctx context.Context, mode string, timeout time.Duration, query string, running ...*term) (response, error) {
 	send := func() (response, error) { return w.pollOnce(ctx, timeout, query, running...) }
 	r, err := readLockState(ctx, w.lock, mode, send)
@@ -127,7 +133,8 @@ func (w *worker) pollWithRetry(ctx context.Context, mode string, timeout time.Du
 	return r, err
 }
 
-// recordPollInterval takes the response to a poll.
+// recordPollInterval stores the poll interval of a response. If there is none, it warns once that the sidecar is too
+// old to distinguish workers.
 func (w *worker) recordPollInterval(r response) {
 	w.pollAfterMs.Store(r.PollAfterMs)
 	if r.PollAfterMs == 0 {
@@ -141,7 +148,7 @@ func (w *worker) pollAfter() time.Duration {
 	return time.Duration(w.pollAfterMs.Load()) * time.Millisecond
 }
 
-// A wakeSignal ends a sleep early.
+// A wakeSignal interrupts a call of sleep. If nothing is sleeping, the next sleep returns immediately.
 type wakeSignal chan struct{}
 
 func (w wakeSignal) wake() {

@@ -1,5 +1,4 @@
-// Package holdfasttest has locks in the memory of this process, for the tests of an application. They need no sidecar
-// and no Redis.
+// Package holdfasttest provides in-memory locks for testing an application. They need no sidecar and no Redis.
 package holdfasttest
 
 import (
@@ -15,27 +14,28 @@ import (
 	"github.com/holdfast-dev/holdfast/clients/go/internal/keyname"
 )
 
-// Locks stands in for the sidecars of several pods, beneath the real client. It is safe for concurrent use.
+// Locks simulates the sidecars of several pods, so that tests can use the real client. It is safe for concurrent use.
 //
-// Each pod listens on a port of 127.0.0.1. Every name is a lock with one holder, whose first use sets its mode, unless
-// you declare shards. The work learns of Hold, Revoke and HandOver some milliseconds after the call.
+// Each simulated pod listens on a port of 127.0.0.1. Locks are created on first use, with one holder and the mode that
+// the first call implies. Only locks of mode Shards must be declared. Running work notices Hold, Revoke and HandOver a
+// few milliseconds after the call.
 type Locks struct {
 	mu            sync.Mutex
 	pods          []*httptest.Server
 	locks         map[string]*lockState
-	endedRequests map[string]bool // requests that must neither get nor renew a key
+	endedRequests map[string]bool // IDs of requests that may no longer acquire or renew a key
 }
 
-// New returns locks that the caller must close.
+// New returns an empty set of in-memory locks. The caller must close it.
 func New() *Locks {
-	// Tokens start above those of earlier tests, which a database may have stored.
+	// Seed the fencing tokens from the clock, so that they exceed any that earlier test runs stored in a database.
 	lastToken.CompareAndSwap(0, time.Now().UnixMicro())
 	return &Locks{locks: map[string]*lockState{}, endedRequests: map[string]bool{}}
 }
 
 var lastToken atomic.Int64
 
-// URL starts a pod, and returns its HOLDFAST_URL.
+// URL starts the fake sidecar of a new pod, and returns its address for use as HOLDFAST_URL.
 func (l *Locks) URL() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -46,13 +46,13 @@ func (l *Locks) URL() string {
 	return l.pods[pod].URL
 }
 
-// Pod returns a client in a pod of its own.
+// Pod starts the fake sidecar of a new pod, and returns a client for it.
 func (l *Locks) Pod() *holdfast.Client {
 	return holdfast.NewAt(l.URL())
 }
 
-// DeclareShards declares a lock of mode Shards. The pods that run work for it divide its shards evenly.
-// It panics unless there are 2 to 64 shards, or if the lock is in use.
+// DeclareShards declares a lock of mode Shards. Its shards are divided evenly among the pods that run work for it. It
+// panics if shards is not between 2 and 64, or if the lock has already been used.
 func (l *Locks) DeclareShards(name string, shards int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -66,8 +66,8 @@ func (l *Locks) DeclareShards(name string, shards int) {
 	}
 }
 
-// Hold lets a rival hold the keys, or else the leadership or all shards, until [Locks.Revoke]. A holder loses its lease.
-// It panics if the lock has another mode.
+// Hold simulates another pod that holds the given keys until [Locks.Revoke] is called. Without keys, that pod holds the
+// leadership or all shards. Any current holder loses its lease. Hold panics if the keys do not match the lock's mode.
 func (l *Locks) Hold(name string, keys ...string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -84,8 +84,8 @@ func (l *Locks) Hold(name string, keys ...string) {
 	}
 }
 
-// Revoke takes the keys or the whole lock from their holders, as a failure would. They are free at once, also if they
-// were kept.
+// Revoke simulates a lost lease for the given keys, or for the whole lock if no keys are given. They are free
+// immediately, even if they were released with KeepFor.
 func (l *Locks) Revoke(name string, keys ...string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -104,15 +104,16 @@ func (l *Locks) Revoke(name string, keys ...string) {
 	}
 }
 
+// evict removes the holder and any keepFor reservation of one key, shard or leadership.
 func (l *Locks) evict(from *lockState, part string) {
 	if h := from.holders[part]; h != nil {
-		l.endedRequests[h.id] = true // With one of several keys, the whole lease is lost.
+		l.endedRequests[h.id] = true // Losing one key ends the whole multi-key lease.
 	}
 	delete(from.holders, part)
 	delete(from.keptUntil, part)
 }
 
-// HandOver tells all holders of the lock to stop, as in a rollout. Others can hold it when that work has ended.
+// HandOver tells all holders of the lock to stop, as in a rollout. Others can acquire it once that work has returned.
 func (l *Locks) HandOver(name string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -123,7 +124,7 @@ func (l *Locks) HandOver(name string) {
 	}
 }
 
-// Close stops all pods.
+// Close stops the fake sidecars of all pods.
 func (l *Locks) Close() {
 	l.mu.Lock()
 	pods := l.pods

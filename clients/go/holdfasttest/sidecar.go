@@ -1,6 +1,6 @@
 package holdfasttest
 
-// This file has the part of the sidecar's API that clients use. The conformance suite tests it.
+// This file implements the subset of the sidecar's HTTP API that the clients use. The conformance suite tests it.
 
 import (
 	"cmp"
@@ -21,18 +21,23 @@ import (
 )
 
 const (
-	leaseDuration     = 10 * time.Second // A sidecar's default, so that a slow test does not lose its lock.
-	maxAcquireWait    = 3 * time.Second  // For that long, a sidecar watches the holder of a key for "vanished".
+	// leaseDuration matches the real default, which is long enough that a slow test does not lose its lock.
+	leaseDuration = 10 * time.Second
+	// maxAcquireWait limits how long one acquire request blocks. It is about as long as a real sidecar observes a key's
+	// holder for a request with waitFor "vanished".
+	maxAcquireWait    = 3 * time.Second
 	maxKeysPerRequest = 16
 	pollAfterMs       = 20
 )
 
 type jsonObject = map[string]any
 
+// A lockState is the in-memory state of one lock.
 type lockState struct {
-	mode      string
-	slotKeys  []string           // the leadership or the shards
-	holders   map[string]*holder // by key or part
+	mode     string
+	slotKeys []string           // the keys in holders that workers compete for: the shard numbers, or "" for a leader
+	holders  map[string]*holder // by Mutex key, or by an element of slotKeys
+	// keptUntil records, for keys released with keepFor, until when they cannot be acquired.
 	keptUntil map[string]time.Duration
 	workers   []worker // in the order of arrival
 }
@@ -43,7 +48,7 @@ type worker struct {
 }
 
 type holder struct {
-	id            string // of a request or a worker; the rival has none
+	id            string // the request ID or worker ID; empty for the holder that Hold simulates
 	pod           int
 	token         int64
 	expiresAt     time.Duration
@@ -82,7 +87,7 @@ func (l *Locks) getOrCreateLock(name, mode string) *lockState {
 
 func (l *Locks) serve(pod int, w http.ResponseWriter, r *http.Request) {
 	var b requestBody
-	_ = json.NewDecoder(r.Body).Decode(&b) // Most requests have none.
+	_ = json.NewDecoder(r.Body).Decode(&b) // Ignore the error, because most requests have no body.
 	status, response := l.route(pod, r, b)
 	text, _ := json.Marshal(response)
 	w.Header().Set("Content-Length", strconv.Itoa(len(text)))
@@ -94,7 +99,7 @@ func (l *Locks) route(pod int, r *http.Request, b requestBody) (int, jsonObject)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.removeExpiredHolders()
-	// A ServeMux would redirect the key "..".
+	// Route by hand, because http.ServeMux would redirect a path that contains the key "..".
 	segments := strings.Split(strings.TrimPrefix(r.URL.EscapedPath(), "/v1/"), "/")
 	var values []string
 	for i := 1; i < len(segments); i += 2 {
@@ -227,6 +232,8 @@ func (l *Locks) release(id string, keepFor time.Duration) (int, jsonObject) {
 	return http.StatusOK, jsonObject{}
 }
 
+// poll handles a worker's poll. Shards are assigned round-robin to the workers in their order of arrival, and the
+// leadership to the first one. The worker only gets new grants if wantsMore is true.
 func (k *lockState) poll(pod int, id string, wantsMore bool) jsonObject {
 	state := jsonObject{"mode": k.mode, "pollAfterMs": pollAfterMs}
 	if k.mode == "Mutex" || id == "" {
@@ -248,7 +255,7 @@ func (k *lockState) poll(pod int, id string, wantsMore bool) jsonObject {
 			k.holders[part] = newHolder(id, pod)
 		}
 		if h := k.holders[part]; h != nil && h.id == id && k.mode == "Leader" {
-			k.removeWorker(id) // After its term, it waits behind the others.
+			k.removeWorker(id) // After this term, the worker rejoins at the back of the queue.
 			maps.Copy(state, h.renew())
 		} else if h != nil && h.id == id {
 			h.isHandingOver = h.isHandingOver || !isAssigned

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// A logQueue drops lines instead of blocking, because a full pipe must not delay SIGKILL.
+// A logQueue is an io.Writer that writes to stderr asynchronously. When it is full, it drops lines instead of blocking,
+// because a blocked stderr pipe must not delay SIGKILL.
 type logQueue chan func()
 
 func startAsyncLog() logQueue {
@@ -37,6 +38,7 @@ func (q logQueue) Write(data []byte) (int, error) {
 	return len(data), nil
 }
 
+// flush waits briefly for the queued lines to be written.
 func (q logQueue) flush() {
 	done := make(chan struct{})
 	q.tryEnqueue(func() { close(done) })

@@ -45,7 +45,7 @@ const (
 	exitSignal      = 128
 )
 
-// A release sets this.
+// version is set by the linker in release builds.
 var version = "0.1.0-SNAPSHOT"
 
 type options struct {
@@ -58,7 +58,8 @@ type options struct {
 	command              []string
 }
 
-// The kernel sends Pdeathsig when the thread that started the program ends, so that must be the main thread.
+// init pins the main goroutine to the main thread. The kernel sends Pdeathsig to the program when the thread that
+// started it exits, so the program must be started from a thread that lives as long as the process.
 func init() { runtime.LockOSThread() }
 
 func main() {
@@ -73,7 +74,8 @@ func main() {
 	exit(run(os.Args[1:], exit))
 }
 
-// run returns the exit code. Only abort ends the process without releasing the lock.
+// run executes the command line and returns the exit code. abort exits the process immediately, and is the only way to
+// exit without releasing the lock.
 func run(arguments []string, abort func(int, error)) (int, error) {
 	o, err := parseOptions(arguments)
 	switch {
@@ -90,7 +92,8 @@ func run(arguments []string, abort func(int, error)) (int, error) {
 	case o.ready:
 		return probeReadiness(o)
 	}
-	path, err := exec.LookPath(o.command[0]) // Also in a standby, so that a wrong command shows at once.
+	// Resolve the command before waiting for the lock, so that a standby reports a wrong one immediately.
+	path, err := exec.LookPath(o.command[0])
 	switch {
 	case errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist):
 		return exitNotFound, err
@@ -150,11 +153,14 @@ func parseOptions(arguments []string) (o options, err error) {
 	case o.grace < 0 || o.grace > maxGracePeriod:
 		return o, errors.New("--grace must be from 0s to 6s, because a sidecar gives a validity of 10s at most")
 	}
-	o.once = o.once || o.noWait // After an interrupted run, exitHeld would claim that the program has not started.
+	// --no-wait implies --once. Otherwise a retry after an interrupted run could return exitHeld, which means that the
+	// program never started.
+	o.once = o.once || o.noWait
 	o.command = flags.Args()[2:]
 	return o, nil
 }
 
+// installBinary implements --install: it copies this executable to file.
 func installBinary(file string) (int, error) {
 	self, err := os.ReadFile("/proc/self/exe")
 	if err == nil {

@@ -96,7 +96,7 @@ func (p *pod) injectSidecarFault(fault http.HandlerFunc) { p.fault.Store(&fault)
 
 var aliveCheckMutex sync.Mutex
 
-// isProgramAlive tries the lock on a file that each process of the program inherits.
+// isProgramAlive reports whether any process of the program is running, by testing a flock that all of them inherit.
 func (p *pod) isProgramAlive() bool {
 	aliveCheckMutex.Lock()
 	defer aliveCheckMutex.Unlock()

@@ -14,9 +14,11 @@ import (
 	"github.com/holdfast-dev/holdfast/clients/go/internal/clock"
 )
 
+// probeMarkerSuffix is appended to the state file's path to name the directory that markProbed creates.
 const probeMarkerSuffix = ".probed"
 
-// awaitState waits a moment, because the first probe may come before the supervisor has begun.
+// awaitState reads the supervisor's state file. It retries for half a second, because the first probe may run before
+// the supervisor has created the file.
 func awaitState(o options) (*supervisorState, error) {
 	var s *supervisorState
 	var err error
@@ -32,11 +34,14 @@ func awaitState(o options) (*supervisorState, error) {
 	return nil, fmt.Errorf("no holdfast-run of this pod uses %s; give the probe the lock and the --key of the program", o.lock)
 }
 
-// markProbed silences warnUnlessProbed, and protects the state file from removeOldJobStates.
+// markProbed records that a probe reads the state file. That suppresses the warning of warnIfNoReadinessProbe, and
+// keeps removeOldJobStates from deleting the file.
 func markProbed(o options) {
 	_ = os.Mkdir(o.statePath()+probeMarkerSuffix, 0o755)
 }
 
+// probeReadiness implements --ready. It fails if the program's last start failed, or if the program has not passed
+// appHealth by the end of the startup period.
 func probeReadiness(o options) (int, error) {
 	s, err := awaitState(o)
 	if err != nil {
@@ -52,6 +57,8 @@ func probeReadiness(o options) (int, error) {
 	return 0, nil
 }
 
+// probeLiveness implements --live-after. It succeeds in a standby and until the program has run for that duration.
+// After that, it replaces this process with the check command.
 func probeLiveness(o options, check string) (int, error) {
 	s, err := awaitState(o)
 	if err != nil {
@@ -66,7 +73,8 @@ func probeLiveness(o options, check string) (int, error) {
 	return exitCannotStart, syscall.Exec(check, o.command, os.Environ())
 }
 
-// warnIfNoReadinessProbe covers an ENTRYPOINT, which the cluster's policy cannot see.
+// warnIfNoReadinessProbe logs a warning if no --ready probe has run. The cluster's admission policy warns about that
+// too, but it cannot see holdfast-run in the ENTRYPOINT of an image.
 func warnIfNoReadinessProbe(o options) {
 	if _, err := os.Stat(o.statePath() + probeMarkerSuffix); err != nil && os.Getenv("KUBERNETES_SERVICE_HOST") != "" && !o.once && o.key == "" {
 		log.Printf("a release that crashes would replace all pods; add the readiness probe [holdfast-run, --ready, %s] and minReadySeconds: 30", o.lock)

@@ -10,7 +10,8 @@ import (
 	"syscall"
 )
 
-// becomeSubreaper keeps daemons among this process's descendants.
+// becomeSubreaper makes this process the parent of its orphaned descendants (PR_SET_CHILD_SUBREAPER), so that a program
+// cannot escape supervision by daemonizing.
 func becomeSubreaper() error {
 	const setChildSubreaper = 36
 	if _, _, err := syscall.RawSyscall(syscall.SYS_PRCTL, setChildSubreaper, 1, 0); err != 0 {
@@ -21,10 +22,12 @@ func becomeSubreaper() error {
 
 // A program is one run of the command, with all its descendants.
 type program struct {
-	pid            int // 0 when the main process has ended, because another process may get its id
-	status         syscall.WaitStatus
-	stopSignal     syscall.Signal
-	stopSignalSent map[int]bool // A second signal makes many programs drop their work.
+	pid        int // of the main process; 0 after it has exited, because the PID may be reused
+	status     syscall.WaitStatus
+	stopSignal syscall.Signal
+	// stopSignalSent holds the PIDs that have received the stop signal. Many programs skip their graceful shutdown if
+	// they get it a second time.
+	stopSignalSent map[int]bool
 }
 
 func startProgram(path string, command []string, stopSignal syscall.Signal) (*program, error) {
@@ -43,9 +46,10 @@ func (p *program) exitCode() int {
 	return p.status.ExitStatus()
 }
 
-// reap collects the children that have ended. Only ECHILD proves that no descendant is left.
+// reap collects the exit status of terminated children without blocking. areAllGone is only true after ECHILD, which is
+// the only proof that no descendant is left.
 func (p *program) reap() (hasReaped, areAllGone bool) {
-	for range 1000 { // A program that forks without end must not delay its SIGKILL.
+	for range 1000 { // Limit the loop, so that a program that keeps forking cannot delay its SIGKILL.
 		var status syscall.WaitStatus
 		pid, err := syscall.Wait4(-1, &status, syscall.WNOHANG|syscall.WALL, nil)
 		if pid <= 0 {
@@ -60,7 +64,7 @@ func (p *program) reap() (hasReaped, areAllGone bool) {
 	return hasReaped, false
 }
 
-// signalMainProcess passes a signal on to the main process. Each SIGTERM counts as the stop signal.
+// signalMainProcess sends a signal to the program's main process. SIGTERM is replaced by the configured stop signal.
 func (p *program) signalMainProcess(signal syscall.Signal) {
 	if signal == syscall.SIGTERM {
 		signal = p.stopSignal
@@ -70,8 +74,9 @@ func (p *program) signalMainProcess(signal syscall.Signal) {
 	}
 }
 
-// stopOrphans tells the processes that have lost their parent to stop. Each stops its own children, as it would in a
-// container of its own. A pool whose processes got the signal too would drop its tasks.
+// stopOrphans sends the stop signal to the processes that were reparented to the supervisor. It does not signal their
+// children: each orphan shuts those down itself, as it would in its own container. A worker pool would drop its tasks
+// if its workers got the signal directly.
 func (p *program) stopOrphans() {
 	for _, pid := range readProcessTree()[os.Getpid()] {
 		if !p.stopSignalSent[pid] {
@@ -80,6 +85,8 @@ func (p *program) stopOrphans() {
 	}
 }
 
+// signalProcess sends a signal to one process, or to its children if it is su or runuser. A process that does not
+// handle a custom stop signal gets SIGTERM instead.
 func (p *program) signalProcess(pid int, signal syscall.Signal) {
 	p.stopSignalSent[pid] = p.stopSignalSent[pid] || signal == p.stopSignal
 	if isSuOrRunuser(pid) {
@@ -91,14 +98,15 @@ func (p *program) signalProcess(pid int, signal syscall.Signal) {
 		}
 	}
 	if signal == p.stopSignal && signal != syscall.SIGTERM && !handlesStopSignal(pid, signal) {
-		signal = syscall.SIGTERM // If it is an entry script, its children are orphans next.
+		signal = syscall.SIGTERM // If this terminates an entrypoint script, stopOrphans signals its children next.
 	}
 	if syscall.Kill(pid, signal) == syscall.EPERM {
 		log.Print("the program has changed its user, and refuses signals; add the capability KILL, or set runAsUser instead")
 	}
 }
 
-// kill begins with one call for many processes, because reading /proc takes long under a CPU limit.
+// kill sends SIGKILL to all of the program's processes. It first signals the whole container or process group with a
+// single system call, because scanning /proc is slow under a CPU limit.
 func (p *program) kill() (isPermissionDenied bool) {
 	if os.Getpid() == 1 {
 		_ = syscall.Kill(-1, syscall.SIGKILL) // all other processes of the container
@@ -108,7 +116,8 @@ func (p *program) kill() (isPermissionDenied bool) {
 	return killDescendants()
 }
 
-// killDescendants may miss a process that starts meanwhile, so it must be repeated.
+// killDescendants sends SIGKILL to every descendant found in /proc. It can miss a process that is forked during the
+// scan, so the caller must repeat it.
 func killDescendants() (isPermissionDenied bool) {
 	children := readProcessTree()
 	for queue := children[os.Getpid()]; len(queue) > 0; queue = append(queue[1:], children[queue[0]]...) {
@@ -117,14 +126,14 @@ func killDescendants() (isPermissionDenied bool) {
 	return isPermissionDenied
 }
 
-// readProcessTree returns the children of each process.
+// readProcessTree scans /proc, and returns the PIDs of each process's children, by parent PID.
 func readProcessTree() map[int][]int {
 	children := map[int][]int{}
 	entries, _ := os.ReadDir("/proc")
 	for _, entry := range entries {
 		if pid, err := strconv.Atoi(entry.Name()); err == nil {
 			stat, _ := os.ReadFile("/proc/" + entry.Name() + "/stat")
-			// The state and the parent follow the name, which may contain any character.
+			// The state and the parent PID follow the command name, which may contain spaces and parentheses.
 			if fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:]); len(fields) > 1 {
 				parent, _ := strconv.Atoi(string(fields[1]))
 				children[parent] = append(children[parent], pid)

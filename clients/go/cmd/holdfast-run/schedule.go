@@ -8,17 +8,18 @@ import (
 )
 
 const (
-	// From SIGKILL to the end of the lease. BenchmarkLateKill shows how much of it a CPU limit takes.
+	// killMargin is how long before the lease expires the program gets SIGKILL. BenchmarkLateKill measures how much of
+	// it is lost to throttling under a CPU limit.
 	killMargin = time.Second
 
 	maxGracePeriod = 6 * time.Second
 	never          = time.Duration(math.MaxInt64)
 )
 
-// A stopSchedule decides when one run of the program gets SIGTERM and SIGKILL. It reads no clock.
+// A stopSchedule decides when one run of the program gets SIGTERM and SIGKILL. The caller passes in the current time.
 type stopSchedule struct {
 	grace      time.Duration
-	killAt     time.Duration // regardless of renewals
+	killAt     time.Duration // the latest time for SIGKILL; renewals do not postpone it
 	isStopping bool
 }
 
@@ -26,18 +27,20 @@ func newStopSchedule(grace time.Duration) stopSchedule {
 	return stopSchedule{grace: grace, killAt: never}
 }
 
-// minValidityToStart is the validity at which a start is not followed by SIGTERM before the next renewal. The validity falls
-// to about 0.62 of its peak by then. A sidecar promises ten seconds at most, however long the lease is.
+// minValidityToStart returns the validity that the lease needs before the program may start. With less, SIGTERM would
+// be due before the next renewal, by which time the validity has fallen to about 62% of its peak. The result is capped,
+// because a sidecar never grants more than ten seconds of validity, however long the lease is.
 func minValidityToStart(grace time.Duration) time.Duration {
 	return min((grace+killMargin+400*time.Millisecond)*100/62, 9700*time.Millisecond)
 }
 
-// dueSignals returns the signals that are due, and the time until it must be called again. SIGTERM is due once at most,
-// because a second one makes many programs drop their work.
+// dueSignals reports whether SIGTERM and SIGKILL are due, and how long the caller may wait before calling it again. It
+// reports SIGTERM at most once, because many programs skip their graceful shutdown on a second one.
 func (s *stopSchedule) dueSignals(now, validFor time.Duration, mustStop bool) (terminate, kill bool, wait time.Duration) {
 	untilKill := min(validFor-killMargin, s.killAt-now)
 	if !s.isStopping && (mustStop || untilKill <= s.grace) {
-		// This time stays, so that a program that hangs in its shutdown cannot keep a lock that has recovered.
+		// Fix the SIGKILL time now. Otherwise, if renewals recover, a program that hangs during shutdown would keep the
+		// lock forever.
 		terminate, s.isStopping, s.killAt = true, true, now+untilKill
 	}
 	if s.isStopping {
@@ -46,12 +49,14 @@ func (s *stopSchedule) dueSignals(now, validFor time.Duration, mustStop bool) (t
 	return false, false, untilKill - s.grace
 }
 
-// onPodTermination leaves the program the pod's grace period, as long as renewals succeed.
+// onPodTermination records that the pod is terminating. It sets no SIGKILL time, so the program can use the pod's whole
+// termination grace period as long as renewals succeed.
 func (s *stopSchedule) onPodTermination() {
 	s.isStopping = true
 }
 
-// onProgramExit limits the time of the descendants that are left.
+// onProgramExit records that the main process has exited. Unless the program is already stopping, its remaining
+// descendants get SIGKILL after the grace period.
 func (s *stopSchedule) onProgramExit(now time.Duration) {
 	if !s.isStopping {
 		s.isStopping, s.killAt = true, now+s.grace

@@ -13,7 +13,7 @@ import (
 	"syscall"
 )
 
-// The C libraries keep the first two real-time signals for themselves.
+// sigRTMin is SIGRTMIN as programs see it. The C library reserves the kernel's first two real-time signals, 32 and 33.
 const sigRTMin = 34
 
 var stopSignals = map[string]syscall.Signal{
@@ -21,7 +21,7 @@ var stopSignals = map[string]syscall.Signal{
 	"TERM": syscall.SIGTERM, "WINCH": syscall.SIGWINCH, "PWR": syscall.SIGPWR, "RTMIN+3": sigRTMin + 3,
 }
 
-// parseSignal takes what STOPSIGNAL takes in a Dockerfile.
+// parseSignal parses a signal name or number in the syntax of a Dockerfile's STOPSIGNAL.
 func parseSignal(text string) (syscall.Signal, error) {
 	for name, signal := range stopSignals {
 		if strings.TrimPrefix(strings.ToUpper(text), "SIG") == name || text == strconv.Itoa(int(signal)) {
@@ -40,7 +40,7 @@ func signalName(signal syscall.Signal) string {
 	return signal.String()
 }
 
-// procStatusField returns a field of a process's status, or nothing if the process has ended.
+// procStatusField returns a field of /proc/PID/status, or "" if the process has exited.
 func procStatusField(pid int, field string) string {
 	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	_, rest, _ := strings.Cut("\n"+string(text), "\n"+field+":\t")
@@ -48,13 +48,14 @@ func procStatusField(pid int, field string) string {
 	return value
 }
 
-// isSuOrRunuser reports whether a process only changes the user. It passes no signal on, but kills its child two seconds later.
+// isSuOrRunuser reports whether a process is su or runuser. These wrappers do not forward a stop signal, but kill their
+// child two seconds after receiving one.
 func isSuOrRunuser(pid int) bool {
 	return slices.Contains([]string{"su", "runuser"}, procStatusField(pid, "Name"))
 }
 
-// handlesStopSignal reports whether a process acts on an image's stop signal. The shell of an entry script does not: it ignores
-// WINCH and QUIT, and after INT it waits for its child.
+// handlesStopSignal reports whether a process reacts to an image's custom stop signal. The shell of an entrypoint
+// script does not: it ignores SIGWINCH and SIGQUIT, and after SIGINT it keeps waiting for its child.
 func handlesStopSignal(pid int, signal syscall.Signal) bool {
 	if signal == syscall.SIGINT {
 		binary, _ := os.Readlink(fmt.Sprintf("/proc/%d/exe", pid))
@@ -63,6 +64,7 @@ func handlesStopSignal(pid int, signal syscall.Signal) bool {
 		}
 	}
 	caught, _ := strconv.ParseUint(procStatusField(pid, "SigCgt"), 16, 64)
-	blocked, _ := strconv.ParseUint(procStatusField(pid, "SigBlk"), 16, 64) // It may wait for the signal with sigwait or signalfd.
+	// A blocked signal may be read with sigwait or signalfd.
+	blocked, _ := strconv.ParseUint(procStatusField(pid, "SigBlk"), 16, 64)
 	return (caught|blocked)&(1<<(signal-1)) != 0
 }

@@ -15,26 +15,29 @@ import (
 	"time"
 )
 
-// A supervisorState lies in /dev/shm, which all containers of a pod share, and which outlasts their restarts.
+// A supervisorState is what the supervisor saves for the probes and for its next start. It is stored as JSON in
+// /dev/shm, which all containers of a pod share, and which survives container restarts. The exported field names are
+// part of that file format.
 type supervisorState struct {
-	Token      int64         // of the last start
-	StartedAt  time.Duration // a reading of clock.Now; 0 in a standby
-	IsStarting bool          // the program has not run for the startup period yet, or is late
-	IsLate     bool          // it has run for that period, and has not passed appHealth yet
-	HasFailed  bool          // from a failed start until a start succeeds
-	WasKilled  bool          // the last run has ended with SIGKILL
-	IsJob      bool          // the supervisor has --keep-for, so removeOldJobStates may delete the file
+	Token      int64         // the fencing token of the most recent term
+	StartedAt  time.Duration // clock.Now when the program started; 0 while it is not running
+	IsStarting bool          // the startup period has not passed yet, or IsLate is set
+	IsLate     bool          // the startup period has passed, but the appHealth check has not succeeded yet
+	HasFailed  bool          // set by a failed start, and cleared by a successful one
+	WasKilled  bool          // the last run was ended by SIGKILL
+	IsJob      bool          // started with --keep-for, so removeOldJobStates may delete the file
 
-	lockFile *os.File // stays open until the process ends
+	lockFile *os.File // kept open to hold the flock until the process exits
 	file     *os.File
 }
 
 const (
 	statePathPrefix = "/dev/shm/.holdfast_run-"
-	jobStateTTL     = 25 * time.Hour // A daily job with a fixed key keeps its file.
+	jobStateTTL     = 25 * time.Hour // longer than a day, so that a daily job with a fixed key keeps its file
 )
 
-// statePath includes the host name and the sidecar, because pods with hostIPC and ./holdfast local share /dev/shm.
+// statePath returns the path of the state file for a lock and key. The name also depends on the host name and the
+// sidecar's URL, because /dev/shm is shared between pods with hostIPC and under ./holdfast local.
 func statePath(url, lock, key string) string {
 	host, _ := os.Hostname()
 	return fmt.Sprintf("%s%.12x", statePathPrefix, sha256.Sum256(fmt.Appendf(nil, "%q", []string{host, url, lock, key})))
@@ -44,10 +47,11 @@ func (o options) statePath() string {
 	return statePath(os.Getenv("HOLDFAST_URL"), o.lock, o.key)
 }
 
-// sharedSuffix names a second file, for the users that may not write the first. Only its owner could replace the first.
+// sharedFileSuffix names a second, world-writable state file. A supervisor writes to it if the primary file belongs to
+// another user, because only the owner could replace that file.
 const sharedFileSuffix = ".shared"
 
-// readState returns what the last supervisor of any user has saved.
+// readState reads the primary or the shared state file, whichever was written last.
 func readState(o options) (*supervisorState, error) {
 	s, savedAt, err := readStateFile(o.statePath())
 	if shared, sharedAt, sharedErr := readStateFile(o.statePath() + sharedFileSuffix); sharedErr == nil && !sharedAt.Before(savedAt) {
@@ -72,8 +76,9 @@ func readStateFile(path string) (s *supervisorState, savedAt time.Time, err erro
 
 var errSecondSupervisor = errors.New("another holdfast-run of this pod")
 
-// lockAndLoadState admits one supervisor for each lock and pod. A second would resign while the first one's program works.
-// All users and all versions lock the same file, which needs only the right to read it.
+// lockAndLoadState takes an exclusive flock on the state file, and loads the state. The flock allows only one
+// supervisor per pod for each lock or key, because a second one would resign while the first one's program is running.
+// All users and versions lock the primary file, which only requires read permission.
 func lockAndLoadState(o options) (*supervisorState, error) {
 	path := o.statePath()
 	lock, err := openOrCreate(path, 0o644)
@@ -89,8 +94,8 @@ func lockAndLoadState(o options) (*supervisorState, error) {
 	} else if err != nil {
 		return nil, fmt.Errorf("cannot lock %s: %w", path, err)
 	}
-	s, _ := readState(o)  // A new file is empty.
-	if s.StartedAt != 0 { // The last supervisor was killed with its program.
+	s, _ := readState(o)  // Ignore the error, because a new file is empty.
+	if s.StartedAt != 0 { // The previous supervisor was killed while its program was running.
 		*s = supervisorState{Token: s.Token, HasFailed: s.IsStarting, WasKilled: true}
 	}
 	s.IsJob = o.keepFor != nil
@@ -107,8 +112,8 @@ func lockAndLoadState(o options) (*supervisorState, error) {
 	return s, nil
 }
 
-// removeOldJobStates deletes the state files of earlier runs with --keep-for. A scheduled job has a new key for each
-// run, so its files would fill /dev/shm. A file stays if its program still runs, or if a probe reads it.
+// removeOldJobStates deletes the state files of earlier runs with --keep-for. A scheduled job uses a new key for each
+// run, so its files would eventually fill /dev/shm. A file is kept if its program is still running or a probe reads it.
 func removeOldJobStates() {
 	paths, _ := filepath.Glob(statePathPrefix + "*")
 	for _, path := range paths {
@@ -117,29 +122,31 @@ func removeOldJobStates() {
 		}
 		s, _, err := readStateFile(path)
 		if _, markerErr := os.Lstat(strings.TrimSuffix(path, sharedFileSuffix) + probeMarkerSuffix); err == nil && s.IsJob && s.StartedAt == 0 && markerErr != nil {
-			_ = os.Remove(path) // The file of another user stays.
+			_ = os.Remove(path) // This fails for another user's file, which is then kept.
 		}
 	}
 }
 
-// openExisting follows no link and waits for no pipe, because each user can create files in /dev/shm.
+// openExisting opens a file without following a symlink or blocking on a FIFO, because any user can create those in
+// /dev/shm.
 func openExisting(path string, flag int) (*os.File, error) {
 	return os.OpenFile(path, flag|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
 }
 
-// openOrCreate opens a file for writing. With fs.protected_regular, a plain O_CREAT fails for the file of another user.
+// openOrCreate opens a file for writing, and creates it if necessary. It uses two steps, because with the sysctl
+// fs.protected_regular, a plain O_CREAT fails on an existing file of another user.
 func openOrCreate(path string, mode fs.FileMode) (*os.File, error) {
 	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, mode)
 	if errors.Is(err, fs.ErrExist) {
 		return openExisting(path, os.O_RDWR)
 	}
 	if err == nil {
-		err = file.Chmod(mode) // The umask must not keep other users out.
+		err = file.Chmod(mode) // Override the umask, so that other users can open the file.
 	}
 	return file, err
 }
 
-// explainStateFileError adds the cause and the remedy to the error of a state's file.
+// explainStateFileError adds the likely cause and its fix to an error from accessing the state file.
 func explainStateFileError(path string, err error) error {
 	if info, statErr := os.Lstat(path); statErr == nil && errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("%w; the file belongs to user %d and has the mode %#o, and this is user %d; run each holdfast-run of the pod as one user, or upgrade the one that created the file",
@@ -148,7 +155,8 @@ func explainStateFileError(path string, err error) error {
 	return fmt.Errorf("%w; the container needs a writable /dev/shm", err)
 }
 
-// save writes in place, so that it works after the program has filled /dev/shm.
+// save overwrites the state file in place with a fixed-size record. That needs no new space, so it works even if the
+// program has filled /dev/shm.
 func (s *supervisorState) save() error {
 	text, _ := json.Marshal(s)
 	_, err := s.file.WriteAt(fmt.Appendf(nil, "%-200s", text), 0)

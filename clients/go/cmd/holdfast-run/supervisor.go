@@ -21,10 +21,14 @@ import (
 )
 
 const (
-	startupPeriod      = 10 * time.Second // A program that ends sooner has failed to start.
-	minValidityTimeout = 5 * time.Second  // for a lease that is too short to start under
-	watchInterval      = 100 * time.Millisecond
-	killTimeout        = 10 * time.Second
+	// startupPeriod is how long the program must run for its start to count as successful.
+	startupPeriod = 10 * time.Second
+	// minValidityTimeout is how long to wait for renewals to raise the validity to minValidityToStart.
+	minValidityTimeout = 5 * time.Second
+	// watchInterval is the longest time between two checks of the lease while the program runs.
+	watchInterval = 100 * time.Millisecond
+	// killTimeout is how long processes may survive SIGKILL before killAll reports them.
+	killTimeout = 10 * time.Second
 )
 
 var (
@@ -33,16 +37,20 @@ var (
 	errJobIncomplete   = errors.New("the program has not finished its work")
 )
 
-// A supervisor waits for the lock, runs the program, and waits again. The client releases the lock after each run.
+// A supervisor repeatedly acquires the lock and runs the program while it holds it. The client releases the lock after
+// each run.
 type supervisor struct {
 	options
-	programPath  string
-	state        *supervisorState
-	report       supervision.Report
+	programPath string
+	state       *supervisorState
+	report      supervision.Report
+	// abort exits the process without releasing the lock.
 	abort        func(int, error)
 	terminations chan os.Signal
 	forwarded    chan os.Signal
-	programMutex sync.Mutex // Its holder reaps children and receives the other signals.
+	// programMutex is held while the program runs, so that the standby goroutines neither reap its processes nor log
+	// its forwarded signals as ignored.
+	programMutex sync.Mutex
 }
 
 func supervise(o options, programPath string, abort func(int, error)) (int, error) {
@@ -53,7 +61,8 @@ func supervise(o options, programPath string, abort func(int, error)) (int, erro
 	signal.Notify(s.terminations, terminations...)
 	ctx, _ := signal.NotifyContext(supervision.NewContext(context.Background(), &s.report), terminations...)
 	signal.Notify(s.forwarded, forwarded...)
-	// Ctrl-Z would freeze only the supervisor. With signal.Ignore, the program would inherit that these are ignored.
+	// Catch and discard these signals. SIGTSTP (Ctrl-Z) would suspend the supervisor but not the program. signal.Ignore
+	// is unsuitable, because the program would inherit the ignored disposition.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE, syscall.SIGTSTP)
 	var err error
 	if s.state, err = lockAndLoadState(o); err == nil {
@@ -92,15 +101,17 @@ func supervise(o options, programPath string, abort func(int, error)) (int, erro
 		case o.noWait && errors.Is(err, holdfast.ErrHeld):
 			return exitHeld, fmt.Errorf("the program does not start, because another caller holds the key %s of %s", o.key, o.lock)
 		case o.noWait && ctx.Err() == nil:
-			return exitOwnFailure, err // Without an error, the log already says why the program has not started.
+			return exitOwnFailure, err // If err is nil, the reason why the program did not start was logged.
 		case errors.Is(err, holdfast.ErrUnavailable):
 			log.Print(err)
 		}
 	}
-	return exitSignal + int((<-s.terminations).(syscall.Signal)), nil // Never 0, because a Job has not done its work.
+	// Never exit with 0 here, or a Kubernetes Job would count as complete although the program has not finished.
+	return exitSignal + int((<-s.terminations).(syscall.Signal)), nil
 }
 
-// Process 1 inherits what kubectl exec and probes leave behind.
+// reapInStandby reaps zombie processes while the program is not running. As PID 1, the supervisor inherits the orphans
+// of kubectl exec and of exec probes.
 func (s *supervisor) reapInStandby() {
 	ended := make(chan os.Signal, 1)
 	signal.Notify(ended, syscall.SIGCHLD)
@@ -111,7 +122,8 @@ func (s *supervisor) reapInStandby() {
 	}
 }
 
-// A container cannot read the stop signal of its image.
+// logIgnoredSignals logs the forwarded signals that arrive while the program is not running. Such a signal may be the
+// image's STOPSIGNAL, which a container cannot look up by itself.
 func (s *supervisor) logIgnoredSignals(ignored <-chan os.Signal) {
 	for other := range ignored {
 		if s.programMutex.TryLock() {
@@ -121,20 +133,23 @@ func (s *supervisor) logIgnoredSignals(ignored <-chan os.Signal) {
 	}
 }
 
+// A runResult describes how one run of the program ended.
 type runResult struct {
 	code             int
-	isInterrupted    bool // because of the lock
+	isInterrupted    bool // the lock was lost, about to expire, or being handed over
 	isPodTerminating bool
 	wasKilled        bool
 }
 
-// acquireAndRun returns no result if the program has not started, unless another pod has done its work.
+// acquireAndRun acquires the lock, runs the program once, and releases the lock. The result is nil if the program did
+// not start, except that it is a success if another pod has already completed a --keep-for job.
 func (s *supervisor) acquireAndRun(ctx context.Context) (r *runResult, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	work := func(ctx context.Context, lease holdfast.Lease) error {
 		defer cancel()
-		// The resignation of a used token may still be on its way, and would release the lock under the program.
+		// Never reuse a fencing token. Its resign request may still be in flight, and would release the lock while the
+		// program runs.
 		if lease.FencingToken() != s.state.Token {
 			s.state.WasKilled = false
 			r = s.runProgram(ctx, lease)
@@ -163,6 +178,7 @@ func (s *supervisor) acquireAndRun(ctx context.Context) (r *runResult, err error
 	return r, err
 }
 
+// updateReport copies the saved outcome of the last run to the report that the client sends to the sidecar.
 func (s *supervisor) updateReport() {
 	s.report.WasKilled.Store(s.state.WasKilled)
 	s.report.HasFailed.Store(s.state.HasFailed)
@@ -174,6 +190,8 @@ func (s *supervisor) saveStateOrAbort() {
 	}
 }
 
+// runProgram runs the program under the lease, and records the outcome in the state file. It returns nil if the lease
+// never had enough validity to start.
 func (s *supervisor) runProgram(ctx context.Context, lease holdfast.Lease) *runResult {
 	s.programMutex.Lock()
 	defer s.programMutex.Unlock()
@@ -186,7 +204,7 @@ func (s *supervisor) runProgram(ctx context.Context, lease holdfast.Lease) *runR
 	s.saveStateOrAbort()
 	_ = os.Setenv("HOLDFAST_FENCING_TOKEN", strconv.FormatInt(lease.FencingToken(), 10))
 	_ = os.Setenv("HOLDFAST_SLOT", strconv.Itoa(lease.Slot()))
-	for len(s.forwarded) > 0 { // These were meant for an earlier run.
+	for len(s.forwarded) > 0 { // Discard signals that arrived before this run.
 		<-s.forwarded
 	}
 	r := runResult{code: exitCannotStart}
@@ -206,6 +224,7 @@ func (s *supervisor) runProgram(ctx context.Context, lease holdfast.Lease) *runR
 	return &r
 }
 
+// awaitMinValidity waits until the lease has enough validity to start the program, and reports whether it has.
 func (s *supervisor) awaitMinValidity(ctx context.Context, lease holdfast.Lease) bool {
 	for startedAt := time.Now(); ctx.Err() == nil && len(s.terminations) == 0; time.Sleep(watchInterval / 4) {
 		if lease.ValidFor() >= minValidityToStart(s.grace) {
@@ -220,7 +239,8 @@ func (s *supervisor) awaitMinValidity(ctx context.Context, lease holdfast.Lease)
 	return false
 }
 
-// watchProgram returns when the program and all its descendants are gone. It never waits for the network or for the log.
+// watchProgram forwards signals to the program, and stops it before the lease expires. It returns when the program and
+// all its descendants have exited. It never blocks on the network or on logging.
 func (s *supervisor) watchProgram(ctx context.Context, lease holdfast.Lease, p *program) (r runResult) {
 	children := make(chan os.Signal, 1)
 	signal.Notify(children, syscall.SIGCHLD)
@@ -233,7 +253,8 @@ func (s *supervisor) watchProgram(ctx context.Context, lease holdfast.Lease, p *
 			if !areAllGone && !schedule.isStopping && p.exitCode() == 0 {
 				log.Print("the program has ended, so the processes that it has left must end too; if it turns into a daemon, keep it in the foreground, as with nginx -g 'daemon off;'")
 			}
-			// After a pause of the machine, the program may have finished beside another one.
+			// If the lease has already expired, as after a pause of the host, the program may have overlapped with the
+			// next holder's. Count the run as interrupted.
 			r.isInterrupted = r.isInterrupted || (lease.ValidFor() == 0 && !r.isPodTerminating)
 			schedule.onProgramExit(clock.Now())
 		}
@@ -262,7 +283,8 @@ func (s *supervisor) watchProgram(ctx context.Context, lease holdfast.Lease, p *
 			s.updateStartupState()
 		}
 		select {
-		case <-time.After(min(wait, watchInterval)): // Timers stand still while the machine is suspended.
+		// Wake up regularly, because timers stop while the host is suspended.
+		case <-time.After(min(wait, watchInterval)):
 		case <-children:
 		case <-termEnded:
 			termEnded = nil
@@ -281,7 +303,8 @@ func (s *supervisor) watchProgram(ctx context.Context, lease holdfast.Lease, p *
 	return r
 }
 
-// updateStartupState lets the readiness probe fail until appHealth passes, so that a release that hangs stops its rollout.
+// updateStartupState is called once the startup period has passed, and marks the start as successful. If appHealth has
+// not passed yet, it makes the readiness probe fail instead, so that a release that hangs stops its rollout.
 func (s *supervisor) updateStartupState() {
 	if !s.report.AwaitsHealth.Load() {
 		s.state.IsStarting, s.state.IsLate, s.state.HasFailed = false, false, false
@@ -300,12 +323,13 @@ func stopReason(lease holdfast.Lease) string {
 	return fmt.Sprintf("the lease has %.1f s left", lease.ValidFor().Seconds())
 }
 
-// killAll never returns while a descendant lives, so the lock is not released under it.
+// killAll sends SIGKILL until every descendant has exited. It does not return earlier, so that the lock is never
+// released while one of them is running.
 func (s *supervisor) killAll(p *program) {
 	startedAt, retryDelay := time.Now(), time.Millisecond
 	for areAllGone := false; !areAllGone; _, areAllGone = p.reap() {
 		if isRefused := p.kill(); isRefused || time.Since(startedAt) > killTimeout {
-			if os.Getpid() == 1 { // The kernel kills the whole container when its process 1 ends.
+			if os.Getpid() == 1 { // When PID 1 exits, the kernel kills all other processes of the container.
 				s.abort(exitOwnFailure, errors.New("a process is left after SIGKILL, so the container ends"))
 			}
 			log.Print("a process is left after SIGKILL; run the program as the same user, or holdfast-run as process 1")

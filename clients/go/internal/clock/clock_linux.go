@@ -1,4 +1,4 @@
-// Package clock measures the time of leases.
+// Package clock provides the monotonic clock for lease deadlines.
 package clock
 
 import (
@@ -7,7 +7,8 @@ import (
 	"unsafe"
 )
 
-// systemNow reads CLOCK_BOOTTIME. Go's own clock stands still while the machine is suspended, but a lease runs on.
+// systemNow returns the time of CLOCK_BOOTTIME. Go's monotonic clock stops while the host is suspended, but a lease
+// keeps expiring during that time.
 func systemNow() time.Duration {
 	const boottime = 7
 	var now syscall.Timespec

@@ -6,5 +6,5 @@ import "time"
 
 var start = time.Now()
 
-// systemNow reads Go's monotonic clock.
+// systemNow returns the time since the process started, by Go's monotonic clock.
 func systemNow() time.Duration { return time.Since(start) }

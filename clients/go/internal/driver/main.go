@@ -1,4 +1,5 @@
-// Command driver connects this client to the conformance suite, whose README describes the protocol.
+// Command driver lets the conformance suite control the Go client through standard input and output.
+// clients/conformance/README.md describes the protocol.
 package main
 
 import (
@@ -25,6 +26,7 @@ var (
 	errAlreadyDone = errors.New("another call has done the work")
 )
 
+// A call is one client call that the conformance suite has requested, parsed from a line of input.
 type call struct {
 	id, kind, lock, behavior string
 	wait                     time.Duration
@@ -46,7 +48,7 @@ func main() {
 	calls.Wait()
 }
 
-// serveCommands starts the calls of the standard input, and ends the process when that ends.
+// serveCommands starts or cancels a call for each line of standard input, and exits the process at EOF.
 func serveCommands(root context.Context, calls *sync.WaitGroup) {
 	cancels := map[string]context.CancelFunc{}
 	lines := bufio.NewScanner(os.Stdin)

@@ -1,4 +1,5 @@
-// Package keyname computes the name under which a sidecar knows a key. It is the same in all languages and versions.
+// Package keyname computes the name under which a key is sent to the sidecar. The result must be the same in all client
+// languages and versions.
 package keyname
 
 import (
@@ -6,9 +7,10 @@ import (
 	"fmt"
 )
 
+// maxEscapedKeyBytes is the longest key that released sidecars accept, measured after percent-encoding.
 const maxEscapedKeyBytes = 256
 
-// Of returns the key itself, or its hash if it is too long for released sidecars.
+// Of returns the key itself, or its SHA-256 hash if the key exceeds the length limit of released sidecars.
 func Of(key string) string {
 	escapedLength := len(key)
 	for _, b := range []byte(key) {

@@ -1,4 +1,5 @@
-// Package supervision carries what holdfast-run needs from the client beyond its public API.
+// Package supervision lets holdfast-run exchange status with the client through a context, without adding to the
+// client's public API.
 package supervision
 
 import (
@@ -7,27 +8,35 @@ import (
 	"sync/atomic"
 )
 
-// Header tells the sidecar that the application runs only while its pod holds the lock. Older sidecars ignore it.
+// Header is the HTTP header that tells the sidecar that the application only runs while its pod holds the lock. Older
+// sidecars ignore it.
 const Header = "Holdfast-Supervisor"
 
-// OnceHeader tells the sidecar that the supervisor ends after one term, so its end does not mean that work has stalled.
+// OnceHeader is the HTTP header that tells the sidecar that the supervisor exits after one term, so that the exit is
+// not mistaken for stalled work.
 const OnceHeader = "Holdfast-Once"
 
-// FailedHeader tells the sidecar that the program has failed at its last start, so that other pods go first.
+// FailedHeader is the HTTP header that tells the sidecar that the program's last start failed, so that other pods get
+// priority.
 const FailedHeader = "Holdfast-Failed"
 
-// ErrSeveralHolders is part of the error with which Once refuses a lock that has several holders.
+// ErrSeveralHolders is wrapped by the error that Client.Once returns for a lock that allows several holders.
 var ErrSeveralHolders = errors.New("once needs a lock with holders: 1")
 
-// A Report says how the work has ended. The client sends it with the release.
+// A Report is the status of the supervised program, shared between holdfast-run and the client. holdfast-run sets the
+// first three fields, and the client sends them to the sidecar as request headers.
 type Report struct {
-	RunsOnce  bool        // The client says so in each request.
-	WasKilled atomic.Bool // Its requests may still be running, so the next holder waits for lockDelay.
-	HasFailed atomic.Bool // It has failed to start, so other pods go first. The client says so in each request.
+	// RunsOnce means that the supervisor exits after one term.
+	RunsOnce bool
+	// WasKilled means that the program got SIGKILL. Its requests to other servers may still be running, so the next
+	// holder waits for lockDelay.
+	WasKilled atomic.Bool
+	// HasFailed means that the program's last start failed, so other pods get priority.
+	HasFailed atomic.Bool
 
-	// The client sets these from each response of the sidecar.
-	AwaitsHealth atomic.Bool // The program has not passed appHealth yet.
-	IsUnhealthy  atomic.Bool // The term ends because of appHealth.
+	// The client updates these fields from each sidecar response.
+	AwaitsHealth atomic.Bool // The program has not passed the lock's appHealth check yet.
+	IsUnhealthy  atomic.Bool // The lock is being handed over because the appHealth check fails.
 }
 
 // HeaderValue returns the value of [Header].
@@ -40,12 +49,12 @@ func (r *Report) HeaderValue() string {
 
 type contextKey struct{}
 
-// NewContext marks the calls that get this context as those of a supervisor.
+// NewContext returns a context that carries report. The client treats calls with that context as a supervisor's.
 func NewContext(ctx context.Context, report *Report) context.Context {
 	return context.WithValue(ctx, contextKey{}, report)
 }
 
-// FromContext returns nil for the call of an ordinary application.
+// FromContext returns the Report that ctx carries, or nil if the caller is an ordinary application.
 func FromContext(ctx context.Context) *Report {
 	report, _ := ctx.Value(contextKey{}).(*Report)
 	return report
