@@ -1,4 +1,4 @@
-"""Runs work in one pod at a time, with the locks of the pod's Holdfast sidecar. Logs to the logger ``holdfast``."""
+"""Runs work in one pod at a time, using the locks of the pod's Holdfast sidecar. Logs to the logger ``holdfast``."""
 
 from ._clients import AsyncClient, Client
 from ._errors import ClosedError, HeldError, HoldfastError, LeaseLostError, NestedError, UnavailableError

@@ -9,7 +9,10 @@ from ._work import require_blocking
 
 
 class EndCallbacks:
-    """The callbacks for the end of one term. Each gets a thread or a task, because it may wait for running jobs."""
+    """The ``Lease.on_end`` callbacks of one term.
+
+    Each callback runs in its own thread or task, because it may block, for example while a scheduler finishes its jobs.
+    """
 
     def __init__(self, runtime: ThreadRuntime | AsyncioRuntime, name: str) -> None:
         self._runtime = runtime
@@ -22,13 +25,13 @@ class EndCallbacks:
         self._pending.append(callback if isinstance(self._runtime, AsyncioRuntime) else require_blocking(callback))
 
     def start_pending(self) -> bool:
-        """Starts those that have not started, and returns whether any still runs."""
+        """Starts the callbacks that have not started yet, and returns whether any callback is still running."""
         with self._mutex:
             while self._pending:
                 job = functools.partial(self._invoke, self._pending.pop(0))
                 try:
                     self._running_checks.append(self._runtime.start(job))
-                except RuntimeError:  # Python 3.12 starts no thread while it exits.
+                except RuntimeError:  # Python 3.12 refuses to start a thread during interpreter shutdown.
                     run_blocking(job())
             return any(is_running() for is_running in self._running_checks)
 

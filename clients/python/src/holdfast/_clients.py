@@ -21,12 +21,12 @@ K = TypeVar("K", bound=Key)
 
 
 class Client:
-    """The client for threads. It is thread-safe, works after a fork, and never uses a proxy.
+    """The blocking client. It is thread-safe, works after a fork, and never uses an HTTP proxy.
 
-    A thread cannot be stopped, so call ``lease.check()`` before each step, and wait with ``lease.sleep()``.
-    A lock is released when its block has ended. Leaving a block whose lease was lost raises ``LeaseLostError``.
-    Durations are seconds or a ``timedelta``. Keys are a str, an int or a UUID.
-    Each method can also raise ``NestedError``, ``ClosedError``, or ``HoldfastError`` for a wrong call.
+    A thread cannot be interrupted, so call ``lease.check()`` before each step, and wait with ``lease.sleep()``. A lock
+    is released when its ``with`` block exits. Leaving a block whose lease was lost raises ``LeaseLostError``. Durations
+    are seconds or a ``timedelta``. Keys are a str, an int or a UUID. Every method can also raise ``NestedError``,
+    ``ClosedError``, or ``HoldfastError`` for an invalid call.
     """
 
     def __init__(self, url: str | None = None) -> None:
@@ -37,22 +37,22 @@ class Client:
     def key(
         self, lock: str, key: Key, *, wait: Duration = 0, keep_for: Duration | None = None, blocking: bool = True
     ) -> Iterator[Lease]:
-        """Holds a key of a lock of mode Mutex, or raises ``HeldError`` or ``UnavailableError``.
+        """Holds a key of a lock of mode Mutex for a ``with`` block, or raises ``HeldError`` or ``UnavailableError``.
 
-        It waits for ``wait`` seconds while another caller holds the key. With 0, it waits only until that holder shows
-        that it lives, for a third of its lease at most, and takes the key if that holder releases it or has crashed.
-        So it does not skip a job that runs elsewhere; ``once`` does.
+        It waits for up to ``wait`` seconds while another caller holds the key. With 0, it only waits until that holder
+        proves to be alive, which takes at most a third of its lease, and takes the key if the holder releases it
+        meanwhile or has crashed. To skip a job that another process has already run, use ``once`` instead.
 
-        With ``blocking=False``, which excludes a wait, it raises ``HeldError`` at once while another caller holds the
-        key, and never takes the key on that holder's release. With a sidecar of an earlier release, that error may take
-        a third of a lease. A holder that has crashed counts as holding until its lease is over. A later call waits for
-        up to one lease and the lock's ``lockDelay``, and gets the key.
+        With ``blocking=False``, which cannot be combined with ``wait``, it raises ``HeldError`` immediately if another
+        caller holds the key, instead of waiting for its release. With an older sidecar, the error may take up to a
+        third of a lease. A crashed holder counts as holding the key until its lease expires. A call after that waits
+        for up to one lease plus the lock's ``lockDelay``, and gets the key.
 
-        With ``keep_for``, from one second to 24 hours, no caller gets the key for that long after a block that has
-        succeeded. The time counts from the release, so see ``once`` before you use it for a scheduled job.
+        With ``keep_for``, from one second to 24 hours, the key stays unavailable to all callers for that long after the
+        block has succeeded. The time counts from the release, so see ``once`` before you use it for a scheduled job.
 
-        Begin and commit transactions inside the block, because one that began earlier commits after the release. The
-        client logs one warning if it releases a key inside an ``atomic`` block of Django.
+        Begin and commit transactions inside the block. A transaction that began earlier commits after the key is
+        released. The client logs one warning if it releases a key inside a Django ``atomic`` block.
         """
         name = key_name(key)
         call = KeyCall(self._sidecar, lock, name, wait, keep_for, blocking)
@@ -61,9 +61,10 @@ class Client:
 
     @lock_context_manager
     def keys(self, lock: str, keys: Iterable[K], *, wait: Duration = 0) -> Iterator[dict[K, Lease]]:
-        """Like ``key`` for all of 1 to 16 keys, or none. Such calls never deadlock, whatever the order of their keys.
+        """Like ``key``, but acquires 1 to 16 keys, either all of them or none.
 
-        To get the keys of a holder that has crashed, wait for longer than a lease.
+        Such calls never deadlock, whatever the order of their keys. To take over keys from a crashed holder, set
+        ``wait`` to more than the lease duration.
         """
         names = _key_names(keys)
         call = KeyCall(self._sidecar, lock, [*names.values()], wait)
@@ -71,22 +72,22 @@ class Client:
             yield {key: lease_of(term, lock, name) for key, name in names.items()}
 
     def once(self, lock: str, key: Key, work: Callable[[Lease], object], *, keep_for: Duration) -> bool:
-        """Runs work once, even if many processes call this for the same key, and returns whether this call has run it.
+        """Runs work once, even if many processes call this for the same key, and returns whether this call ran it.
 
-        It returns when the work is done. If the process that does it crashes or fails, one of the waiting processes
-        does it.
+        It returns when the work has completed in any process. If the process that runs it crashes or fails, one of the
+        waiting processes runs it.
 
         The work counts as done for ``keep_for``, from one second to 24 hours. That time counts from the release, not
-        from the start, so a scheduled job with a fixed key skips its next run when its duration plus ``keep_for``
-        exceeds its period. Give each due time its own key, such as ``report-2030-01-31T03:00:00Z``, and a ``keep_for``
-        that outlasts the latest call for that key. Runs with different keys can overlap; docs/scheduled-jobs.md shows
-        how to prevent that.
+        from the start. A scheduled job with a fixed key therefore skips its next run if its duration plus ``keep_for``
+        exceeds its period. Give each scheduled time its own key, such as ``report-2030-01-31T03:00:00Z``, and a
+        ``keep_for`` that is long enough to cover the last call for that key. Runs with different keys can overlap;
+        docs/scheduled-jobs.md shows how to prevent that.
 
         The lock must have ``holders: 1``. If it allows several holders, this releases the key without running the work,
         and raises ``HoldfastError``.
 
         The work can run again if a process crashes just after it, or if most Redis nodes restart without storage. If it
-        must never run twice, record that it is done in the same transaction as its results.
+        must never run twice, record its completion in the same transaction as its results.
         """
         work, name = require_blocking(work), key_name(key)
         with KeyCall(self._sidecar, lock, name, 0, keep_for) as call:
@@ -97,9 +98,9 @@ class Client:
 
     @lock_context_manager
     def leader(self, lock: str) -> Iterator[Lease]:
-        """Waits until this call leads a lock of mode Leader, also while the sidecar is unavailable, for one term.
+        """Waits until this call is the leader of a lock of mode Leader, and runs the ``with`` block for that one term.
 
-        Of all processes in all pods that call it, one leads.
+        Among all processes in all pods that call it, one leads. It keeps retrying while the sidecar is unavailable.
         """
         with campaign(self._sidecar, lock) as worker:
             term = run_blocking(await_leadership(worker))
@@ -107,7 +108,10 @@ class Client:
                 yield lease_of(term, lock)
 
     def lead(self, lock: str, work: Callable[[Lease], T]) -> T:
-        """Runs work in a ``leader`` block, and again after each ``LeaseLostError``, until it ends in another way."""
+        """Runs work each time this call becomes the leader, and campaigns again after each ``LeaseLostError``.
+
+        If the work returns or raises another exception while it still leads, this resigns and passes that outcome on.
+        """
         work = require_blocking(work)
         with campaign(self._sidecar, lock) as worker:
             while True:
@@ -116,23 +120,26 @@ class Client:
                     return work(lease_of(term, lock))
 
     def join_shards(self, lock: str) -> None:
-        """Returns when the other pods know this one. Call ``run_shards`` next.
+        """Registers this pod as a member of a lock of mode Shards, and returns when the other pods can see it.
 
-        Call it before the application reports Ready, so that a rollout can move the shards of an old pod straight to
-        this one.
+        Call it before the application reports Ready, so that a rollout can move the shards of an old pod directly to
+        this one. Call ``run_shards`` next.
         """
         run_blocking(self._sidecar.read_lock_state(lock, "Shards"))
 
     def run_shards(self, lock: str, work: Callable[[Shard], object]) -> NoReturn:
         """Runs work on one thread for each shard that this call owns of a lock of mode Shards.
 
-        Work that returns runs again after a second. Work that raises is logged and gives up its shard, and pauses for
-        1 to 30 seconds if the shard comes back. After ``close``, ``KeyboardInterrupt`` or ``SystemExit``, this hands
-        each shard over when its work has ended, and raises.
-        If several processes of a pod call it, each shard has one of them.
+        If several processes of a pod call it, each shard is assigned to one of them. If the work returns, it is called
+        again after one second. If it raises, the error is logged and the shard is given up. If that shard is assigned
+        to this call again, its work restarts after a backoff of 1 to 30 seconds.
 
-        A shard that must move waits for its work until the lock's ``shardHandOverTimeout``, 30 seconds by default. The
-        client logs a warning while one call of the work runs for longer than that.
+        Before a shard moves to another owner, the hand-over waits for its work for up to the lock's
+        ``shardHandOverTimeout``, 30 seconds by default. The client logs a warning if one call of the work runs longer
+        than that.
+
+        After ``close``, ``KeyboardInterrupt`` or ``SystemExit``, this hands over each shard once its work has returned,
+        and then raises.
         """
         work = require_blocking(work)
 
@@ -144,9 +151,9 @@ class Client:
             run_blocking(ShardRunner(worker, run_round).run())
 
     def close(self) -> None:
-        """Ends all waits and tells all work to stop, with ``ClosedError``. It is optional.
+        """Interrupts all waiting calls and tells all running work to stop, with ``ClosedError``.
 
-        It never blocks, so a signal handler may call it.
+        Calling it is optional. It never blocks, so it is safe to call from a signal handler.
         """
         self._sidecar.is_closed = True
         for stop in self._sidecar.close_callbacks.copy():
@@ -154,11 +161,11 @@ class Client:
 
 
 class AsyncClient:
-    """The client for asyncio, with the methods and errors of ``Client``. It needs no closing.
+    """The asyncio client, with the same methods and errors as ``Client``. It does not need to be closed.
 
-    Like ``asyncio.timeout``, it cancels a block before another pod can hold its lock, and raises ``LeaseLostError``.
-    A blocked event loop delays that and all renewals, so call ``lease.check()`` after long computations.
-    Run blocking steps with ``lease.to_thread``, so that the lock is kept until they have ended.
+    Before another pod can hold the lock, it cancels the block as ``asyncio.timeout`` does, and raises
+    ``LeaseLostError``. A blocked event loop delays that and all renewals, so call ``lease.check()`` after long
+    computations. Run blocking calls with ``lease.to_thread``, so that the lock is held until they have returned.
     """
 
     def __init__(self, url: str | None = None) -> None:
@@ -210,11 +217,11 @@ class AsyncClient:
                             return await work(lease_of(term, lock))
 
     async def join_shards(self, lock: str) -> None:
-        """Returns when the other pods know this one, as ``Client.join_shards`` does."""
+        """Registers this pod as a member of a lock of mode Shards, as ``Client.join_shards`` does."""
         await self._sidecar.read_lock_state(lock, "Shards")
 
     async def run_shards(self, lock: str, work: Callable[[Shard], Awaitable[object]]) -> NoReturn:
-        """Runs work in one task for each shard until it is cancelled, and otherwise as ``Client.run_shards`` does."""
+        """Like ``Client.run_shards``, but runs one task for each shard until this call is cancelled."""
 
         async def run_round(term: Term, shard: Shard, delay: float) -> None:
             async with term.cancel_on_loss():
@@ -232,11 +239,13 @@ def _key_names(keys: Iterable[K]) -> dict[K, str]:
     return {key: key_name(key) for key in keys}
 
 
+# Creates a context manager that wraps the work of a term, to log how it ended.
 TermObserver = Callable[[Term], AbstractContextManager[object]]
 
 
 @contextmanager
 def _hold(term: Term, observer: TermObserver = nullcontext) -> Iterator[Term]:
+    """Wraps the work of a term: raises ``LeaseLostError`` if the lease was lost, and releases the lock on exit."""
     has_failed = True
     try:
         with observer(term), term.raise_if_lost():
@@ -248,6 +257,7 @@ def _hold(term: Term, observer: TermObserver = nullcontext) -> Iterator[Term]:
 
 @asynccontextmanager
 async def _hold_async(term: Term, observer: TermObserver = nullcontext) -> AsyncIterator[Term]:
+    """Like ``_hold``, but also cancels the block when the work must stop."""
     has_failed = True
     try:
         term.thread_tracker.enter()

@@ -1,4 +1,4 @@
-"""The time of leases."""
+"""The monotonic clock for lease deadlines, and the conversion of durations."""
 
 import contextlib
 import datetime
@@ -10,11 +10,12 @@ from typing import SupportsFloat
 from ._errors import HoldfastError
 
 Duration = float | datetime.timedelta
-"""A number counts as seconds."""
+"""A ``timedelta``, or a number of seconds."""
 
 now: Callable[[], float] = time.monotonic
 if hasattr(time, "clock_gettime"):
-    # A lease runs on while freezegun or a mock replaces time.monotonic, and while the machine is suspended.
+    # Avoid time.monotonic, which freezegun and mocks replace, and which stops while the host is suspended. A lease
+    # keeps expiring in both cases.
     now = functools.partial(time.clock_gettime, getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC))
 
 

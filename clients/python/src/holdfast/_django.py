@@ -1,7 +1,7 @@
-"""Warns of a key that is released before the Django transaction around it commits.
+"""Warns if a key is released before the enclosing Django transaction commits.
 
-It uses only documented functions of Django, and only if the application has imported them. It sends no query, and
-opens no connection. Django keeps a transaction per thread and none on an event loop, so only ``Client`` calls this.
+This uses only documented Django functions, and only if the application has imported them. It sends no query and opens
+no connection. Django transactions belong to a thread and never to an event loop, so only ``Client`` calls it.
 """
 
 import contextlib
@@ -11,7 +11,7 @@ from types import ModuleType
 
 from ._sidecar import log
 
-_warn_once_lock = threading.Lock()  # The thread that logs the warning acquires it, and never releases it.
+_warn_once_lock = threading.Lock()  # Acquired by the thread that logs the warning, and never released.
 
 
 def warn_of_open_transaction(key: str) -> None:
@@ -32,13 +32,14 @@ def warn_of_open_transaction(key: str) -> None:
 
 
 def _is_in_transaction(transaction: ModuleType, alias: str) -> bool:
-    """Ignores the transactions with which Django's ``TestCase`` wraps each test."""
+    """Returns whether an ``atomic`` block is open, other than those with which Django's ``TestCase`` wraps a test."""
     try:
         transaction.get_rollback(using=alias)  # Unlike get_autocommit, it never connects.
     except Exception:  # No atomic block is open, or the database's backend cannot be loaded.
         return False
     try:
-        # Django refuses a durable block inside any other but that of a TestCase. Without a savepoint it runs no SQL.
+        # A durable block raises RuntimeError inside any atomic block except a TestCase's. With savepoint=False it runs
+        # no SQL.
         with transaction.atomic(using=alias, savepoint=False, durable=True):
             return False
     except RuntimeError:

@@ -1,26 +1,29 @@
 class HoldfastError(Exception):
-    """The base of this package's errors. By itself, it means a wrong call, such as for a lock that the pod lacks."""
+    """The base class of this package's errors. Raised directly for an invalid call, such as for an unknown lock."""
 
 
 class HeldError(HoldfastError):
-    """Another caller held a key for the whole wait, or at a call with ``blocking=False``. The block has not run."""
+    """Another caller held the key for the whole wait, or during a ``blocking=False`` call. The block has not run."""
 
 
 class LeaseLostError(HoldfastError):
-    """The lease was lost before the block had ended. Another pod may do the same work."""
+    """The lease was lost before the block finished. Another pod may do the same work."""
 
 
 class UnavailableError(HoldfastError):
-    """The sidecar did not respond or had no quorum for ten seconds, or for a longer wait. The block has not run."""
+    """The sidecar was unreachable or had no Redis quorum. The block has not run.
+
+    The client raises this after retrying for ten seconds, or for the call's wait time if that is longer.
+    """
 
 
 class NestedError(HoldfastError):
-    """The caller already runs work under this key, leadership or lock of shards.
+    """The caller is already running work under the same key, Leader lock or Shards lock. Locks are not reentrant.
 
-    A task inherits the keys of the block that starts it. If the block does not wait for the task, start the task with
-    ``context=contextvars.Context()``, so that it can wait for the same key.
+    A task inherits the context, and so the held keys, of the block that starts it. To let a task that the block does
+    not await wait for the same key, start it with ``context=contextvars.Context()``.
     """
 
 
 class ClosedError(HoldfastError):
-    """The client was closed, so waits end and work must stop."""
+    """The client was closed, which interrupts waiting calls and tells running work to stop."""

@@ -1,4 +1,4 @@
-"""What a forked process has inherited from its parent."""
+"""Detects objects that a forked child process has inherited from its parent."""
 
 import os
 import threading
@@ -6,11 +6,13 @@ from collections.abc import Callable
 
 
 def after_fork(reset: Callable[[], object]) -> None:
+    """Registers a function to run in the child process after each fork, on platforms that can fork."""
     if hasattr(os, "register_at_fork"):
         os.register_at_fork(after_in_child=reset)
 
 
-# The thread that has forked this process, if its other threads live on too, as the greenlets of gevent do.
+# In a process that was forked under gevent, the ID of the greenlet that called fork. Otherwise None. Unlike native
+# threads, all other greenlets keep running in the child.
 _forking_greenlet_id: int | None = None
 
 
@@ -23,7 +25,7 @@ after_fork(_on_fork)
 
 
 class ForkDetector:
-    """The process and the thread that have created something."""
+    """Remembers the process and thread that created it, to detect later use in a forked child."""
 
     def __init__(self) -> None:
         self._pid = os.getpid()
@@ -33,5 +35,5 @@ class ForkDetector:
         return self._pid != os.getpid()
 
     def is_duplicated_by_gevent(self) -> bool:
-        """Returns whether that thread runs in this process too, although it has not asked for the fork."""
+        """Returns whether the creating greenlet was copied into this process by another greenlet's fork."""
         return self.is_forked() and _forking_greenlet_id not in (None, self._thread_id)

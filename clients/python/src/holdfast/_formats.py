@@ -1,4 +1,8 @@
-"""These results are the same in all languages and versions, or two pods could work on the same row."""
+"""Computes key names, fence names and shard numbers.
+
+The results must be the same in all client languages and versions. Otherwise two pods could disagree about a key's name
+or shard, and work on the same data.
+"""
 
 import hashlib
 import operator
@@ -9,18 +13,20 @@ from typing import SupportsIndex
 
 from ._errors import HoldfastError
 
+# The longest key that released sidecars accept, measured after percent-encoding.
 _MAX_ESCAPED_KEY_BYTES = 256
 _UNESCAPED_BYTES = bytes(byte for byte in range(0x21, 0x7F) if byte not in b"%#")
 _VALID_KEY_PATTERN = re.compile("[^\ud800-\udfff]+")
 
 Key = str | int | uuid.UUID
-"""As a key of a lock, an integer or a UUID is the same as its ``str``."""
+"""A key within a lock. For locking, an integer or a UUID and its ``str`` are the same key."""
 
 
 def shard_of(key: Key, of: int) -> int:
-    """Returns the shard of a key or an id, from 0 to ``of - 1``.
+    """Maps a key to a shard number from 0 to ``of - 1``, where ``of`` is the number of shards.
 
-    An integer goes by its value, and a str or the text of a UUID by Java's ``String.hashCode``.
+    An integer is mapped by its value. A str, or the string form of a UUID, is hashed with the algorithm of Java's
+    ``String.hashCode``, as in all Holdfast clients.
     """
     if isinstance(key, SupportsIndex):
         return operator.index(key) % of
@@ -32,7 +38,7 @@ def shard_of(key: Key, of: int) -> int:
 
 def _key_to_str(key: Key) -> str:
     if isinstance(key, str):
-        return str.__str__(key)  # For a member of an Enum, str() would return its name.
+        return str.__str__(key)  # For a member of a str Enum, str() would return its name instead of its value.
     if isinstance(key, uuid.UUID):
         return str(key)
     if isinstance(key, SupportsIndex) and not isinstance(key, bool):
@@ -41,7 +47,10 @@ def _key_to_str(key: Key) -> str:
 
 
 def key_name(key: Key) -> str:
-    """Returns the key itself, or its hash if it is too long for released sidecars."""
+    """Validates a key and returns the name to send to the sidecar.
+
+    That is the key itself, or its hash if it exceeds the length limit of released sidecars.
+    """
     if not _VALID_KEY_PATTERN.fullmatch(key := _key_to_str(key)):
         raise HoldfastError(f"the key is {key!r}; use a str of whole Unicode characters that is not empty")
     data = key.encode()
@@ -50,5 +59,5 @@ def key_name(key: Key) -> str:
 
 
 def fence_name(lock: str, name: str, slot: int) -> str:
-    """Takes an empty name for a leader or a shard."""
+    """Builds ``Lease.fence`` in the format ``lock[/name][#slot]``. ``name`` is empty for a leader or a shard."""
     return lock + (name and "/" + name.replace("%", "%25").replace("#", "%23")) + (f"#{slot}" if slot else "")

@@ -1,6 +1,7 @@
-"""Finds the calls of other threads without the GIL, where a read of their frames can crash the interpreter.
+"""Finds the calls that other threads are running, on free-threaded Python (without the GIL).
 
-The garbage collector stops all threads while it searches the heap, so its search is safe.
+There, reading another thread's frames as ``_stacks`` does can crash the interpreter. This module searches the heap for
+the work items of thread pools instead, which is safe because the garbage collector pauses all threads meanwhile.
 """
 
 import asyncio
@@ -14,11 +15,16 @@ from typing import Any
 
 from ._stacks import EXECUTOR_MODULE, Future, ThreadCall, describe_call, objects_captured_by
 
+# The local variables into which AnyIO's worker thread unpacks a job tuple.
 _ANYIO_JOB_VARIABLES = frozenset({"context", "func", "future"})
 
 
 def busy_threads(may_be_step: Callable[[Future], bool]) -> dict[int, ThreadCall]:
-    """As that of the stacks. The heap does not say which thread runs a call, so calls have negative keys."""
+    """Like ``_stacks.busy_threads``, but based on a heap search.
+
+    The heap does not show which thread runs a pool's call, so those calls get negative keys instead of thread IDs.
+    ``may_be_step`` selects the futures for which AnyIO jobs are looked up.
+    """
     threads = {thread.ident: thread for thread in threading.enumerate()}
     executors = [sys.modules.get(name) for name in (EXECUTOR_MODULE, "asgiref.current_thread_executor")]
     work_item_types = [kind for module in executors if (kind := getattr(module, "_WorkItem", None))]
@@ -37,17 +43,18 @@ def busy_threads(may_be_step: Callable[[Future], bool]) -> dict[int, ThreadCall]
             return not _runs_anyio_job(thread)
         return not items and getattr(getattr(thread, "_target", None), "__module__", "") == EXECUTOR_MODULE
 
-    # Unlike the module threading, this function also knows the threads that an extension has started.
+    # Unlike threading.enumerate, sys._current_exceptions also lists the threads that a C extension has started.
     others = sys._current_exceptions().keys() - {threading.get_ident()}
     busy = {ident: ThreadCall([], [], False) for ident in others if not is_idle(threads.get(ident))}
     return busy | {-1 - index: call for index, call in enumerate(calls)}
 
 
 def _work_item_values(work_item: object) -> list[object]:
+    """Returns the attribute values of an executor's work item, among which are its context and its future."""
     values = list(vars(work_item).copy().values())
     for value in values[:]:
         function = value[0] if type(value) is tuple and value else value
-        if type(function) is functools.partial:  # asgiref passes a function that encloses the context.
+        if type(function) is functools.partial:  # asgiref keeps the context in the closure of an argument.
             values += objects_captured_by(
                 each for each in function.args if getattr(each, "__module__", "") == "asgiref.sync"
             )
@@ -59,13 +66,16 @@ def _runs_anyio_job(thread: Any) -> bool:
 
 
 def _has_known_job_layout(worker: Any) -> bool:
-    """Otherwise AnyIO has changed its jobs, and a search that finds none proves nothing."""
+    """Returns whether an AnyIO worker thread still uses the job tuple that ``_anyio_calls`` looks for.
+
+    If AnyIO has changed it, finding no job does not prove that none is running.
+    """
     codes = [method.__code__ for method in vars(type(worker)).values() if hasattr(method, "__code__")]
     return any(_ANYIO_JOB_VARIABLES.issubset(code.co_varnames) for code in codes)
 
 
 def _anyio_calls(futures: list[Future]) -> Iterator[ThreadCall]:
-    """A job of AnyIO is a tuple of its context, function, arguments, future and scope."""
+    """Finds the AnyIO jobs of these futures. A job is a tuple of context, function, arguments, future and scope."""
     for job in gc.get_referrers(*futures) if futures else ():
         if type(job) is tuple and any(type(each) is Context for each in gc.get_referents(job)):
             yield describe_call(gc.get_referents(job), is_pool=True)

@@ -8,21 +8,26 @@ from ._sidecar import RETRY_DELAY, Sidecar, log
 from ._term import POLLS_PER_LEASE, Term
 from ._worker import Worker, new_worker
 
+# A leader's work that returns within this many seconds causes a warning. It has probably started a background task and
+# returned, which gives up the leadership.
 _EARLY_RETURN_THRESHOLD = 1.0
 
 
 @contextlib.contextmanager
 def campaign(sidecar: Sidecar, lock: str) -> Iterator[Worker]:
+    """Provides the worker for one ``lead`` or ``leader`` call, registered for batched polls."""
     with new_worker(sidecar, lock) as worker:
         worker.join_batcher()
         yield worker
 
 
 async def await_leadership(worker: Worker) -> Term:
+    """Polls until the worker is the leader, and returns the term with its background polling already started."""
     sidecar = worker.sidecar
-    worker.state_changed = sidecar.runtime.new_event()  # The polls of the last term may still clear the old one.
+    # Use a new event, because the previous term's polling job may still be running and clear the old one.
+    worker.state_changed = sidecar.runtime.new_event()
     while True:
-        # Only an older sidecar waits with its response.
+        # An older sidecar treats this request as a long poll. A current one responds immediately.
         response = await worker.poll_with_retry("Leader", "?until=held&timeout=30s", wait=30)
         if token := response.body.get("fencingToken"):
             resignation = worker.resign_request({"fencingToken": token})
@@ -41,7 +46,7 @@ async def await_leadership(worker: Worker) -> Term:
             sidecar.runtime.start_persistent(lambda: _poll_during_term(worker, term, changed, first_poll_at))
         )
         term.start_watchdog()
-    except BaseException:  # The start of a thread waits, so a signal handler may raise in it.
+    except BaseException:  # Thread.start blocks, so a signal handler may raise an exception during it.
         await term.release()
         raise
     return term
@@ -49,6 +54,7 @@ async def await_leadership(worker: Worker) -> Term:
 
 @contextlib.contextmanager
 def warn_on_early_return(worker: Worker, term: Term) -> Iterator[None]:
+    """Warns once if a leader's work returns almost immediately, although it was not told to stop."""
     started_at = now()
     yield
     if now() - started_at < _EARLY_RETURN_THRESHOLD and not term.stop_error():
@@ -60,7 +66,10 @@ def warn_on_early_return(worker: Worker, term: Term) -> Iterator[None]:
 
 @contextlib.contextmanager
 def log_failure(term: Term) -> Iterator[None]:
-    """Also logs what reaches the caller, because nobody may await the task or the future of ``lead``."""
+    """Logs why a leader's work ended with an exception, and re-raises it.
+
+    The exception might otherwise go unnoticed, because applications often never await the task or future of ``lead``.
+    """
     try:
         yield
     except LeaseLostError as lost:
@@ -73,8 +82,12 @@ def log_failure(term: Term) -> Iterator[None]:
 
 
 async def _poll_during_term(worker: Worker, term: Term, changed: Event, first_poll_at: float) -> None:
-    """Goes on while the work stops, because a hand-over waits for that. An older sidecar does not wait."""
-    delay = first_poll_at - now()  # After a restart of this job, the next poll may be due.
+    """Polls the sidecar to extend the leader's validity until the term is released.
+
+    It continues after the work was told to stop, because the polls make a hand-over wait until the work has returned.
+    An older sidecar does not wait, so with one, polling stops when the term is lost.
+    """
+    delay = first_poll_at - now()  # If this job was cancelled and restarted, the poll may already be due.
     while term.is_renewing:
         await pause(delay, changed)
         if not term.is_renewing or not worker.is_running() or not (worker.poll_after or term.is_held()):

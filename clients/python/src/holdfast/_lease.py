@@ -14,20 +14,27 @@ T = TypeVar("T")
 
 @dataclass(frozen=True)
 class Lease:
-    """A key or a leadership that this process holds. Any thread may use it, and so may a forked process."""
+    """Represents this process's hold on a key or on a Leader lock. It is usable from any thread or forked child."""
 
     _term: Term = field(repr=False)
     fencing_token: int
-    """Greater than that of every earlier holder. Send it with each write, so the resource can refuse late writes."""
+    """A number that is greater than the token of every earlier holder.
+
+    Send it with each write, so that the protected resource can reject the late writes of a stalled holder.
+    """
     fence: str
-    """The name under which a resource stores the token. Compare only tokens of the same name."""
+    """The name under which the protected resource should store the highest fencing token that it has seen.
+
+    Tokens are only comparable if they have the same fence name.
+    """
     slot: int
-    """Tells several holders of one lock apart, from 0."""
+    """The zero-based index of this holder among the holders of the lock. For a ``Shard``, it is the shard number."""
 
     def valid_for(self) -> float:
-        """Returns for how many seconds no other process can hold the lock, even if the work must already stop.
+        """Returns the remaining validity: the number of seconds during which no other process can hold the lock.
 
-        If this process or its pod ends, that time may be cut short.
+        It can be positive even after the work was told to stop. The validity may end early if this process exits or its
+        pod terminates.
         """
         self._term.thread_tracker.add_validity_reader()
         return self._term.validity.remaining()
@@ -38,33 +45,37 @@ class Lease:
             raise error
 
     def sleep(self, seconds: Duration) -> None:
-        """Blocks this thread, and raises as soon as ``check`` would. On an event loop, use ``asyncio.sleep``."""
+        """Sleeps, but raises like ``check`` as soon as the work must stop. On an event loop, use ``asyncio.sleep``."""
         self._term.sleep(to_seconds("seconds", seconds))
         self.check()
 
     async def to_thread(self, step: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> T:
-        """Runs a blocking step as ``asyncio.to_thread`` does, and keeps the lock until that step has ended.
+        """Runs a blocking function like ``asyncio.to_thread``, and keeps the lock until that function has returned.
 
-        A cancellation or a timeout ends only this wait. The block then waits for the step at its end, even if it
-        succeeds, and ``check`` and ``sleep`` raise to tell the step. If the work must stop before a thread is free for
-        the step, or has ended, the step does not run, and this raises as ``check`` does.
+        A cancellation or a timeout only interrupts the ``await``, not the thread. The ``async with`` block then waits
+        for the thread before it releases the lock, even if the block succeeds. Meanwhile ``check`` and ``sleep`` raise,
+        to tell the function to stop. If the work must stop or has finished before a thread is available, the function
+        does not run, and this raises like ``check``.
         """
         if self._term.is_forked():
             raise HoldfastError("this process has inherited the lease by a fork; call to_thread in its parent")
 
         def run() -> T:
             with self._term.thread_tracker.track_step():
-                self.check()  # In this order, either the end of the block sees the step, or the step sees that end.
+                # Check after registering the step. Then either the exiting block waits for this step, or this check
+                # sees that the block has exited.
+                self.check()
                 return step(*args, **kwargs)
 
         self.check()
         return await asyncio.to_thread(run)
 
     def on_end(self, callback: Callable[[], object]) -> None:
-        """Calls back once, when the work has to stop or has ended. Use it to stop a scheduler or a consumer.
+        """Registers a callback that runs once, when the work must stop or has finished.
 
-        The lock is released only after the callback has returned. Its errors are logged. With ``Client`` it runs on a
-        thread of its own. With ``AsyncClient`` it runs on the event loop, and may be a coroutine function.
+        Use it to stop a scheduler or a consumer. The lock is only released after the callback has returned, and its
+        errors are logged. With ``Client``, it runs in its own thread. With ``AsyncClient``, it runs on the event loop,
+        and may be a coroutine function.
         """
         if not callable(callback):
             raise HoldfastError(f"the callback is {callback!r}; pass a function without calling it")
@@ -73,20 +84,20 @@ class Lease:
 
 @dataclass(frozen=True)
 class Shard(Lease):
-    """One part of a lock's work, which this process owns under one fencing token."""
+    """One partition of a lock's work, which this process owns under one fencing token."""
 
     of: int
-    """The number of shards. Use it instead of a constant, because the lock's number can change."""
+    """The total number of shards. Use it instead of a constant, because the lock can be resized."""
     selector: str
-    """The ``shardSelector`` with which a controller lists and watches the objects of this shard."""
+    """The Kubernetes ``shardSelector`` with which a controller lists and watches the objects of this shard."""
 
     @property
     def number(self) -> int:
-        """From 0 to ``of - 1``."""
+        """The index of this shard, from 0 to ``of - 1``."""
         return self.slot
 
     def owns(self, key: Key) -> bool:
-        """Returns whether a key or an id belongs to this shard, by ``shard_of``."""
+        """Returns whether ``shard_of`` maps a key or an ID to this shard."""
         return shard_of(key, self.of) == self.slot
 
 

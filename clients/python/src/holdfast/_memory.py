@@ -1,4 +1,7 @@
-"""The part of the sidecar's API that clients use, for ``holdfast.testing``. The conformance suite tests it."""
+"""Implements the subset of the sidecar's HTTP API that clients use, for ``holdfast.testing``.
+
+The conformance suite tests it.
+"""
 
 import itertools
 import math
@@ -12,14 +15,18 @@ from ._clock import now
 from ._errors import HoldfastError
 from ._sidecar import Json
 
-_LEASE_SECONDS = 10  # A sidecar's default, so that a slow test does not lose its lock.
-_MAX_ACQUIRE_WAIT_SECONDS = 3  # For that long, a sidecar watches the holder of a key for "vanished".
-_WORKER_TIMEOUT_SECONDS = {"Leader": 1, "Shards": _LEASE_SECONDS}  # For a worker that no longer polls.
+# The lease duration matches the real default, which is long enough that a slow test does not lose its lock.
+_LEASE_SECONDS = 10
+# How long one acquire request blocks at most. It is about as long as a real sidecar observes a key's holder for a
+# request with waitFor "vanished".
+_MAX_ACQUIRE_WAIT_SECONDS = 3
+# How long after its last poll a worker is dropped, by lock mode.
+_WORKER_TIMEOUT_SECONDS = {"Leader": 1, "Shards": _LEASE_SECONDS}
 _MAX_KEYS_PER_REQUEST = 16
 _POLL_AFTER_FIELD: Json = {"pollAfterMs": 20}
 _GONE_RESPONSE = 410, {"detail": "the test has taken the lease away, or it has ended"}
 
-# They start above the tokens of earlier tests, which a database may have stored.
+# Fencing tokens are seeded from the clock, so that they exceed any that earlier test runs stored in a database.
 _fencing_tokens = itertools.count(time.time_ns() // 1000)
 
 Response = tuple[int, Json]
@@ -27,7 +34,7 @@ Response = tuple[int, Json]
 
 @dataclass
 class _Holder:
-    id: str  # Of a request or a worker. The rival has none.
+    id: str  # The request ID or worker ID. Empty for the holder that hold() simulates.
     pod: object
     token: int
     expires_at: float
@@ -39,14 +46,19 @@ class _Holder:
 
 
 class LockStore:
+    """The lock state and the request handling that all fake sidecars of one ``InMemoryLocks`` share."""
+
     def __init__(self) -> None:
         self._mutex = threading.Condition()
         self._modes: dict[str, str] = {}
         self._shard_counts: dict[str, int] = {}
-        self._holders: dict[tuple[str, str], _Holder] = {}  # By lock, and by key or shard. A leader has neither.
+        # The current holders, by (lock, key) or (lock, shard number). A leader uses (lock, "").
+        self._holders: dict[tuple[str, str], _Holder] = {}
+        # For keys that were released with keepFor, the time until which they cannot be acquired.
         self._kept_until: dict[tuple[str, str], float] = {}
-        self._last_polls: dict[str, dict[str, float]] = {}  # The time of each one's last poll, in the order of arrival.
-        self._ended_requests: set[str] = set()  # Requests that must neither get nor renew a key.
+        # The time of each worker's last poll, by lock and worker ID, in the order in which the workers arrived.
+        self._last_polls: dict[str, dict[str, float]] = {}
+        self._ended_requests: set[str] = set()  # IDs of requests that may no longer acquire or renew a key.
 
     def declare_shards(self, lock: str, shards: int) -> None:
         with self._mutex:
@@ -71,7 +83,7 @@ class LockStore:
     def _evict(self, entry: tuple[str, str]) -> None:
         self._kept_until.pop(entry, None)
         if holder := self._holders.pop(entry, None):
-            self._ended_requests.add(holder.id)  # With one of several keys, the whole lease is lost.
+            self._ended_requests.add(holder.id)  # Losing one key ends the whole multi-key lease.
 
     def hand_over(self, lock: str, pod: object = None, worker: str = "") -> None:
         with self._mutex:
@@ -155,6 +167,10 @@ class LockStore:
         return (200, {}) if entries else _GONE_RESPONSE
 
     def _poll(self, pod: object, lock: str, worker: str, wants_more: bool) -> Response:
+        """Handles a worker's poll. The worker only gets new grants if ``wants_more`` is true.
+
+        Shards are assigned round-robin to the workers in their order of arrival, and the leadership to the first one.
+        """
         if not worker and lock not in self._modes:
             return 404, {"detail": f'{lock} has no shards; call declare_shards("{lock}", 16) first'}
         mode = self._modes.setdefault(lock, "Leader")
@@ -178,7 +194,7 @@ class LockStore:
                 grants.append(holder.renew() | {"shard": number})
         if mode == "Leader":
             if grants:
-                workers.pop(worker, None)  # After its term, it waits behind the others.
+                workers.pop(worker, None)  # After this term, the worker rejoins at the back of the queue.
             return 200, {"mode": mode} | _POLL_AFTER_FIELD | (grants[0] if grants else {})
         shard_count = self._shard_counts[lock]
         shards = [grant | {"shardSelector": _shard_selector(grant["shard"], shard_count)} for grant in grants]

@@ -1,7 +1,8 @@
-"""The calls of ``lead`` on one sidecar, of all threads or of one event loop.
+"""Combines the polls of concurrent ``lead`` calls to one sidecar.
 
-From the second call on, they share one connection, and their polls share requests, because a request costs the sidecar
-many times as much as a poll in it. Like the runtime of threads, this module never waits for a mutex.
+Batching starts with the second concurrent call. The workers then share one event stream and send their polls in shared
+requests, because an HTTP request costs the sidecar far more than one more poll within it. Like ``ThreadRuntime``, this
+module never blocks on a mutex.
 """
 
 import asyncio
@@ -15,15 +16,22 @@ from ._runtime import AsyncioRuntime, pause
 from ._sidecar import REQUEST_TIMEOUT, STOP_CHECK_INTERVAL, Json, Request, Response, Sidecar
 from ._stream import EventStream
 
-_BATCH_DELAY = 0.005  # Workers that are due together wake up within this time.
+# How many seconds the batcher collects polls before it sends them. Workers whose polls are due at the same time all
+# wake up within this delay.
+_BATCH_DELAY = 0.005
 
-# By the URL and the event loop. A loop that is blocked must not delay the polls of others.
+# The batchers, by sidecar URL and event loop (None for threads). Each loop has its own, so that a blocked loop does not
+# delay the polls of others.
 _batchers: dict[tuple[str, object], "PollBatcher"] = {}
 after_fork(_batchers.clear)
 
 
 class _BatchedPoll:
-    """It comes from the worker itself, so a worker that has ended or is blocked does not live on through others."""
+    """One worker's entry in a batch request.
+
+    Each worker submits its own polls, so that the polls of other workers cannot keep a finished or blocked worker alive
+    in the sidecar.
+    """
 
     def __init__(self, sidecar: Sidecar, body: Json) -> None:
         self.body = body
@@ -33,15 +41,17 @@ class _BatchedPoll:
 
 
 class PollBatcher:
+    """Batches the leader polls to one sidecar, either of all threads or of one event loop."""
+
     def __init__(self, sidecar: Sidecar, key: tuple[str, object]) -> None:
         self._sidecar = sidecar
         self._key = key
         self._path = f"/v1/processes/{os.urandom(16).hex()}"
         self.stream = EventStream(sidecar, Request("GET", f"{self._path}/events"), self.is_batching, self._on_event)
-        self._wake_callbacks: dict[str, Callable[[], object]] = {}  # By lock.
-        self._start_once = iter([True])  # Two threads cannot both take the one item.
-        self._stop_sending: Callable[[], object] | None = None  # None until the second call.
-        self._is_unsupported = False  # By an older sidecar.
+        self._wake_callbacks: dict[str, Callable[[], object]] = {}  # By lock name.
+        self._start_once = iter([True])  # A lock-free once flag: only one thread can take the single item.
+        self._stop_sending: Callable[[], object] | None = None  # None until a second worker joins.
+        self._is_unsupported = False  # Set if the sidecar is too old for batched polls.
         self._is_closed = False
         self._pending: deque[_BatchedPoll] = deque()
         self._has_polls = sidecar.runtime.new_event()
@@ -52,7 +62,10 @@ class PollBatcher:
         return _batchers.setdefault(key, PollBatcher(sidecar, key))
 
     def join(self, lock: str, wake: Callable[[], object]) -> bool:
-        """Returns False if the last worker has just left. Then leave, and join the next process."""
+        """Registers a worker. The second worker starts the batching.
+
+        Returns False if this batcher has just been closed. The caller must then call ``leave``, and join a new batcher.
+        """
         self._wake_callbacks[lock] = wake
         if self._is_closed:
             return False
@@ -62,13 +75,16 @@ class PollBatcher:
         return True
 
     def leave(self, lock: str, worker: str) -> None:
-        """Must come after all work of the worker. Only the last one closes the connection."""
+        """Unregisters a worker, and must only be called after its work has returned.
+
+        Only the last worker closes the shared event stream.
+        """
         self._wake_callbacks.pop(lock, None)
         if not self._wake_callbacks:
             self._is_closed = True
             if _batchers.get(self._key) is self:
                 _batchers.pop(self._key, None)
-        # This second check sees each worker that has joined without noticing the retirement.
+        # Check again, because a worker may have joined concurrently, before _is_closed was set.
         if self._is_closed and not self._wake_callbacks:
             self.stream.close()
             if self._stop_sending:
@@ -81,14 +97,17 @@ class PollBatcher:
         return self._stop_sending is not None and not self._is_unsupported and self.stream.is_running()
 
     def _on_event(self, data: bytes) -> None:
-        """Wakes all workers if the data names no lock."""
+        """Wakes the workers of the locks that a sidecar event lists, or all workers if it lists none."""
         names_any = b'"locks":["' in data
         for lock, wake in self._wake_callbacks.copy().items():
             if not names_any or f'"{lock}"'.encode() in data:
                 wake()
 
     async def poll(self, body: Json, check: Callable[[], object]) -> Response | None:
-        """Returns None if the worker must poll alone. Calls ``check`` now and then, which may raise."""
+        """Adds a poll to the next batch and returns its response, or None if the worker must send its own request.
+
+        While waiting, it periodically calls ``check``, which can raise to abort the wait.
+        """
         entry = _BatchedPoll(self._sidecar, body)
         try:
             self._pending.append(entry)
@@ -101,7 +120,10 @@ class PollBatcher:
             entry.is_finished = True
 
     async def _send_loop(self) -> None:
-        """Has one request under way at a time, so a slow sidecar gets fewer and larger requests."""
+        """Sends the pending polls in batches until the batcher is closed.
+
+        Only one request is in flight at a time, so a slow sidecar gets fewer and larger requests.
+        """
         while self.stream.is_running():
             if not self._pending:
                 await pause(REQUEST_TIMEOUT, self._has_polls)

@@ -1,14 +1,14 @@
 from collections.abc import Mapping
 
-DEFAULT_HAND_OVER_TIMEOUT = 30  # What a sidecar uses if it does not report the setting.
+DEFAULT_HAND_OVER_TIMEOUT = 30  # In seconds. Used if the sidecar does not report the timeout.
 _MAX_WARNING_INTERVAL = 600
 
 
 class LongRoundMonitor:
-    """Decides when to warn of rounds that outlast the lock's hand-over timeout. All times are in seconds.
+    """Decides when to warn about rounds that run longer than the lock's hand-over timeout. All times are in seconds.
 
-    A round is one call of the work for one shard. One warning covers all shards, and the interval between warnings
-    doubles, so that work whose rounds are always long does not flood the log.
+    A round is one call of a shard's work function. One warning covers all shards. The interval between warnings
+    doubles, so that an application whose rounds are always long does not flood the log.
     """
 
     def __init__(self, lock: str) -> None:
@@ -17,12 +17,12 @@ class LongRoundMonitor:
         self._next_warning_at = 0.0
 
     def next_warning(self, starts: Mapping[int, float], timeout: float, now: float) -> str | None:
-        """Returns the text to log now, if any. ``starts`` has the start of each shard's round."""
+        """Returns the warning to log now, if any. ``starts`` maps each shard to the start time of its running round."""
         ages = {shard: now - start for shard, start in sorted(starts.items()) if now - start > timeout}
         if not ages or now < self._next_warning_at:
             return None
         if now - self._next_warning_at > _MAX_WARNING_INTERVAL:
-            self._warning_interval = 0  # No round was long for a while, so this is a new problem.
+            self._warning_interval = 0  # Reset the backoff, because no round has been long for a while.
         self._warning_interval = min(max(2 * self._warning_interval, timeout), _MAX_WARNING_INTERVAL)
         self._next_warning_at = now + self._warning_interval
 

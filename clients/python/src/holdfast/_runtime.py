@@ -1,6 +1,7 @@
-"""What differs between threads and asyncio.
+"""Abstracts over threads and asyncio, so that both clients share one implementation of the protocol.
 
-The protocol is written once, as coroutines. With ``Threads`` they block instead of suspending, and need no event loop.
+The protocol is written as coroutines. With ``ThreadRuntime`` they block instead of suspending, so they run without an
+event loop.
 """
 
 import asyncio
@@ -15,22 +16,28 @@ from ._clock import now
 from ._fork import after_fork
 
 T = TypeVar("T")
+# A background activity, which a runtime runs in a thread or in a task.
 Job = Callable[[], Coroutine[Any, Any, object]]
 
 
 class ConnectionFailure(Exception):
-    """Replaces the errors of a socket, so that nothing catches the ``TimeoutError`` of the application's time limit."""
+    """Wraps a socket error.
+
+    The client catches only this type, so that it never swallows a ``TimeoutError`` or another ``OSError`` that the
+    application raises from a signal handler.
+    """
 
     def __init__(self, reason: Exception) -> None:
         self.reason = reason
 
 
 def call_socket(call: Callable[..., T], *args: object) -> T:
-    """Raises ``ConnectionFailure`` for an error of the call, and passes on that of a signal handler."""
+    """Calls a socket function and wraps its errors in ``ConnectionFailure``. Errors from signal handlers propagate."""
     try:
         return call(*args)
-    except (OSError, UnicodeError) as error:  # The latter is for the name of a host.
-        # A handler adds its frame to the traceback. So does a method in Python, such as those of gevent.
+    except (OSError, UnicodeError) as error:  # An invalid host name causes a UnicodeError.
+        # An error from a signal handler has the handler's frame in its traceback. But so does an error from a socket
+        # method that is written in Python, as gevent's are, so for those the error itself is inspected too.
         has_frames = getattr(error.__traceback__, "tb_next", None)
         if has_frames and isinstance(error, OSError) and (inspect.isbuiltin(call) or not _is_socket_error(error)):
             raise
@@ -38,14 +45,15 @@ def call_socket(call: Callable[..., T], *args: object) -> T:
 
 
 def _is_socket_error(error: OSError) -> bool:
+    """Returns whether an error looks like one from a socket, as opposed to one raised by a signal handler."""
     return error.errno is not None or error.args == ("timed out",)
 
 
 class Wakeup:
-    """An event for one waiter, which ``wait`` clears. Unlike with ``threading.Event``, a signal handler may set it."""
+    """An auto-reset event for one waiter. Unlike ``threading.Event``, it is safe to set from a signal handler."""
 
     def __init__(self) -> None:
-        self._lock = threading.Lock()  # By now, gevent may have replaced that class.
+        self._lock = threading.Lock()  # Look up threading.Lock here, because gevent may patch it after import.
         self._lock.acquire()
 
     def set(self) -> None:
@@ -60,6 +68,7 @@ Event = Wakeup | asyncio.Event
 
 
 def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
+    """Runs a coroutine that never suspends, as under ``ThreadRuntime``, and returns its result."""
     try:
         coroutine.send(None)
     except StopIteration as end:
@@ -68,7 +77,10 @@ def run_blocking(coroutine: Coroutine[Any, Any, T]) -> T:
 
 
 def run_despite_signals(job: Job) -> None:
-    """Runs a job that waits for work. Passes a signal handler's error on only afterwards, or at the third one."""
+    """Runs a job that waits for work to stop, and restarts it if a signal handler interrupts it with an exception.
+
+    The first exception is re-raised when the job has completed, or after the third interruption.
+    """
     errors: list[BaseException] = []
     while len(errors) < 3:
         try:
@@ -81,7 +93,7 @@ def run_despite_signals(job: Job) -> None:
 
 
 async def pause(seconds: float, wake: Event) -> None:
-    """Sleeps until the event is set, and clears it."""
+    """Sleeps until the time has passed or ``wake`` is set, and then clears ``wake``."""
     if isinstance(wake, Wakeup):
         wake.wait(seconds)
     else:
@@ -94,7 +106,11 @@ async def pause(seconds: float, wake: Event) -> None:
 
 
 class ThreadRuntime:
-    """Never waits for a mutex. Under gevent or in a signal handler, its holder may be the same thread."""
+    """Runs jobs in daemon threads and uses blocking sockets, for ``Client``.
+
+    It never blocks on a mutex, because under gevent or in a signal handler, the current thread may be the one that
+    holds it.
+    """
 
     new_event = Wakeup
 
@@ -107,37 +123,42 @@ class ThreadRuntime:
         self._timer_lock = threading.Lock()
 
     def start(self, job: Job) -> Callable[[], bool]:
-        """Returns a function that says whether the job still runs."""
+        """Runs a job in a new thread, and returns a function that reports whether it is still running."""
         thread = threading.Thread(target=lambda: run_blocking(job()), name="holdfast", daemon=True)
         thread.start()
         return thread.is_alive
 
     def start_persistent(self, job: Job) -> Callable[[], object]:
-        """Nothing cancels a thread, so the job must end by itself."""
+        """Runs a job in a new thread. The returned cancel function does nothing, so the job must exit by itself."""
         self.start(job)
         return lambda: None
 
     def start_after(self, seconds: float, job: Job) -> Callable[[], object]:
-        """Returns a function that cancels the start. One timer polls for all, because most jobs never start."""
+        """Schedules a job, and returns a function that cancels it if it has not started yet.
+
+        All scheduled jobs share one polling timer thread, because most of them are cancelled before they start.
+        """
         self._scheduled_jobs[job] = now() + seconds
         try:
             if not self._timer_lock.locked():
                 self.start(self._run_timer)
         except BaseException:
-            self._scheduled_jobs.pop(job, None)  # Otherwise the next timer would renew a key without work.
+            # Otherwise a later timer would start renewing a key that is not in use.
+            self._scheduled_jobs.pop(job, None)
             raise
         return lambda: self._scheduled_jobs.pop(job, None)
 
     async def _run_timer(self) -> None:
-        # The check of the jobs follows the release, because their callers may have seen this timer.
+        # Check for jobs again after releasing the lock. A caller that added one while the lock was held has not started
+        # another timer.
         while self._scheduled_jobs and (timer_lock := self._timer_lock).acquire(blocking=False):
             try:
-                Wakeup().wait(0.02)  # Tests often replace time.sleep.
+                Wakeup().wait(0.02)  # Avoid time.sleep, which applications often mock in tests.
                 for job, due in self._scheduled_jobs.copy().items():
                     if due <= now() and self._scheduled_jobs.pop(job, 0) > 0:
                         self.start(job)
             finally:
-                timer_lock.release()  # Under gevent, this may have been forked meanwhile.
+                timer_lock.release()  # Use the local, because a fork under gevent may have replaced the attribute.
 
     async def send(self, sock: socket.socket, data: bytes, connect_to: tuple[str, int] | None, timeout: float) -> None:
         sock.settimeout(timeout)
@@ -146,15 +167,16 @@ class ThreadRuntime:
         call_socket(sock.sendall, data)
 
     async def receive(self, sock: socket.socket, timeout: float) -> bytes | None:
-        """Returns None after the timeout."""
+        """Returns the received bytes, empty bytes if the connection was closed, or None after the timeout."""
         sock.settimeout(timeout)
         return _receive(sock)
 
 
 class RestartingTask:
-    """Starts its job again when others cancel it.
+    """An asyncio task that restarts its job if anything other than ``cancel`` cancels it.
 
-    At its end ``asyncio.run`` cancels all tasks, and then waits for them. Work may go on for long in that time.
+    On shutdown, ``asyncio.run`` cancels all tasks and then waits for them. The application's work can take long to
+    stop, and its lease must be renewed meanwhile.
     """
 
     def __init__(self, create: Callable[[], asyncio.Task[object]]) -> None:
@@ -167,10 +189,11 @@ class RestartingTask:
         self._task.add_done_callback(self._on_done)
 
     def _on_done(self, task: asyncio.Task[object]) -> None:
-        # A signal handler raises in whichever task runs.
+        # KeyboardInterrupt and SystemExit come from a signal handler, which raises in whichever task happens to be
+        # running, so they also restart the job.
         if not task.cancelled() and not isinstance(task.exception(), KeyboardInterrupt | SystemExit):
             self.is_running = False
-            task.result()  # The event loop logs an error.
+            task.result()  # Re-raise the job's exception, if any, so that the event loop logs it.
         elif self.is_running:
             self._start()
 
@@ -180,10 +203,13 @@ class RestartingTask:
 
 
 class AsyncioRuntime:
+    """Runs jobs as asyncio tasks and uses non-blocking sockets, for ``AsyncClient``."""
+
     new_event = asyncio.Event
 
     def __init__(self) -> None:
-        self._tasks: set[asyncio.Task[object]] = set()  # An event loop keeps only weak references.
+        # Keeps tasks alive, because the event loop only has weak references to them.
+        self._tasks: set[asyncio.Task[object]] = set()
 
     def _create(self, job: Job) -> asyncio.Task[object]:
         task = asyncio.create_task(job(), name="holdfast")
@@ -199,11 +225,11 @@ class AsyncioRuntime:
         return RestartingTask(lambda: self._create(job))
 
     def start_persistent(self, job: Job) -> Callable[[], object]:
-        """Starts a job that only the returned function cancels."""
+        """Starts a job that survives outside cancellation, and returns the function that cancels it."""
         return self.start_restarting(job).cancel
 
     def start_after(self, seconds: float, job: Job) -> Callable[[], object]:
-        """Like ``keep``, but later."""
+        """Like ``start_persistent``, but starts the job after a delay."""
         cancels: list[Callable[[], object]] = []
         cancels.append(
             asyncio.get_running_loop().call_later(seconds, lambda: cancels.append(self.start_persistent(job))).cancel
@@ -221,11 +247,12 @@ class AsyncioRuntime:
             await loop.sock_sendall(sock, data)
         except (OSError, UnicodeError) as error:
             if isinstance(error, OSError) and not _is_socket_error(error) and not limit.expired():
-                raise  # From a signal handler.
+                raise  # This error comes from a signal handler, not from the socket.
             raise ConnectionFailure(error) from error
 
     async def receive(self, sock: socket.socket, timeout: float) -> bytes | None:
-        # A timeout around sock_recv could drop data that arrives at the same moment.
+        # Wait for readability instead of putting a timeout around sock_recv, which could lose data that arrives just as
+        # the timeout fires.
         loop, ready = asyncio.get_running_loop(), asyncio.Event()
         loop.add_reader(sock.fileno(), ready.set)
         try:

@@ -17,11 +17,11 @@ from ._worker import Worker
 _MAX_SHARD_BACKOFF = 30
 
 RoundRunner = Callable[[Term, Shard, float], Awaitable[None]]
-"""Sleeps for some seconds, and then runs the work once."""
+"""A function that sleeps for the given number of seconds, and then calls the shard's work function once."""
 
 
 class ShardRunner:
-    """Starts and stops the work of each shard, as the sidecar's responses say."""
+    """Implements one ``run_shards`` call: starts and stops each shard's work according to the sidecar's responses."""
 
     def __init__(self, worker: Worker, run_round: RoundRunner) -> None:
         self._worker = worker
@@ -30,16 +30,17 @@ class ShardRunner:
         self._run_round = run_round
         self._state_changed = worker.state_changed
         self._running_terms: dict[int, Term] = {}
-        self._failures: dict[int, tuple[float, float]] = {}  # The backoff, and the time of the failure.
-        # A start lies in the future during the pause before its round. The last round of a term lasts until the
-        # release, which waits for any step that the round has left running in a thread.
+        # The backoff and the time of the last failure, by shard number.
+        self._failures: dict[int, tuple[float, float]] = {}
+        # The start time of each shard's current round. It is in the future during the delay before the round. A term's
+        # last round counts until the release, which waits for any threads that the round left running.
         self._round_starts: dict[int, float] = {}
         self._round_monitor = LongRoundMonitor(worker.lock)
         self._shard_count = 0
         self._accepts_shards = True
 
     async def run(self) -> NoReturn:
-        # This checks the mode first, because a poll with an id would take the term of a Leader lock.
+        # Check the lock's mode first. If it were a Leader lock, a poll with a worker ID would take its term.
         await self._sidecar.read_lock_state(self._lock, "Shards")
         worker = self._worker
         try:
@@ -52,13 +53,15 @@ class ShardRunner:
                 await pause(min(intervals, default=worker.poll_after or 1), self._state_changed)
         finally:
             self._stop()
-            if isinstance(self._sidecar.runtime, AsyncioRuntime):  # A second cancellation must not end the renewals.
+            # Drain in a separate task, so that a second cancellation does not stop the renewals.
+            if isinstance(self._sidecar.runtime, AsyncioRuntime):
                 draining = self._sidecar.runtime.start_restarting(self._drain)
                 await self._sidecar.wait_while(lambda: draining.is_running)
             elif not worker.fork_detector.is_forked():
                 run_despite_signals(self._drain)
 
     def _apply_response(self, response: Response) -> None:
+        """Updates the terms of the running shards from a poll response, and starts work for newly granted shards."""
         if "of" not in response.body:
             return
         timeout = response.body.get("handOverTimeoutMs", 0) / 1000 or DEFAULT_HAND_OVER_TIMEOUT
@@ -70,7 +73,8 @@ class ShardRunner:
         if not running:
             self._shard_count = response.body["of"]
         elif self._shard_count != response.body["of"]:
-            grants = {}  # Any old shard may have rows of a new one, so all old work ends first.
+            # The shard count has changed. An old shard can overlap with any new one, so stop all old work first.
+            grants = {}
         for number, term in running.items():
             term.update(grants.pop(number, {}), response.sent_at)
         for number, grant in grants.items():
@@ -82,8 +86,9 @@ class ShardRunner:
             self._sidecar.runtime.start_persistent(functools.partial(self._run_term, term, shard))
 
     async def _run_term(self, term: Term, shard: Shard) -> None:
+        """Runs the work of a newly granted shard until it fails or must stop, and then releases the shard."""
         if self._running_terms.get(shard.number) is not term:
-            return  # Only a task that was cancelled before its start has something left to do.
+            return  # The task was restarted after a cancellation, but its first run has already released the shard.
         try:
             if self._worker.admit_term(shard.number, term) and self._accepts_shards and not term.is_forked():
                 term.fork_detector = ForkDetector()
@@ -99,6 +104,7 @@ class ShardRunner:
             self._state_changed.set()
 
     async def _run_rounds(self, term: Term, shard: Shard) -> None:
+        """Waits for the shard's backoff, and then calls the work function repeatedly until it fails or must stop."""
         backoff, failed_at = self._failures.pop(shard.number, (0, 0))
         delay = max(0, failed_at + backoff - now())
         try:
@@ -106,7 +112,8 @@ class ShardRunner:
                 self._round_starts[shard.number] = now() + delay
                 await self._run_round(term, shard, delay)
                 backoff, delay = 0, 1
-        except BaseException as error:  # In a thread or a task, SystemExit and a foreign cancellation would vanish.
+        # Also catch SystemExit and a CancelledError from another task, which would end this thread or task silently.
+        except BaseException as error:
             if isinstance(self._sidecar.runtime, AsyncioRuntime) and _must_propagate(error):
                 raise
             if term.stop_error():
@@ -123,7 +130,10 @@ class ShardRunner:
             term.stop()
 
     async def _drain(self) -> None:
-        """Renews the shards until their work has ended. Only then does the pod leave, which ends all renewals."""
+        """Keeps renewing the shards until their work has returned, and then resigns from the lock.
+
+        Resigning earlier would stop the renewals.
+        """
         while self._running_terms:
             self._apply_response(
                 await self._sidecar.send(
@@ -137,6 +147,7 @@ class ShardRunner:
 
 
 def _must_propagate(error: BaseException) -> bool:
+    """Returns whether an exception is a cancellation of the current task or an exit, and not a failure of the work."""
     if isinstance(error, asyncio.CancelledError):
         task = asyncio.current_task()
         return bool(task and task.cancelling())

@@ -1,4 +1,7 @@
-"""The sidecar's HTTP API. It uses sockets, because the standard library has no HTTP client for asyncio."""
+"""A client for the sidecar's HTTP API.
+
+It uses raw sockets, because the standard library has no HTTP client for asyncio.
+"""
 
 import asyncio
 import contextlib
@@ -19,7 +22,7 @@ from ._runtime import AsyncioRuntime, ConnectionFailure, ThreadRuntime, call_soc
 REQUEST_TIMEOUT = 10.0
 RETRY_DELAY = 0.1
 PING_TIMEOUT = 5.0
-STOP_CHECK_INTERVAL = 0.25  # How soon a blocked thread notices that it should stop.
+STOP_CHECK_INTERVAL = 0.25  # How often, in seconds, a waiting call checks whether it should stop.
 _RESPONSE_HEAD_PATTERN = re.compile(rb"HTTP/1\.[01] (\d{3})(?:.*\r\n)+?\r\n")
 _CONTENT_LENGTH_PATTERN = re.compile(rb"(?i)\ncontent-length: *(\d+)")
 
@@ -31,12 +34,13 @@ class Request(NamedTuple):
     method: str
     path: str
     body: Json | None = None
-    headers: str = ""  # Each ends with CRLF.
+    headers: str = ""  # Raw header lines, each ending with CRLF.
 
 
 class Response(NamedTuple):
-    status: int  # 0 if no response has arrived
+    status: int  # The HTTP status, or 0 if no response arrived.
     body: Json
+    # The value of now() just before the request was sent. Validity is counted from this time.
     sent_at: float
 
     def is_retryable(self) -> bool:
@@ -57,7 +61,10 @@ def lock_path(lock: str) -> str:
 
 
 def parse_response(data: bytes) -> tuple[int, Json] | None:
-    """Returns None if the response is incomplete. The sidecar sends each body but a stream with its length."""
+    """Parses an HTTP response into its status and JSON body, or returns None if it is still incomplete.
+
+    The sidecar sends a Content-Length with every body except an event stream.
+    """
     head = _RESPONSE_HEAD_PATTERN.match(data)
     if not head:
         return None
@@ -79,6 +86,8 @@ def _close_all(idle: list[socket.socket]) -> None:
 
 
 class Sidecar:
+    """The connection pool of one client, with the methods that send requests to the sidecar."""
+
     def __init__(self, url: str | None, runtime: ThreadRuntime | AsyncioRuntime) -> None:
         self.url = (url or os.environ.get("HOLDFAST_URL", "").strip() or "http://127.0.0.1:4040").rstrip("/")
         address = re.fullmatch(r"http://([\w.-]+)(?::(\d{1,5}))?", self.url)
@@ -100,7 +109,7 @@ class Sidecar:
         await pause(seconds, self.runtime.new_event())
 
     async def wait_while(self, is_busy: Callable[[], bool]) -> None:
-        """Like a TaskGroup, this passes a cancellation on only after the work has ended."""
+        """Polls until ``is_busy`` returns False. Like a TaskGroup, it defers a cancellation until then."""
         cancellation, started_at = None, now()
         while is_busy():
             try:
@@ -111,7 +120,9 @@ class Sidecar:
             raise cancellation
 
     async def start_request(self, request: Request, timeout: float) -> socket.socket:
-        # A forked process must not read its parent's responses, and a socket from before gevent would block it.
+        """Writes a request to an idle or new connection, and returns the socket from which to read the response."""
+        # Discard the pooled connections after a fork, so that the child does not read its parent's responses. Also
+        # discard them after gevent has patched the socket class, because an unpatched socket would block all greenlets.
         if self._pool_identity != (identity := (os.getpid(), socket.socket)):
             _close_all(self._idle_sockets)
             self._pool_identity = identity
@@ -129,7 +140,11 @@ class Sidecar:
         return sock
 
     async def send(self, request: Request, timeout: float = REQUEST_TIMEOUT, *, waits: bool = False) -> Response:
-        """A request that waits ends with the client. It outlasts its timeout while the sidecar responds to others."""
+        """Sends a request and returns its response, which has the status 0 if the connection failed or timed out.
+
+        ``waits`` marks a long-running request. It raises ``ClosedError`` when the client is closed, and keeps waiting
+        after the timeout as long as the sidecar responds to health checks.
+        """
         sent_at, data, sock = now(), b"", None
         try:
             sock = await self.start_request(request, min(timeout, REQUEST_TIMEOUT))
@@ -164,7 +179,7 @@ class Sidecar:
     async def read_lock_state(
         self, lock: str, mode: str, poll: Callable[[], Awaitable[Response]] | None = None
     ) -> Response:
-        """Reads a lock of this mode, and retries until the sidecar responds."""
+        """Reads the state of a lock and checks that it has the given mode. Retries until the sidecar responds."""
         logged_at = now()
         while True:
             self.require_open()

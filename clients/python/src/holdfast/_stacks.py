@@ -1,7 +1,8 @@
-"""Finds the calls that other threads run for a pool, because no API leads from a cancelled wait to its thread.
+"""Finds the thread pool calls that other threads are running, by inspecting their stacks.
 
-Only this module and _heap know the insides of concurrent.futures, asyncio, AnyIO and asgiref. If they change, a call on
-a stack loses its context or becomes unreadable. Then its owner is unknown, which is safe.
+No public API leads from a cancelled ``await`` to the thread that is still running its call. Only this module and
+``_heap`` depend on the internals of concurrent.futures, asyncio, AnyIO and asgiref. If those change, a call appears
+without its context or as unreadable. Its owner then counts as unknown, which is safe because it only delays a release.
 """
 
 import asyncio
@@ -21,17 +22,20 @@ Future = asyncio.Future[Any]
 
 
 class GcImminentError(Exception):
-    """The stacks cannot be read safely at this moment."""
+    """Other threads' stacks cannot be read safely now, because doing so could trigger a garbage collection."""
 
 
 class ThreadCall(NamedTuple):
-    contexts: list[Context]  # Those in which it runs. run_in_executor passes none.
-    futures: list[Future]  # They get its result.
+    """What could be found out about the call that another thread is running."""
+
+    contexts: list[Context]  # The contextvars contexts in which the call runs. Empty for run_in_executor.
+    futures: list[Future]  # The asyncio futures that will receive the call's result.
+    # Whether the thread belongs to a pool, but the future of its call could not be found.
     is_unreadable: bool
 
 
 def busy_threads() -> dict[int, ThreadCall]:
-    """Leaves out this thread, and those that wait for the next call of their pool."""
+    """Returns the call that each thread is running, by thread ID. Omits the current thread and idle pool threads."""
     top_frames, calls = _read_without_gc(threading.active_count() + 50, sys._current_frames), {}
     top_frames.pop(threading.get_ident(), None)
     for ident, frame in top_frames.items():
@@ -49,15 +53,20 @@ def busy_threads() -> dict[int, ThreadCall]:
 
 
 def _read_without_gc(new_objects: int, read: Callable[..., Any], *args: object) -> Any:
-    """Python 3.11 can deadlock or crash if an object that it creates for another thread's frame starts a collection."""
+    """Calls ``read``, which allocates up to ``new_objects`` objects, without triggering a garbage collection.
+
+    Python 3.11 can deadlock or crash if a collection starts while it creates an object for another thread's frame.
+    Raises ``GcImminentError`` if a collection stays imminent.
+    """
     threshold = gc.get_threshold()[0]
     if sys.version_info >= (3, 12) or not gc.isenabled() or not threshold:
         return read(*args)
-    # Threads switch after a call, but not after the step of an iterator. So the count still holds for the read.
+    # Get the allocation count through an iterator. Python can switch threads after a call, but not after an iterator
+    # step, so the count is still accurate when the read starts.
     for count, _, _ in itertools.islice(iter(gc.get_count, None), 3):
         if count + 1 + new_objects < threshold:
             return read(*args)
-        gc.collect(0)  # It is nearly due.
+        gc.collect(0)  # A collection is nearly due, so run it now.
     raise GcImminentError
 
 
@@ -76,8 +85,9 @@ def _describe_stack(stack: list[tuple[str, FrameType]]) -> ThreadCall:
 
 
 def describe_call(values: list[object], *, is_pool: bool) -> ThreadCall:
-    """Finds the contexts and futures among the values that a pool keeps for one call."""
-    # An executor's future leads to that of asyncio, unless it comes from a plain submit.
+    """Builds a ``ThreadCall`` from the contexts and futures among the values that a pool stores for one call."""
+    # The done callbacks of an executor's future refer to the asyncio future, unless the call came from a plain
+    # submit().
     jobs = [getattr(value, "_done_callbacks", None) for value in values if isinstance(value, concurrent.futures.Future)]
     links = [each for job in jobs for each in job or () if "asyncio" in str(getattr(each, "__module__", ""))]
     futures = [value for value in (*values, *objects_captured_by(links)) if isinstance(value, asyncio.Future)]
@@ -87,26 +97,28 @@ def describe_call(values: list[object], *, is_pool: bool) -> ThreadCall:
 
 
 def _unwrap(value: object) -> object:
+    """Returns the object behind a bound built-in method such as ``Context.run``, looking inside partials and tuples."""
     if type(value) is tuple and value:
-        return _unwrap(value[0])  # Since Python 3.14, an executor keeps a function with its arguments.
+        return _unwrap(value[0])  # Since Python 3.14, an executor stores a function and its arguments as a tuple.
     if type(value) is functools.partial:
         return _unwrap(value.func)
     return value.__self__ if type(value) is BuiltinMethodType else value
 
 
 def objects_captured_by(callbacks: Iterable[object]) -> Iterator[object]:
+    """Yields the ``__self__`` and the closure variables of each callback."""
     for callback in callbacks:
         yield getattr(callback, "__self__", None)
         yield from gc.get_referents(*getattr(callback, "__closure__", None) or ())
 
 
 def callback_contexts(future: Future) -> list[Context]:
-    """Returns the contexts from which a pending future was created or is awaited."""
+    """Returns the contexts of a pending future's callbacks, which show where it was created or is awaited."""
     return [context for _, context in getattr(future, "_callbacks", None) or ()]
 
 
 def is_abandoned(future: Future) -> bool:
-    """Returns whether a wait for it was cancelled, or has ended without it, as in a ``gather`` that has failed."""
+    """Returns whether no task awaits the future any more, as after a cancellation or a failed ``gather``."""
     if not hasattr(future, "_callbacks"):
         return future.done()
     waiters = [future]

@@ -1,4 +1,4 @@
-"""The connection of a worker or a process. The sidecar takes its close as proof that the work has ended."""
+"""The event stream of a worker or a poll batcher. The sidecar treats its closing as proof that the work has stopped."""
 
 import contextlib
 import socket
@@ -10,23 +10,26 @@ from ._sidecar import REQUEST_TIMEOUT, Request, Sidecar
 
 
 class EventStream:
-    """Passes on the data of each event, and none at the end of a connection."""
+    """Reads server-sent events from the sidecar, and reconnects while ``is_wanted`` returns True.
+
+    It calls ``on_event`` with the data line of each event, and with an empty data line when a connection closes.
+    """
 
     def __init__(
         self, sidecar: Sidecar, request: Request, is_wanted: Callable[[], bool], on_event: Callable[[bytes], object]
     ) -> None:
         self.fork_detector = ForkDetector()
         self._sidecar = sidecar
-        # Without this header, the connection would stay open after a refusal.
+        # Without "Connection: close", the connection would stay open after an error response.
         self._request = request._replace(headers=request.headers + "Connection: close\r\n")
         self._is_wanted = is_wanted
         self._on_event = on_event
         self._socket: socket.socket | None = None
-        self._start_once = iter([True])  # Two threads cannot both take the one item.
+        self._start_once = iter([True])  # A lock-free once flag: only one thread can take the single item.
         self._is_closed = False
 
     def start(self) -> None:
-        """Opens the connection whenever it is wanted. Later calls do nothing."""
+        """Starts reading the stream in the background. Later calls do nothing."""
         if next(self._start_once, False):
             self._sidecar.runtime.start(self._reconnect_loop)
 
@@ -55,17 +58,21 @@ class EventStream:
                     if line.startswith(b"data:"):
                         self._on_event(line)
         finally:
-            # A cancellation of this task does not end the work, so it is no reason to close.
+            # Keep the connection open if this task was merely cancelled, because the work may still be running.
             if self._is_closed or not is_open:
                 connection.close()
 
     def announce_exit(self) -> None:
+        """Writes a blank line to the stream, which tells the sidecar that this process is exiting cleanly."""
         if self._socket and self.is_running():
             with contextlib.suppress(ConnectionFailure):
                 call_socket(self._socket.send, b"\r\n")
 
     def close(self) -> None:
-        """Must come after all work. A forked process leaves the connection to its parent."""
+        """Closes the stream, and must only be called after all work has returned.
+
+        A forked child leaves the connection open, because it belongs to the parent.
+        """
         self._is_closed = True
         if self._socket and not self.fork_detector.is_forked():
             with contextlib.suppress(ConnectionFailure):

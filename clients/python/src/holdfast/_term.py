@@ -14,14 +14,22 @@ from ._threads import LeftoverWork, WorkThreadTracker
 from ._validity import Validity
 
 RENEWALS_PER_LEASE = 3
-POLLS_PER_LEASE = 10  # For an older sidecar, which does not say when to poll.
+POLLS_PER_LEASE = 10  # The fallback for older sidecars, whose responses have no pollAfterMs.
 _HANDING_OVER_REASON = "this pod is handing over"
-_CANCELLATION_GRACE_PERIOD = 0.1  # A cancellation takes several turns of the event loop to reach the wait for a thread.
-_OVERRUN_GRACE_PERIOD = 1.0  # After a pause of the process, the lease is over before the work can notice that.
+# How many seconds a thread of unknown ownership may run before renewals stop. A cancellation needs several event loop
+# iterations to reach the await of a thread, and only then can the thread be attributed to the work.
+_CANCELLATION_GRACE_PERIOD = 0.1
+# How many seconds work may keep running after its validity has expired before a warning is logged. After a process
+# pause, the lease has already expired when the work first has a chance to notice.
+_OVERRUN_GRACE_PERIOD = 1.0
 
 
 class Term:
-    """Lasts from an acquisition to its release. Only a response of the sidecar extends its deadline."""
+    """Tracks one hold of a key, leadership or shard, from acquisition to release.
+
+    It tells the work to stop shortly before the validity expires. Only a response from the sidecar can extend the
+    validity.
+    """
 
     def __init__(self, sidecar: Sidecar, name: str, grant: Json, sent_at: float, release: Request) -> None:
         self.name = name
@@ -29,11 +37,12 @@ class Term:
         self.token: int = grant.get("fencingToken", 0)
         self.validity = Validity()
         self.thread_tracker = WorkThreadTracker()
-        self.fork_detector = ForkDetector()  # Of the work.
-        self.is_released = False  # After the release.
+        self.fork_detector = ForkDetector()  # Identifies the process and thread that run the work.
+        self.is_released = False
         self.is_renewing = True
-        self.cleanups: list[Callable[[], object]] = []  # Each cancels a job that serves this term.
-        self.keep_for_release: Request | None = None  # Replaces the release after work that has succeeded.
+        self.cleanups: list[Callable[[], object]] = []  # Called on release, mostly to cancel background jobs.
+        # The release request with keepFor, which replaces the normal one if the work succeeds.
+        self.keep_for_release: Request | None = None
         self._sidecar = sidecar
         self._release_request = release
         self._loss_reason = ""
@@ -46,15 +55,20 @@ class Term:
         sidecar.close_callbacks.add(self.stop)
 
     def is_forked(self) -> bool:
-        """A forked process may read the lease, but must neither renew nor release it."""
+        """Returns whether this is a forked child, which may read the lease but must neither renew nor release it."""
         return self.fork_detector.is_forked()
 
     def refresh_interval(self, requests_per_lease: int, poll_after: float = 0) -> float:
-        """Is shorter after a slow response, which has used up a part of its validity."""
+        """Returns the seconds until the next renewal or poll.
+
+        That is ``poll_after``, or the lease duration divided by ``requests_per_lease`` if it is 0. The delay is capped
+        at half of the remaining work time, because a slow response has already used up part of its validity.
+        """
         usual, left = poll_after or self.validity.max_validity / requests_per_lease, self.validity.work_time_left()
         return max(min(usual, left / 2) if left > 0 else usual, 0.01)
 
     def is_held(self) -> bool:
+        """Returns whether the lease is still held, and records the reason if it has just been lost."""
         is_expired = self.validity.work_time_left() <= 0
         if self.fork_detector.is_duplicated_by_gevent():
             self._loss_reason = (
@@ -67,7 +81,7 @@ class Term:
         return not self._loss_reason
 
     def stop_error(self) -> HoldfastError | None:
-        """Says why the work must stop."""
+        """Returns the error that explains why the work must stop, or None if it may continue."""
         if not self.is_held():
             return self._new_loss_error()
         if self._sidecar.is_closed:
@@ -78,7 +92,7 @@ class Term:
         return LeaseLostError(f"the lease was lost: {self._loss_reason}")
 
     def stop(self, loss_reason: str = "") -> None:
-        """Tells the work to stop. Unless the lease is lost, renewals go on, because stopping may take time.
+        """Tells the work to stop. Without a ``loss_reason``, renewals continue, because stopping may take time.
 
         It takes no mutex, because a signal handler may call it.
         """
@@ -90,6 +104,7 @@ class Term:
         self._cancel_after(0)
 
     def _cancel_after(self, seconds: float) -> None:
+        """Reschedules the cancellation of the async block, if there is one. It is immediate if the work must stop."""
         if self._timeout_scope and not self._timeout_scope.expired():
             self._timeout_scope.reschedule(
                 asyncio.get_running_loop().time() + (0 if self.validity.must_stop else seconds)
@@ -100,13 +115,13 @@ class Term:
         self._sleepers.add(wakeup)
         try:
             while not self.stop_error() and (left := until - now()) > 0:
-                # Nothing wakes a forked process.
+                # A forked child must poll, because the parent's wakeups do not reach it.
                 wakeup.wait(min(left, RETRY_DELAY if self.is_forked() else self.validity.work_time_left()))
         finally:
             self._sleepers.discard(wakeup)
 
     def update(self, grant: Json, sent_at: float) -> None:
-        """Applies a response. A grant without time or with another token ends the term."""
+        """Applies a renewal or poll response. The term is lost if it has no validity or a different fencing token."""
         self.is_held()  # Check the local deadline first, so that a stall is reported as the cause.
         if grant.get("fencingToken", 0) != self.token or not grant.get("validForMs"):
             self.stop(grant.get("detail", "this pod no longer holds the lock"))
@@ -115,6 +130,7 @@ class Term:
             self._extend(grant, sent_at)
 
     def _extend(self, grant: Json, sent_at: float) -> None:
+        """Extends the validity by a grant. If the grant announces a hand-over, also tells the work to stop."""
         self.validity.extend(sent_at + grant.get("waitedMs", 0) / 1000, grant.get("validForMs", 0) / 1000)
         self._cancel_after(0 if self._loss_reason else self.validity.work_time_left())
         if grant.get("handingOver"):
@@ -124,6 +140,7 @@ class Term:
         return self.refresh_interval(RENEWALS_PER_LEASE, self.grant.get("pollAfterMs", 0) / 1000)
 
     async def renew_until_lost(self, renewal: Request) -> None:
+        """Renews a key's lease until the term is lost or released."""
         self.start_watchdog()
         while self.is_renewing and self.is_held() and not self.is_forked():
             response = await self._sidecar.send(renewal)
@@ -140,10 +157,14 @@ class Term:
         if self.is_released:
             self._callbacks.start_pending()
         elif not isinstance(self._sidecar.runtime, AsyncioRuntime):
-            self.start_watchdog()  # Only close() can end the work of a key before its first renewal.
+            # A key's watchdog normally starts with its first renewal, but Client.close() can stop the work before that.
+            self.start_watchdog()
 
     def start_watchdog(self) -> None:
-        """Runs the callbacks in time, and reports work that outlives the lease."""
+        """Starts the job that runs the ``on_end`` callbacks when the work must stop. Later calls do nothing.
+
+        The job also logs a warning if the work is still running after the validity has expired.
+        """
         if not self._has_watchdog:
             self._has_watchdog = True
             self.cleanups.append(self._sidecar.runtime.start_persistent(self._run_watchdog))
@@ -169,7 +190,7 @@ class Term:
 
     @contextlib.contextmanager
     def raise_if_lost(self) -> Iterator[None]:
-        """The end of a block counts as success only if the lease has lasted."""
+        """Wraps the work, and raises ``LeaseLostError`` if the lease was lost before it finished, even on success."""
         try:
             yield
         except Exception as error:
@@ -181,6 +202,7 @@ class Term:
 
     @contextlib.asynccontextmanager
     async def cancel_on_loss(self) -> AsyncIterator[None]:
+        """Cancels the enclosed block when the work must stop, and raises the reason instead of ``TimeoutError``."""
         scope = self._timeout_scope = asyncio.timeout(self.validity.work_time_left())
         try:
             async with scope:
@@ -196,11 +218,12 @@ class Term:
                 self._on_cancelled()
 
     def _on_cancelled(self) -> None:
+        """Marks the lease as expired after the block's timeout has fired, unless the work was already told to stop."""
         if not self.validity.must_stop:
             self.stop(self.validity.expiry_reason())
 
     def log_stop_reason(self, error: BaseException | None) -> None:
-        """Reports why the work of a leader or a shard had to stop, and its error if that says more."""
+        """Logs why a leader's or shard's work had to stop, and the work's error unless that only reflects the stop."""
         if not self.is_held():
             level = logging.INFO if self._loss_reason == _HANDING_OVER_REASON else logging.WARNING
             log.log(level, "this pod has stopped leading %s: %s", self.name, self._new_loss_error())
@@ -210,14 +233,15 @@ class Term:
             log.error("%s: the work has failed", self.name, exc_info=error)
 
     def finish_blocking(self, *, has_failed: bool) -> None:
+        """Runs ``finish`` for the blocking client, and resumes it if a signal handler interrupts it."""
         try:
             run_despite_signals(lambda: self.finish(has_failed=has_failed))
         finally:
             if not self.is_released and not self.is_forked():
-                self._mark_released()  # Work still runs, so the lease must expire.
+                self._mark_released()  # Work is still running, so let the lease expire instead of releasing it.
 
     async def finish(self, *, has_failed: bool) -> None:
-        """Waits for what the work has left running, and releases the lock."""
+        """Waits for the ``on_end`` callbacks and for threads that the work left running, and then releases the lock."""
         if self.is_released or self.is_forked():
             return
         is_async = isinstance(self._sidecar.runtime, AsyncioRuntime)
@@ -237,12 +261,16 @@ class Term:
             keep_for_release = None if has_failed else self.keep_for_release
             if not is_running and not await self.release(keep_for_release) and keep_for_release:
                 log.warning("%s is done, but the sidecar did not save that, so it may run again", self.name)
-            elif is_running and is_async:  # A signal handler has ended the wait, so the lease must expire.
+            elif is_running and is_async:  # A signal handler interrupted the wait, so let the lease expire.
                 self._mark_released()
 
     def _wait_for_threads(self, is_interrupted: bool) -> Iterator[bool]:
-        """Yields while a thread goes on with the work. One that only may do so gets no more than the last validity."""
-        self.stop()  # Now no step can start.
+        """Yields True for as long as another thread may still be running part of the work.
+
+        For a thread that is known to belong to the work, the lease keeps being renewed. For a thread of unknown
+        ownership, renewals stop, and the wait ends when the remaining validity expires.
+        """
+        self.stop()  # From now on, Lease.to_thread starts no new calls.
         step_seen_at, warn_at = now(), now() + REQUEST_TIMEOUT
         while (
             found := LeftoverWork.STEP
@@ -267,6 +295,7 @@ class Term:
             yield True
 
     def _mark_released(self) -> None:
+        """Ends the term locally and stops its background jobs, without notifying the sidecar."""
         self.is_released, self.is_renewing = True, False
         self.stop("its work has ended")
         self.validity.end()
@@ -277,7 +306,11 @@ class Term:
         self._sidecar.close_callbacks.discard(self.stop)
 
     async def release(self, instead: Request | None = None) -> bool:
-        """Retries, because a sidecar that restarts resumes the lease. If that fails, the lease expires."""
+        """Ends the term, sends the release request (or ``instead``), and returns whether the sidecar confirmed it.
+
+        It retries while the sidecar is unavailable, because a restarted sidecar resumes the lease. If all attempts
+        fail, the lease expires.
+        """
         request, until = (
             instead or self._release_request,
             now() + min(max(self.validity.remaining(), 1), REQUEST_TIMEOUT),
@@ -288,7 +321,8 @@ class Term:
                 if not (response := await self._sidecar.send(request, left)).is_retryable():
                     return response.status < 300
                 await self._sidecar.sleep(RETRY_DELAY)
-        except (Exception, asyncio.CancelledError, KeyboardInterrupt, SystemExit):  # Also from a signal handler.
+        # If interrupted, for example by a signal handler, send the release once more in the background.
+        except (Exception, asyncio.CancelledError, KeyboardInterrupt, SystemExit):
             self._sidecar.runtime.start(lambda: self._sidecar.send(request))
             raise
         return False

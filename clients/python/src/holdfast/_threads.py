@@ -1,4 +1,8 @@
-"""The steps that the work of a term has left in other threads. To cancel the wait for such a step does not end it."""
+"""Finds threads that are still running part of a term's work, so that the lock is not released while they run.
+
+A "step" is a blocking call that async work runs in a thread. Cancelling the ``await`` of a step does not stop its
+thread.
+"""
 
 import contextlib
 import enum
@@ -12,36 +16,44 @@ from . import _heap, _stacks
 from ._clock import now
 from ._stacks import Future, GcImminentError, ThreadCall, callback_contexts, is_abandoned
 
-# The blocks from which a call comes. Tasks inherit this, and most ways to a thread copy it.
+# The trackers of the lock blocks that enclose the current code. Tasks inherit this variable, and most APIs that run a
+# call in a thread copy it.
 _enclosing_trackers: ContextVar[tuple["WorkThreadTracker", ...]] = ContextVar("holdfast_threads", default=())
 
-# When a cancelled call of run_in_executor was first seen. It cannot belong to a later block.
+# When each cancelled run_in_executor call was first seen. Such a call cannot belong to a block that was entered later.
 _cancellation_seen_at: weakref.WeakKeyDictionary[Future, float] = weakref.WeakKeyDictionary()
 
 
 class LeftoverWork(enum.IntEnum):
+    """What is still running in other threads after the work has ended, in increasing order of certainty."""
+
     NONE = 0
-    UNKNOWN = 1  # A thread that may belong to the work.
+    UNKNOWN = 1  # A thread that may or may not belong to the work.
+    # A thread that is known to run a call of the work.
     STEP = 2
 
 
 class WorkThreadTracker:
+    """Tracks which threads belong to the work of one term."""
+
     def __init__(self) -> None:
-        self.step_threads: set[int] = set()  # The threads that run a step of Lease.to_thread.
+        self.step_threads: set[int] = set()  # IDs of the threads that are running a Lease.to_thread call.
         self._validity_readers: set[int] = set()
         self._entered_at: float | None = None
+        # The futures of the calls that were running at the first search.
         self._initial_futures: set[Future] | None = None
         self._last_result = LeftoverWork.UNKNOWN
         self._next_search_at = 0.0
         self._is_closed = False
 
     def enter(self) -> None:
-        """Must come before asynchronous work, in its task."""
+        """Marks the current context as belonging to the work. Call it in the work's task, before the work starts."""
         _enclosing_trackers.set((*(outer for outer in _enclosing_trackers.get() if not outer._is_closed), self))
         self._entered_at = now()
 
     @contextlib.contextmanager
     def track_step(self) -> Iterator[None]:
+        """Registers the current thread as running a ``Lease.to_thread`` call for the duration of the block."""
         self.step_threads.add(ident := threading.get_ident())
         try:
             yield
@@ -50,11 +62,11 @@ class WorkThreadTracker:
             self.step_threads.discard(ident)
 
     def add_validity_reader(self) -> None:
-        """The calling thread has read the validity, and may rely on it."""
+        """Records that the current thread has called ``Lease.valid_for``, and may rely on the result."""
         self._validity_readers.add(threading.get_ident())
 
     def find_leftover_work(self) -> LeftoverWork:
-        """Looks at the calls of other threads, for work that was cut short."""
+        """Inspects the other threads for calls that failed or cancelled work has left running."""
         if self._entered_at is None and self._validity_readers <= {threading.get_ident()}:
             return LeftoverWork.NONE
         if now() < self._next_search_at:
@@ -64,7 +76,8 @@ class WorkThreadTracker:
         except GcImminentError:
             return self._last_result
         self._validity_readers.intersection_update(calls)
-        if self._initial_futures is None:  # A later call comes from a task that outlives the work.
+        # Calls that start later come from tasks that outlive the work, so they are not its steps.
+        if self._initial_futures is None:
             self._initial_futures = {future for call in calls.values() for future in call.futures}
         found = [self._classify_call(call, self._initial_futures) for call in calls.values()]
         self._last_result = max([*found, LeftoverWork.UNKNOWN if self._validity_readers else LeftoverWork.NONE])
@@ -79,14 +92,16 @@ class WorkThreadTracker:
         )
         self._next_search_at = now() + 3 * (
             now() - started_at
-        )  # The search stops all threads, for longer in a large heap.
+        )  # A heap search pauses all threads, so spend at most a quarter of the time on searches.
         return calls
 
     def _classify_call(self, call: ThreadCall, initial_futures: set[Future]) -> LeftoverWork:
+        """Decides whether a call in another thread belongs to this term's work."""
         if self._entered_at is None:
             return LeftoverWork.NONE
         if self._owns_any_context(call.contexts):
-            # A task that still waits for the call may be one for the whole process, which the work happened to start.
+            # The call only counts as a step if nothing awaits it any more. A task that still awaits it may be a
+            # long-lived background task that the work happened to start.
             is_step = any(future in initial_futures and is_abandoned(future) for future in call.futures)
             return LeftoverWork.STEP if is_step else LeftoverWork.UNKNOWN
         if call.contexts:
@@ -104,6 +119,7 @@ class WorkThreadTracker:
         return not future.done() and (not contexts or self._owns_any_context(contexts))
 
     def _owns_any_context(self, contexts: list[Context]) -> bool:
+        """Returns whether any of the contexts was inherited from this term's work."""
         return any(self in context.get(_enclosing_trackers, ()) for context in contexts)
 
     def close(self) -> None:

@@ -7,16 +7,20 @@ _DEADLINE_INDEX, _MAX_VALIDITY_INDEX, _MUST_STOP_INDEX = range(3)
 
 
 class Validity:
-    """How long a term lasts. It lies in shared memory, so that forked processes see each renewal and the release."""
+    """Tracks when the validity of a term expires. All times are in seconds.
+
+    The state is kept in shared memory, so that forked children see each renewal and the release.
+    """
 
     def __init__(self) -> None:
         self._shared_memory = memoryview(mmap.mmap(-1, 3 * 8)).cast("d")
         self._check_due_at = math.inf
+        # The total time by which expiry checks have been late since renewals became overdue.
         self._accumulated_stall = 0.0
 
     @property
     def max_validity(self) -> float:
-        """Of all validForMs, because the first one may be short."""
+        """The longest validity granted so far, as an estimate of the lease duration. The first one may be too short."""
         return self._shared_memory[_MAX_VALIDITY_INDEX]
 
     @property
@@ -27,7 +31,11 @@ class Validity:
         return max(0, self._shared_memory[_DEADLINE_INDEX] - now())
 
     def work_time_left(self) -> float:
-        return self.remaining() - self.max_validity / 10  # The last tenth is for stopping.
+        """Returns the time until the work must be told to stop.
+
+        The last tenth of the lease is reserved for stopping.
+        """
+        return self.remaining() - self.max_validity / 10
 
     def extend(self, since: float, seconds: float) -> None:
         self._shared_memory[_DEADLINE_INDEX] = max(self._shared_memory[_DEADLINE_INDEX], since + seconds)
@@ -35,13 +43,19 @@ class Validity:
         self.schedule_next_check()
 
     def stop(self) -> None:
+        """Records that the work must stop. The validity is unchanged."""
         self._shared_memory[_MUST_STOP_INDEX] = 1
 
     def end(self) -> None:
+        """Expires the validity immediately."""
         self._shared_memory[_DEADLINE_INDEX] = 0
 
     def schedule_next_check(self) -> float:
-        """Returns the seconds until the next call. Once renewals are overdue, a late call shows a stalled process."""
+        """Returns the delay after which the caller should call this again.
+
+        Once the remaining work time is half of the lease or less, renewals are overdue. The delays are then short, so
+        that late calls reveal whether this process is stalled.
+        """
         left = self.work_time_left()
         if left > self.max_validity / 2:
             self._accumulated_stall, delay = 0, left - self.max_validity / 2
@@ -51,6 +65,7 @@ class Validity:
         return delay
 
     def _stall_time(self) -> float:
+        """Returns how long this process has been stalled since renewals became overdue."""
         return self._accumulated_stall + max(0, now() - self._check_due_at)
 
     def expiry_reason(self) -> str:

@@ -1,4 +1,7 @@
-"""Refuses work whose body would run only after the release, because its call returns a coroutine or a generator."""
+"""Wraps work functions for the blocking client, and rejects coroutine and generator functions.
+
+Calling such a function returns immediately, so its body would only run after the lock has been released.
+"""
 
 import contextlib
 import functools
@@ -18,7 +21,10 @@ _GENERATOR_ERROR_MESSAGE = "the work is a generator, whose body would run after 
 
 
 def require_blocking(work: Callable[P, R]) -> Callable[P, R]:
-    """Returns a function that also checks the result, because a lambda or a decorator hides the kind of the work."""
+    """Raises ``HoldfastError`` if ``work`` is a coroutine or generator function, and otherwise returns a wrapper.
+
+    The wrapper also checks the result, because a lambda or a decorator can hide the kind of the function.
+    """
     if inspect.iscoroutinefunction(work):
         raise HoldfastError(_COROUTINE_ERROR_MESSAGE)
     if inspect.isgeneratorfunction(work) or inspect.isasyncgenfunction(work):
@@ -38,7 +44,7 @@ def require_blocking(work: Callable[P, R]) -> Callable[P, R]:
 
 
 class LockContextManager(Generic[T]):
-    """Holds a lock for a ``with`` block, or as a decorator for each call of a plain function."""
+    """Holds a lock during a ``with`` block or, when used as a decorator, during each call of a plain function."""
 
     def __init__(self, create: Callable[[], contextlib.AbstractContextManager[T]]) -> None:
         self._create_manager = create
@@ -64,7 +70,7 @@ class LockContextManager(Generic[T]):
 
 
 def lock_context_manager(method: Callable[P, Iterator[T]]) -> Callable[P, LockContextManager[T]]:
-    """Like ``contextlib.contextmanager``."""
+    """Like ``contextlib.contextmanager``, but the result refuses to decorate coroutine and generator functions."""
     manager = contextlib.contextmanager(method)
 
     @functools.wraps(method)

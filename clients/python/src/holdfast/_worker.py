@@ -1,4 +1,7 @@
-"""One call of ``lead`` or ``run_shards``. The sidecar gives each term to one such worker of its pod."""
+"""A worker represents one call of ``lead`` or ``run_shards``.
+
+The sidecar assigns each term to one worker in its pod.
+"""
 
 import atexit
 import contextlib
@@ -18,17 +21,20 @@ from ._term import Term
 
 
 class _LocalLockState:
-    """This process's part in a lock of mode Leader or Shards."""
+    """The process-wide state for one lock of mode Leader or Shards."""
 
     def __init__(self) -> None:
+        # Held by the worker that is using the lock, so that a second call raises NestedError.
         self.worker_mutex = threading.Lock()
-        self.last_tokens: dict[int, int] = {}  # The last one of each shard.
+        self.last_tokens: dict[int, int] = {}  # The most recent fencing token of each shard. A leader uses the key 0.
         self.logged_warnings: set[str] = set()
+        # Whether the parent process had a worker for this lock when it forked this process.
         self.runs_in_parent = False
         self.worker: Worker | None = None
 
 
-# An older sidecar cannot tell two workers of a pod apart, so all clients share their candidates.
+# The state of each lock, by URL. All clients of the process share it, because an older sidecar cannot distinguish two
+# workers in the same pod.
 _local_lock_states: dict[str, _LocalLockState] = {}
 
 
@@ -43,8 +49,12 @@ after_fork(_on_fork)
 
 @atexit.register
 def _announce_exit() -> None:
-    """Otherwise the sidecar takes the end of a process that is recycled for a crash, if a daemon thread still leads."""
-    if not hasattr(sys, "last_value"):  # An exception has not ended the program.
+    """Tells the sidecar that this process is exiting cleanly.
+
+    Otherwise, if a server such as gunicorn recycles the process while a daemon thread is still the leader, the sidecar
+    would count the exit as a crash.
+    """
+    if not hasattr(sys, "last_value"):  # sys.last_value is set if an uncaught exception ended the program.
         for lock_state in _local_lock_states.copy().values():
             if worker := lock_state.worker:
                 worker.announce_exit()
@@ -55,24 +65,32 @@ class Worker:
         self.sidecar = sidecar
         self.lock = lock
         self.state_changed = sidecar.runtime.new_event()
-        self.poll_after = 0.0  # In seconds, from the last response. It is 0 if the sidecar ignores ids.
+        # The poll interval in seconds from the last response, or 0 if the sidecar is too old for worker IDs.
+        self.poll_after = 0.0
         self._lock_state = lock_state
         self._id = os.urandom(16).hex()
-        self._batcher: PollBatcher | None = None  # Only a worker of a Leader lock has one.
-        # If the connection of the process replaces this dedicated one, the sidecar ends it.
+        self._batcher: PollBatcher | None = None  # None for run_shards, whose polls are not batched.
+        # The worker's own event stream. If the batcher's shared stream replaces it, the sidecar closes it.
         self._stream = EventStream(
             sidecar, self.new_request("/events"), lambda: not self._is_batching(), lambda _: self.wake()
         )
         self.fork_detector = self._stream.fork_detector
 
     def admit_term(self, shard: int, term: Term) -> bool:
-        """Allows each token once. Its resignation may be on its way, and would release the lock under new work."""
+        """Records the term's fencing token, and returns whether work may start under it.
+
+        Each token is admitted only once: the resign request for a used token may still be in flight, and would release
+        the lock while new work runs.
+        """
         is_new = self._lock_state.last_tokens.get(shard) != term.token
         self._lock_state.last_tokens[shard] = term.token
         return is_new and not term.stop_error()
 
     def new_request(self, suffix: str = "", running: Iterable[Term] = ()) -> Request:
-        """Names the terms under which work still runs, so that a hand-over waits for that work."""
+        """Builds a GET request for the lock with this worker's ID.
+
+        It lists the fencing tokens of the terms whose work is still running, so that a hand-over waits for that work.
+        """
         tokens = ",".join(str(term.token) for term in running)
         headers = f"Holdfast-Worker: {self._id}\r\n" + (f"Holdfast-Tokens: {tokens}\r\n" if tokens else "")
         return Request("GET", lock_path(self.lock) + suffix, headers=headers)
@@ -83,8 +101,11 @@ class Worker:
     async def poll_once(
         self, running: Collection[Term], query: str = "", wait: float = 0, *, waits: bool = False
     ) -> Response:
-        """Polls once, together with the other workers of the process if it can. One that waits ends with the client."""
-        if self.fork_detector.is_forked():  # Under the same id, both processes would get the term.
+        """Sends one poll, in a batch with the polls of the process's other workers if possible.
+
+        With ``waits``, it raises ``ClosedError`` when the client is closed.
+        """
+        if self.fork_detector.is_forked():  # Parent and child share the worker ID, so both would get the term.
             raise HoldfastError(f"a fork has copied the call for {self.lock}; call it after the fork, or use os._exit")
         if self._batcher and self._batcher.is_batching():
             body: Json = {"lock": self.lock, "worker": self._id}
@@ -98,10 +119,10 @@ class Worker:
     async def poll_with_retry(
         self, mode: str, suffix: str = "", running: Collection[Term] = (), wait: float = 0
     ) -> Response:
-        """Retries until the sidecar responds.
+        """Polls until the sidecar responds.
 
-        A term that arrives after the next poll is due has used up much of its validity, so new work would lose it at
-        once. Unless work runs, one more poll replaces that response.
+        If a response grants a term but took longer than the poll interval, much of its validity is used up, and new
+        work would lose the lease almost immediately. In that case it polls once more, unless work is already running.
         """
         send = functools.partial(self.poll_once, running, suffix, wait, waits=True)
         response = await self.sidecar.read_lock_state(self.lock, mode, send)
@@ -115,6 +136,7 @@ class Worker:
         return response
 
     def record_poll_interval(self, response: Response) -> None:
+        """Stores the poll interval of a response. If there is none, warns once that the sidecar is too old."""
         self.poll_after = response.body.get("pollAfterMs", 0) / 1000
         if not self.poll_after:
             self.warn_once(
@@ -123,7 +145,7 @@ class Worker:
             )
 
     def warn_once(self, message: str) -> None:
-        """Takes a format for the name of the lock."""
+        """Logs a warning once per lock and process. ``message`` has one ``%s`` for the lock's name."""
         if message not in self._lock_state.logged_warnings:
             self._lock_state.logged_warnings.add(message)
             log.warning(message, self.lock)
@@ -150,7 +172,7 @@ class Worker:
             self._batcher.stream.announce_exit()
 
     def close(self) -> None:
-        """Must come after all work."""
+        """Closes the event stream and leaves the batcher. It must only be called after all work has returned."""
         self._stream.close()
         if self._batcher:
             self._batcher.leave(self.lock, self._id)
@@ -158,8 +180,9 @@ class Worker:
 
 @contextlib.contextmanager
 def new_worker(sidecar: Sidecar, lock: str) -> Iterator[Worker]:
+    """Provides a worker and closes it on exit. Raises ``NestedError`` if this process already has one for the lock."""
     lock_state = _local_lock_states.setdefault(sidecar.url + lock_path(lock), _LocalLockState())
-    mutex = lock_state.worker_mutex  # A forked process gets another one.
+    mutex = lock_state.worker_mutex  # Keep a reference, because a fork replaces the attribute in the child.
     if not mutex.acquire(blocking=False):
         raise NestedError(f"this process already runs work for {lock}; do both in the same call")
     worker = lock_state.worker = Worker(sidecar, lock, lock_state)

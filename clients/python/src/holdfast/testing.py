@@ -1,4 +1,4 @@
-"""Locks in the memory of this process, for the tests of an application. They need no sidecar and no Redis."""
+"""In-memory locks for testing an application. They need no sidecar and no Redis."""
 
 import http.server
 import json
@@ -15,10 +15,11 @@ __all__ = ["InMemoryLocks"]
 
 
 class InMemoryLocks:
-    """Stands in for the sidecars of several pods, beneath the real client. It is thread-safe.
+    """Simulates the sidecars of several pods, so that tests can use the real client. It is thread-safe.
 
-    Each pod listens on a port of 127.0.0.1. Every name is a lock with one holder, whose first use sets its mode, unless
-    you declare shards. The work learns of ``hold``, ``revoke`` and ``hand_over`` some milliseconds after the call.
+    Each simulated pod listens on a port of 127.0.0.1. Locks are created on first use, with one holder and the mode that
+    the first call implies. Only locks of mode Shards must be declared. Running work notices ``hold``, ``revoke`` and
+    ``hand_over`` a few milliseconds after the call.
     """
 
     def __init__(self) -> None:
@@ -26,40 +27,46 @@ class InMemoryLocks:
         self._pods: list[_FakeSidecar] = []
 
     def url(self) -> str:
-        """Starts a pod, and returns its ``HOLDFAST_URL``."""
+        """Starts the fake sidecar of a new pod, and returns its address for use as ``HOLDFAST_URL``."""
         pod = _FakeSidecar(self._locks)
         self._pods.append(pod)
         threading.Thread(target=pod.serve_forever, args=[0.02], name="holdfast-testing", daemon=True).start()
         return f"http://127.0.0.1:{pod.server_address[1]}"
 
     def pod(self) -> Client:
-        """Returns a client in a pod of its own."""
+        """Starts the fake sidecar of a new pod, and returns a blocking client for it."""
         return Client(self.url())
 
     def async_pod(self) -> AsyncClient:
-        """Returns a client for asyncio in a pod of its own."""
+        """Starts the fake sidecar of a new pod, and returns an asyncio client for it."""
         return AsyncClient(self.url())
 
     def declare_shards(self, lock: str, shards: int) -> None:
-        """Declares a lock of mode Shards, with 2 to 64 shards. The pods that run work for it divide them evenly."""
+        """Declares a lock of mode Shards with 2 to 64 shards, divided evenly among the pods that run work for it."""
         if not 2 <= shards <= 64:
             raise HoldfastError(f"shards is {shards}; use 2 to 64")
         self._locks.declare_shards(lock, shards)
 
     def hold(self, lock: str, key: Key | None = None) -> None:
-        """A rival holds the key, or else the leadership or all shards, until ``revoke``. A holder loses its lease."""
+        """Simulates another pod that holds the key until ``revoke`` is called.
+
+        Without a key, that pod holds the leadership or all shards. Any current holder loses its lease.
+        """
         self._locks.hold(lock, _key_name_or_empty(key))
 
     def revoke(self, lock: str, key: Key | None = None) -> None:
-        """Takes the key or the whole lock from its holder, as a failure would. It is free at once, also if kept."""
+        """Simulates a lost lease for the key, or for the whole lock if no key is given.
+
+        It is free immediately, even if it was released with ``keep_for``.
+        """
         self._locks.revoke(lock, _key_name_or_empty(key))
 
     def hand_over(self, lock: str) -> None:
-        """Tells all holders of the lock to stop, as in a rollout. Others can hold it when that work has ended."""
+        """Tells all holders of the lock to stop, as in a rollout. Others can acquire it once that work has returned."""
         self._locks.hand_over(lock)
 
     def close(self) -> None:
-        """Stops all pods."""
+        """Stops the fake sidecars of all pods."""
         while self._pods:
             pod = self._pods.pop()
             pod.shutdown()
