@@ -1,18 +1,18 @@
-// Checks what TypeScript would check, because many callers have no types.
+// Validates the arguments of the public methods at run time, because many callers use plain JavaScript.
 import { HoldfastError } from "./errors.js";
 import { sharedDerivedSignal } from "./signals.js";
 import type { KeyOptions } from "./types.js";
 
 const MAX_KEEP_FOR_MS = 24 * 3_600_000;
 
-/** As in `navigator.locks`, the options may be left out. */
+/** The trailing arguments of a call: the work function, optionally preceded by options, as in `navigator.locks`. */
 export type Arguments<O, W> = [work: W] | [options: O, work: W];
 
 type OptionName = keyof KeyOptions;
 
 const loggedWarnings = new Set<string>();
 
-/** Returns the options and the work of a call. */
+/** Splits the trailing arguments of the method named `call` into its validated options and its work function. */
 export function parseArguments<W>(call: string, known: OptionName[], rest: Arguments<KeyOptions, W>): [KeyOptions, W] {
   const [options, work] = rest.length === 1 ? [{}, rest[0]] : rest;
   if (typeof work !== "function") throw new HoldfastError(`the last argument of ${call} is no function; pass the work there`);
@@ -22,7 +22,10 @@ export function parseArguments<W>(call: string, known: OptionName[], rest: Argum
   return [validateOptions(call, known, options), work];
 }
 
-/** An unknown option is no error, because released versions have ignored it. */
+/**
+ * Validates and normalizes the options of the method named `call`. An option that is not in `known` only causes a
+ * warning, because released versions ignored unknown options.
+ */
 export function validateOptions(call: string, known: OptionName[], options: KeyOptions | undefined): KeyOptions {
   const isObject = typeof options === "object" && options !== null && !("aborted" in options);
   const ignored = isObject ? Object.keys(options).filter((name) => !known.includes(name as OptionName)) : [];
@@ -36,7 +39,7 @@ export function validateOptions(call: string, known: OptionName[], options: KeyO
   if (signal && typeof signal.addEventListener !== "function") {
     throw new HoldfastError("signal is no AbortSignal; pass the signal of an AbortController");
   }
-  // A number from the environment is a string.
+  // Accept numeric strings, such as the values of environment variables.
   const [waitMs, keepForMs] = [Number(wait), keepFor === undefined ? undefined : Number(keepFor)];
   if (!(waitMs >= 0)) throw new HoldfastError(`waitMs is ${wait}; use 0 or more milliseconds`);
   const ifAvailable = get("ifAvailable") ?? false;

@@ -1,7 +1,7 @@
-// A lease runs on while fake timers replace the global clock and timers, so this keeps the real ones.
+// Captures the real clock and timers at import, because a lease keeps expiring while a test uses fake timers.
 import { performance } from "node:perf_hooks";
 import timers from "node:timers";
 
-/** In milliseconds. */
+/** Returns the time of the monotonic clock, in milliseconds. */
 export const now: () => number = performance.now.bind(performance);
 export const { setTimeout, clearTimeout } = timers;

@@ -1,12 +1,16 @@
 import { clearTimeout, now, setTimeout } from "./clock.js";
 
-/** How long a term lasts. */
+/** Tracks when the validity of a term expires, and calls `onExpiry` when the work must be told to stop. */
 export class Deadline {
-  /** Of all `validForMs`, because the first one may be short. */
+  /**
+   * The largest `validForMs` received so far, which serves as an estimate of the lease duration. The first value alone
+   * may be too short.
+   */
   maxValidityMs = 0;
   #expiresAt = 0;
   #expiryTimer: NodeJS.Timeout | undefined;
   #timerDueAt = Infinity;
+  /** The total time by which the expiry timer has fired late since renewals became overdue. */
   #accumulatedStallMs = 0;
 
   constructor(private readonly onExpiry: () => void) {}
@@ -15,7 +19,7 @@ export class Deadline {
     return Math.max(0, this.#expiresAt - now());
   }
 
-  /** The last tenth of the lease is for stopping. */
+  /** Returns the time until the work must be told to stop. The last tenth of the lease is reserved for stopping. */
   workTimeLeftMs(): number {
     return this.remainingMs() - this.maxValidityMs / 10;
   }
@@ -26,12 +30,16 @@ export class Deadline {
     this.#scheduleExpiryCheck();
   }
 
+  /** Expires the validity immediately, without calling `onExpiry`. */
   end(): void {
     this.#expiresAt = 0;
     clearTimeout(this.#expiryTimer);
   }
 
-  /** Once renewals are overdue, the timer fires often, because its delay shows a stalled process. */
+  /**
+   * Resets the expiry timer. Once the remaining work time is half of the lease or less, renewals are overdue, and the
+   * timer fires frequently so that its lateness reveals whether this process is stalled.
+   */
   #scheduleExpiryCheck(): void {
     const left = this.workTimeLeftMs();
     const isOverdue = left <= this.maxValidityMs / 2;
@@ -42,6 +50,7 @@ export class Deadline {
     this.#expiryTimer = setTimeout(() => (this.workTimeLeftMs() > 0 ? this.#scheduleExpiryCheck() : this.onExpiry()), delay);
   }
 
+  /** Returns how long this process has been stalled since renewals became overdue. */
   #stallTimeMs(): number {
     return this.#accumulatedStallMs + Math.max(0, now() - this.#timerDueAt);
   }

@@ -1,28 +1,37 @@
-/** The base of this package's errors. By itself, it means a wrong call, such as for a lock that the pod lacks. */
+/**
+ * The base class of this package's errors. Thrown directly for an invalid call, such as one for a lock that the pod
+ * does not have.
+ */
 export class HoldfastError extends Error {
   override name = "HoldfastError";
 }
 
-/** Another caller held a key for the whole wait, or when a call with `ifAvailable` asked. The work has not run. */
+/**
+ * Another caller held the key for the whole wait, or at the time of a call with `ifAvailable`. The work has not run.
+ */
 export class HeldError extends HoldfastError {
   override name = "HeldError";
 }
 
-/** The lease was lost before the work had ended. Another pod may do the same work. */
+/** The lease was lost before the work finished. Another pod may do the same work. */
 export class LeaseLostError extends HoldfastError {
   override name = "LeaseLostError";
 }
 
-/** The sidecar did not respond or had no quorum for ten seconds, or for the wait if that is longer. The work has not run. */
+/**
+ * The sidecar was unreachable or had no Redis quorum for ten seconds, or for the call's wait time if that is longer.
+ * The work has not run.
+ */
 export class UnavailableError extends HoldfastError {
   override name = "UnavailableError";
 }
 
 /**
- * The caller already runs work under this key, leadership or lock of shards.
+ * The caller is already running work under the same key, Leader lock or Shards lock. Locks are not reentrant.
  *
- * Listeners, timers and promises inherit the keys of the work that triggers them. If the work does not await such a
- * function, wrap it outside the work with `AsyncResource.bind`, so that it can wait for the same key.
+ * Listeners, timers and promises inherit the async context, and so the held keys, of the work that triggers them. To
+ * let such a function wait for the same key when the work does not await it, wrap it with `AsyncResource.bind` outside
+ * the work.
  */
 export class NestedError extends HoldfastError {
   override name = "NestedError";

@@ -1,11 +1,16 @@
-// These results are the same in all languages and versions, or two pods could work on the same row.
+// The functions in this file must return the same results in all client languages and versions. Otherwise two pods
+// could disagree about a key's name or shard, and work on the same data.
 import { createHash } from "node:crypto";
 import { HoldfastError } from "./errors.js";
 import type { Key } from "./types.js";
 
+/** The longest key that released sidecars accept, measured after percent-encoding. */
 const MAX_ESCAPED_KEY_BYTES = 256;
 
-/** Returns the shard of a key or an integer, from 0 to `of` - 1. A key goes by Java's `String.hashCode`, as in all clients. */
+/**
+ * Maps a key to a shard number from 0 to `of` - 1, where `of` is the number of shards. An integer is mapped by its
+ * value. A string is hashed with the algorithm of Java's `String.hashCode`, as in all Holdfast clients.
+ */
 export function shardOf(key: Key, of: number): number {
   if (typeof key !== "string") return (Number(BigInt(key) % BigInt(of)) + of) % of;
   let hash = 0;
@@ -13,7 +18,10 @@ export function shardOf(key: Key, of: number): number {
   return ((hash % of) + of) % of;
 }
 
-/** Returns the key itself, or its hash if it is too long for released sidecars. */
+/**
+ * Validates a key and returns the name to send to the sidecar: the key itself, or its hash if it exceeds the length
+ * limit of released sidecars.
+ */
 export function keyName(key: Key): string {
   if (typeof key === "bigint" || Number.isSafeInteger(key)) return String(key);
   if (typeof key !== "string" || key === "" || !key.isWellFormed()) {
@@ -24,7 +32,10 @@ export function keyName(key: Key): string {
   return `sha256:${createHash("sha256").update(key).digest("hex")}`;
 }
 
-/** Takes an empty name for a leader or a shard. */
+/**
+ * Builds the value of `Lease.fence`, in the format `lock[/name][#slot]`. `name` is the name of the key, and is empty
+ * for a leader or a shard.
+ */
 export function fenceName(lock: string, name: string, slot: number): string {
   return lock + (name && `/${name.replace(/[%#]/g, encodeURIComponent)}`) + (slot === 0 ? "" : `#${slot}`);
 }

@@ -13,25 +13,26 @@ export { shardOf } from "./formats.js";
 export type { Key, KeyOptions, Lease, OnceOptions, Options, Shard, Work };
 
 /**
- * Runs work in one pod at a time, with the locks of the pod's sidecar. A lock is released when the promise of its work
- * has settled. A client never uses a proxy, and needs no closing.
+ * Runs work in one pod at a time, using the locks of the pod's sidecar. A lock is released when the promise of its work
+ * function has settled. A client does not need to be closed, and never uses an HTTP proxy.
  *
- * Each method rejects with the reason of its `signal`, with a `NestedError`, or with a `HoldfastError` for a wrong call.
+ * Every method can reject with the abort reason of its `signal`, with a `NestedError`, or with a `HoldfastError` for an
+ * invalid call.
  */
 export class Holdfast {
   readonly #sidecar: Sidecar;
 
-  /** @param url the default is `HOLDFAST_URL`, or else `http://127.0.0.1:4040` */
+  /** @param url the sidecar's address; defaults to `HOLDFAST_URL`, or else `http://127.0.0.1:4040` */
   constructor(url: string | URL = process.env.HOLDFAST_URL?.trim() || "http://127.0.0.1:4040") {
     this.#sidecar = new Sidecar(String(url));
   }
 
   /**
-   * Runs work while this process holds a key of a lock of mode Mutex, and returns its result. It does not skip a job
-   * that runs elsewhere; `once` does. Rejects with the error of the work, a `HeldError`, a `LeaseLostError` or an
-   * `UnavailableError`.
+   * Acquires a key of a lock of mode Mutex, runs the work while holding it, and returns the work's result. To skip a
+   * job that another process has already run, use `once` instead. Rejects with the work's error, a `HeldError`, a
+   * `LeaseLostError` or an `UnavailableError`.
    *
-   * Begin and commit transactions inside the work, because one that began earlier commits after the release.
+   * Begin and commit transactions inside the work. A transaction that began earlier commits after the key is released.
    */
   async withKey<T>(lock: string, key: Key, ...rest: Arguments<KeyOptions, Work<Lease, T>>): Promise<T> {
     const [options, work] = parseArguments("withKey", ["waitMs", "ifAvailable", "keepForMs", "signal"], rest);
@@ -40,8 +41,9 @@ export class Holdfast {
   }
 
   /**
-   * Like `withKey` for all of 1 to 16 keys, or none. The work gets their leases in the order of `keys`. Such calls never
-   * deadlock, whatever that order. To get the keys of a holder that has crashed, wait for longer than a lease.
+   * Like `withKey`, but acquires 1 to 16 keys, either all of them or none. The work gets their leases in the order of
+   * `keys`. Such calls never deadlock, whatever that order is. To take over keys from a crashed holder, set `waitMs` to
+   * more than the lease duration.
    */
   async withKeys<const K extends readonly Key[], T>(
     lock: string,
@@ -57,18 +59,20 @@ export class Holdfast {
   }
 
   /**
-   * Runs work once, even if many processes call this for the same key, and returns whether this call has run it. It
-   * resolves when the work is done. If the process that does it crashes or fails, one of the waiting processes does it.
+   * Runs the work once, even if many processes call this for the same key, and returns whether this call ran it. It
+   * resolves when the work has completed in any process. If the process that runs it crashes or fails, one of the
+   * waiting processes runs it.
    *
-   * `keepForMs` counts from the release, not from the start, so a scheduled job with a fixed key skips its next run when
-   * its duration plus `keepForMs` exceeds its period. Give each due time its own key, such as
-   * `report-2030-01-31T03:00:00Z`. Runs with different keys can overlap; docs/scheduled-jobs.md shows how to prevent that.
+   * `keepForMs` counts from the release, not from the start. A scheduled job with a fixed key therefore skips its next
+   * run if its duration plus `keepForMs` exceeds its period. Give each scheduled time its own key, such as
+   * `report-2030-01-31T03:00:00Z`. Runs with different keys can overlap; docs/scheduled-jobs.md shows how to prevent
+   * that.
    *
    * The lock must have `holders: 1`. If it allows several holders, this releases the key without running the work, and
    * rejects with a `HoldfastError`.
    *
-   * The work can run again if a process crashes just after it, or if most Redis nodes restart without storage. If it must
-   * never run twice, record that it is done in the same transaction as its results.
+   * The work can run again if a process crashes just after it, or if most Redis nodes restart without storage. If it
+   * must never run twice, record its completion in the same transaction as its results.
    */
   async once(lock: string, key: Key, ...rest: [options: OnceOptions, work: Work<Lease, unknown>]): Promise<boolean> {
     const [options, work] = parseArguments("once", ["keepForMs", "signal"], rest);
@@ -77,10 +81,11 @@ export class Holdfast {
   }
 
   /**
-   * Runs work whenever this call leads a lock of mode Leader. Of all processes in all pods that call it, one leads.
-   * After a hand-over or a loss, it waits until it leads again. It also waits for a sidecar that is unavailable.
+   * Campaigns for a lock of mode Leader, and runs the work each time this call becomes the leader. Among all processes
+   * in all pods that call it, one leads. After a hand-over or a lost lease, it campaigns again. It keeps retrying while
+   * the sidecar is unavailable.
    *
-   * If the work settles while it leads, this resigns and settles likewise.
+   * If the work resolves or rejects while this call is still the leader, it resigns and settles with the same outcome.
    */
   async lead<T>(lock: string, ...rest: Arguments<Options, Work<Lease, T>>): Promise<T> {
     const [{ signal }, work] = parseArguments("lead", ["signal"], rest);
@@ -88,22 +93,26 @@ export class Holdfast {
   }
 
   /**
-   * Resolves when the other pods know this one. Call it before the application reports Ready, so that a rollout can
-   * move the shards of an old pod straight to this one. Then call `runShards` at once.
+   * Registers this pod as a member of a lock of mode Shards, and resolves when the other pods can see it. Call it
+   * before the application reports Ready, so that a rollout can move the shards of an old pod directly to this one.
+   * Call `runShards` immediately afterwards.
    */
   async joinShards(lock: string, options?: Options): Promise<void> {
     await this.#sidecar.readLockState(lock, "Shards", validateOptions("joinShards", ["signal"], options).signal);
   }
 
   /**
-   * Runs work for each shard that this call owns of a lock of mode Shards. Work that resolves runs again after a second.
-   * Work that rejects is logged and gives up its shard, and pauses for 1 to 30 seconds if the shard comes back.
+   * Runs the work for each shard that this call owns of a lock of mode Shards. If several processes of a pod call it,
+   * each shard is assigned to one of them.
    *
-   * A shard that must move waits for its work until the lock's `shardHandOverTimeout`, 30 seconds by default. The client
-   * logs a warning while one call of the work runs for longer than that.
+   * If the work resolves, it is called again after one second. If it rejects, the error is logged and the shard is
+   * given up. If that shard is assigned to this call again, its work restarts after a backoff of 1 to 30 seconds.
    *
-   * When the signal aborts, this hands each shard over after its work has ended, and then rejects. If several
-   * processes of a pod call it, each shard has one of them.
+   * Before a shard moves to another owner, the hand-over waits for its work for up to the lock's
+   * `shardHandOverTimeout`, 30 seconds by default. The client logs a warning if one call of the work runs longer than
+   * that.
+   *
+   * When the signal aborts, this hands over each shard once its work has settled, and then rejects.
    */
   async runShards(lock: string, ...rest: Arguments<Options, Work<Shard, unknown>>): Promise<never> {
     const [{ signal }, work] = parseArguments("runShards", ["signal"], rest);

@@ -5,8 +5,13 @@ import { POLLS_PER_LEASE, Term } from "./term.js";
 import type { Lease, Work } from "./types.js";
 import type { Worker } from "./worker.js";
 
+/**
+ * A leader's work function that returns faster than this causes a warning. It has probably started a background task
+ * and returned, which gives up the leadership.
+ */
 const EARLY_RETURN_THRESHOLD_MS = 1000;
 
+/** Implements `Holdfast.lead`: campaigns and runs the work until it settles during a term or the signal aborts. */
 export async function lead<T>(worker: Worker, work: Work<Lease, T>, signal?: AbortSignal): Promise<T> {
   const { sidecar, lock } = worker;
   worker.joinBatcher();
@@ -41,7 +46,11 @@ export async function lead<T>(worker: Worker, work: Work<Lease, T>, signal?: Abo
   }
 }
 
-/** Goes on while the work stops, because a hand-over waits for that. An older sidecar does not wait. */
+/**
+ * Polls the sidecar to extend the leader's validity until the signal aborts. It continues after the work was told to
+ * stop, because the polls make a hand-over wait until the work has settled. An older sidecar does not wait, so with
+ * one, polling stops when the term is lost.
+ */
 async function pollDuringTerm(worker: Worker, term: Term, signal: AbortSignal): Promise<void> {
   for (let delayMs = term.refreshIntervalMs(POLLS_PER_LEASE, worker.pollAfterMs); !signal.aborted; ) {
     await worker.sleeper.sleep(delayMs, signal);

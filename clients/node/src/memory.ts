@@ -1,20 +1,26 @@
-// The part of the sidecar's API that clients use, for InMemoryLocks. The conformance suite tests it.
+// Implements the subset of the sidecar's HTTP API that clients use, for InMemoryLocks. The conformance suite tests it.
 import type { IncomingHttpHeaders } from "node:http";
 import { now } from "./clock.js";
 import { HoldfastError } from "./errors.js";
 import { Sleeper } from "./sleeper.js";
 
-/** A sidecar's default, so that a slow test does not lose its lock. */
+/** The lease duration. It matches the real default, which is long enough that a slow test does not lose its lock. */
 const LEASE_MS = 10_000;
-/** For that long, a sidecar watches the holder of a key for "vanished". */
+/**
+ * How long one acquire request blocks at most. It is about as long as a real sidecar observes a key's holder for a
+ * request with `waitFor: "vanished"`.
+ */
 const MAX_ACQUIRE_WAIT_MS = 3000;
-/** For a worker that no longer polls. */
+/** How long after its last poll a worker is dropped, by lock mode. */
 const WORKER_TIMEOUT_MS = { Leader: 1000, Shards: LEASE_MS };
 const MAX_KEYS_PER_REQUEST = 16;
 const pollAfterMs = 20;
 const GONE_RESPONSE: Response = [410, { detail: "the test has taken the lease away, or it has ended" }];
 
-/** Starts above the tokens of earlier tests, which a database may have stored. */
+/**
+ * The last fencing token issued. It is seeded from the clock, so that tokens exceed any that earlier test runs stored
+ * in a database.
+ */
 let lastToken = Date.now() * 1000;
 
 type Response = [status: number, body: object];
@@ -32,7 +38,7 @@ class Holder {
   expiresAt = Infinity;
   isHandingOver = false;
 
-  /** @param id of a request or a worker. The rival has none. */
+  /** @param id the request ID or worker ID; empty for the holder that `hold` simulates */
   constructor(
     readonly id = "",
     readonly pod?: object,
@@ -45,13 +51,14 @@ class Holder {
 }
 
 class LockState {
-  /** By key or shard. A leader has neither. */
+  /** The current holders, by Mutex key or shard number. A leader uses the empty string. */
   readonly holders = new Map<string, Holder>();
+  /** For keys that were released with `keepFor`, the time until which they cannot be acquired. */
   readonly keptUntil = new Map<string, number>();
-  /** The time of each one's last poll, in the order of arrival. */
+  /** The time of each worker's last poll, by worker ID, in the order in which the workers arrived. */
   readonly lastPolls = new Map<string, number>();
 
-  /** @param slotKeys the leadership or the shards */
+  /** @param slotKeys the keys in `holders` that workers compete for: the shard numbers, or "" for a leader */
   constructor(
     readonly mode: "Mutex" | "Leader" | "Shards",
     readonly slotKeys = [""],
@@ -62,9 +69,10 @@ class LockState {
   }
 }
 
+/** The lock state and the request handling that all fake sidecars of one `InMemoryLocks` share. */
 export class LockStore {
   readonly #locks = new Map<string, LockState>();
-  /** Requests that must neither get nor renew a key. */
+  /** The IDs of requests that may no longer acquire or renew a key. */
   readonly #endedRequests = new Set<string>();
 
   #getOrCreateLock(name: string, mode: "Mutex" | "Leader"): LockState {
@@ -88,7 +96,7 @@ export class LockStore {
   revoke(name: string, key: string): void {
     const lock = this.#locks.get(name);
     for (const part of key ? [key] : [...(lock?.holders.keys() ?? []), ...(lock?.keptUntil.keys() ?? [])]) {
-      this.#endedRequests.add(lock?.holders.get(part)?.id ?? ""); // With one of several keys, the whole lease is lost.
+      this.#endedRequests.add(lock?.holders.get(part)?.id ?? ""); // Losing one key ends the whole multi-key lease.
       lock?.holders.delete(part);
       lock?.keptUntil.delete(part);
     }
@@ -99,7 +107,7 @@ export class LockStore {
   }
 
   async serve(pod: object, method: string, target: string, headers: IncomingHttpHeaders, body: RequestBody): Promise<Response> {
-    // A URL would drop the key "..".
+    // Parse by hand, because the URL class would normalize away a key named "..".
     const [path = "", search] = target.split("?");
     const [kind, name, ...rest] = path.split("/").slice(2).map(decodeURIComponent);
     const query = new URLSearchParams(search);
@@ -178,6 +186,10 @@ export class LockStore {
     return keys.length > 0 ? [200, {}] : GONE_RESPONSE;
   }
 
+  /**
+   * Handles a worker's poll. Shards are assigned round-robin to the workers in their order of arrival, and the
+   * leadership to the first one. The worker only gets new grants if `wantsMore` is true.
+   */
   #poll(pod: object, name: string, worker: string, wantsMore: boolean): Response {
     if (!worker && !this.#locks.has(name)) return [404, { detail: `${name} has no shards; call declareShards("${name}", 16) first` }];
     const { mode, slotKeys, holders, lastPolls } = this.#getOrCreateLock(name, "Leader");
@@ -194,7 +206,7 @@ export class LockStore {
       return [{ ...holder.renew(), shard, shardSelector: shardSelector(shard, slotKeys.length) }];
     });
     if (mode === "Leader") {
-      if (grants.length > 0) lastPolls.delete(worker); // After its term, it waits behind the others.
+      if (grants.length > 0) lastPolls.delete(worker); // After this term, the worker rejoins at the back of the queue.
       return [200, { mode, pollAfterMs, ...grants[0] }];
     }
     const [shards, leaving] = [false, true].map((leaves) => grants.filter(({ handingOver }) => handingOver === leaves));

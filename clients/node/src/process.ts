@@ -2,10 +2,16 @@ import { randomUUID } from "node:crypto";
 import { isRetryable, type Response, type Sidecar } from "./sidecar.js";
 import { Sleeper } from "./sleeper.js";
 
-/** Workers that are due together wake up within this time. */
+/**
+ * How long the batcher collects polls before it sends them. Workers whose polls are due at the same time all wake up
+ * within this delay.
+ */
 const BATCH_DELAY_MS = 5;
 
-/** It comes from the worker itself, so a worker that has ended or is blocked does not live on through others. */
+/**
+ * One worker's entry in a batch request. Each worker submits its own polls, so that the polls of other workers cannot
+ * keep a finished or blocked worker alive in the sidecar.
+ */
 interface BatchedPoll {
   readonly lock: string;
   readonly worker: string;
@@ -14,22 +20,25 @@ interface BatchedPoll {
 }
 
 /**
- * The calls of `lead` on one sidecar. From the second call on, they share one connection, and their polls share
- * requests, because a request costs the sidecar many times as much as a poll in it.
+ * Combines the polls of all `lead` calls that this process makes to one sidecar. Batching starts with the second
+ * concurrent call. The workers then share one event stream and send their polls in shared requests, because an HTTP
+ * request costs the sidecar far more than one more poll within it.
  */
 export class PollBatcher {
   static readonly #byUrl = new Map<string, PollBatcher>();
 
   readonly #path = `/v1/processes/${randomUUID()}`;
-  /** What wakes the worker of each lock. */
+  /** The sleeper of each registered worker, by lock name. Events from the sidecar wake them. */
   readonly #sleepers = new Map<string, Sleeper>();
   readonly #pending = new Map<BatchedPoll, (response?: Response) => void>();
   readonly #closeController = new AbortController();
+  /** "alone" until a second worker joins, "shared" while batching, and "refused" if the sidecar is too old for it. */
   #state: "alone" | "shared" | "refused" = "alone";
   #isSending = false;
 
   private constructor(private readonly sidecar: Sidecar) {}
 
+  /** Registers a worker with the batcher of its sidecar, and returns that batcher. */
   static join(sidecar: Sidecar, lock: string, sleeper: Sleeper): PollBatcher {
     const batcher = PollBatcher.#byUrl.get(sidecar.url) ?? new PollBatcher(sidecar);
     PollBatcher.#byUrl.set(sidecar.url, batcher);
@@ -41,8 +50,8 @@ export class PollBatcher {
   }
 
   /**
-   * Must come after all work of the worker. The sidecar takes the end of the connection as proof that the work of all
-   * workers has ended, so only the last one closes it.
+   * Unregisters a worker, and must only be called after its work has settled. Only the last worker closes the shared
+   * event stream, because the sidecar treats that as proof that the work of all workers has stopped.
    */
   leave(lock: string, worker: string): void {
     this.#sleepers.delete(lock);
@@ -59,13 +68,16 @@ export class PollBatcher {
     return this.#state === "shared";
   }
 
-  /** Wakes all workers if the data names no lock. */
+  /** Wakes the workers of the locks that a sidecar event lists, or all workers if it lists none. */
   #onEvent(data: string): void {
     const namesAny = data.includes('"locks":["');
     for (const [lock, sleeper] of this.#sleepers) if (!namesAny || data.includes(`"${lock}"`)) sleeper.wake();
   }
 
-  /** Never rejects. Resolves without a response if the worker must poll alone, or if the signal aborts. */
+  /**
+   * Adds a poll to the next batch and waits for its response. Resolves to `undefined` if the worker must send its own
+   * request instead, or if the signal aborts. Never rejects.
+   */
   async poll(poll: BatchedPoll, signal?: AbortSignal): Promise<Response | undefined> {
     const onAbort = (): void => {
       finish();
@@ -78,7 +90,10 @@ export class PollBatcher {
     return await response.finally(() => signal?.removeEventListener("abort", onAbort));
   }
 
-  /** Has one request under way at a time, so a slow sidecar gets fewer and larger requests. */
+  /**
+   * Sends batches until no polls are pending. Only one request is in flight at a time, so a slow sidecar gets fewer and
+   * larger requests.
+   */
   async #sendLoop(): Promise<void> {
     this.#isSending = true;
     while (this.#pending.size > 0) {

@@ -1,13 +1,13 @@
-/** What a sidecar uses if it does not report the setting. */
+/** The shard hand-over timeout to assume if the sidecar does not report it. */
 export const DEFAULT_HAND_OVER_TIMEOUT_MS = 30_000;
 const MAX_WARNING_INTERVAL_MS = 600_000;
 
 const formatSeconds = (ms: number): string => `${Math.floor(ms / 1000)} s`;
 
 /**
- * Decides when to warn of rounds that outlast the lock's hand-over timeout. A round is one call of the work for one shard.
- * One warning covers all shards, and the interval between warnings doubles, so that work whose rounds are always long does
- * not flood the log.
+ * Decides when to warn about rounds (calls of a shard's work function) that run longer than the lock's hand-over
+ * timeout. One warning covers all shards. The interval between warnings doubles, so that an application whose rounds
+ * are always long does not flood the log.
  */
 export class LongRoundMonitor {
   #warningIntervalMs = 0;
@@ -16,15 +16,16 @@ export class LongRoundMonitor {
   constructor(private readonly lock: string) {}
 
   /**
-   * Returns the text to log now, if any.
+   * Returns the warning to log now, or `undefined` if no round exceeds the timeout or the next warning is not due yet.
    *
-   * @param starts when each running round began, by shard, on the same clock as `now`
+   * @param starts the start time of each running round, by shard number, on the same clock as `now`
    */
   nextWarning(starts: ReadonlyMap<number, number>, timeoutMs: number, now: number): string | undefined {
     const long = [...starts].filter(([, start]) => now - start > timeoutMs).sort(([, a], [, b]) => a - b);
     const oldest = long.shift();
     if (!oldest || now < this.#nextWarningAt) return undefined;
-    if (now - this.#nextWarningAt > MAX_WARNING_INTERVAL_MS) this.#warningIntervalMs = 0; // No round was long for a while, so this is a new problem.
+    // Reset the backoff if no round has been long for a while.
+    if (now - this.#nextWarningAt > MAX_WARNING_INTERVAL_MS) this.#warningIntervalMs = 0;
     this.#warningIntervalMs = Math.min(Math.max(2 * this.#warningIntervalMs, timeoutMs), MAX_WARNING_INTERVAL_MS);
     this.#nextWarningAt = now + this.#warningIntervalMs;
 

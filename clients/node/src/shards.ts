@@ -9,7 +9,7 @@ import type { Worker } from "./worker.js";
 
 const MAX_SHARD_BACKOFF_MS = 30_000;
 
-/** Starts and stops the work of each shard, as the sidecar's responses say. */
+/** Implements one `runShards` call. It starts and stops the work of each shard according to the sidecar's responses. */
 export class ShardRunner {
   readonly #stopController = newAbortController();
   readonly #runningTerms = new Map<number, Term>();
@@ -27,7 +27,7 @@ export class ShardRunner {
 
   async run(signal?: AbortSignal): Promise<never> {
     const { worker } = this;
-    // This checks the mode first, because a poll with an id would take the term of a Leader lock.
+    // Check the lock's mode first. If it were a Leader lock, a poll with a worker ID would take its term.
     await worker.sidecar.readLockState(worker.lock, "Shards", signal);
     try {
       for (;;) {
@@ -42,12 +42,13 @@ export class ShardRunner {
     }
   }
 
+  /** Updates the terms of the running shards from a poll response, and starts work for newly granted shards. */
   #applyResponse({ of, shards = [], leaving = [], sentAt, handOverTimeoutMs = DEFAULT_HAND_OVER_TIMEOUT_MS }: Response): void {
     if (of === undefined) return;
     const warning = this.#roundMonitor.nextWarning(this.#roundStarts, handOverTimeoutMs, now());
     if (warning) console.warn(`holdfast: ${warning}`);
     if (this.#runningTerms.size === 0) this.#shardCount = of;
-    // With another number of shards, any old shard may have rows of a new one, so all old work ends first.
+    // If the shard count has changed, an old shard can overlap with any new one, so stop all old work first.
     const grants = of === this.#shardCount ? [...shards, ...leaving.map((grant) => ({ ...grant, handingOver: true }))] : [];
     for (const [number, term] of this.#runningTerms) term.update(grants.find(({ shard }) => shard === number) ?? {}, sentAt);
     for (const grant of grants) {
@@ -55,6 +56,7 @@ export class ShardRunner {
     }
   }
 
+  /** Runs the work of a newly granted shard until it fails or must stop, and then releases the shard. */
   async #runTerm(grant: ShardGrant, of: number, sentAt: number): Promise<void> {
     const { shard: number, shardSelector: selector } = grant;
     const term = new Term(this.worker.sidecar, `shard ${number} of ${this.worker.lock}`, grant, sentAt, this.#stopController.signal);
@@ -68,6 +70,7 @@ export class ShardRunner {
     this.worker.sleeper.wake();
   }
 
+  /** Waits for the shard's backoff, and then calls the work function repeatedly until it fails or must stop. */
   async #runRounds(term: Term, shard: Shard): Promise<void> {
     const failure = this.#failures.get(shard.number);
     await term.sleeper.sleep(failure ? failure.at + failure.backoffMs - now() : 0, term.signal);
@@ -94,7 +97,10 @@ export class ShardRunner {
     }
   }
 
-  /** Renews the shards until their work has ended. Only then does the pod leave, because that ends all renewals. */
+  /**
+   * Keeps renewing the shards until their work has settled, and then resigns from the lock. Resigning earlier would
+   * stop the renewals.
+   */
   async #drain(): Promise<void> {
     for (; this.#runningTerms.size > 0; await this.worker.sleeper.sleep(RETRY_DELAY_MS)) {
       this.#applyResponse(await this.worker.sidecar.send(this.worker.newRequest("?more=false", this.#runningTerms.values()), 1000));

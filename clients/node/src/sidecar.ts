@@ -7,23 +7,28 @@ export const REQUEST_TIMEOUT_MS = 10_000;
 export const RETRY_DELAY_MS = 100;
 export const PING_TIMEOUT_MS = 5000;
 
-// All clients share their connections, so that a client for each call leaks none. Unlike fetch, this uses no proxy.
+// All clients share one connection pool, so that creating a client for each call does not leak connections. Unlike
+// fetch, this agent never uses a proxy.
 const agent = new Agent({ keepAlive: true });
 
-/** The connections of all workers. One listener serves them, because Node warns of more than ten. */
+/** The open event streams of all workers. They share one `exit` listener, because Node warns about more than ten. */
 const openEventStreams = new Set<ClientRequest>();
 
-/** Otherwise the sidecar takes the end of a process that is recycled for a crash. Only this write is still possible now. */
+/**
+ * Tells the sidecar that this process is exiting cleanly, by writing a blank line to each event stream. Otherwise the
+ * sidecar would count a recycled process as a crash. An `exit` listener cannot do more than this synchronous write.
+ */
 function announceExit(code: number): void {
   if (code === 0) for (const stream of openEventStreams) stream.socket?.write("\r\n");
 }
 
 export type Request = readonly [method: string, path: string, body?: object, headers?: Record<string, string>];
 
-/** What a response says about one key, leadership or shard. */
+/** The part of a sidecar response that describes one held key, leadership or shard. */
 export interface Grant {
   fencingToken?: number | null;
   validForMs?: number;
+  /** How long the request waited in the sidecar. `validForMs` counts from the end of that wait. */
   waitedMs?: number;
   handingOver?: boolean;
   slot?: number;
@@ -35,9 +40,11 @@ export interface ShardGrant extends Grant {
   shardSelector: string;
 }
 
+/** The union of the fields of all sidecar responses that this client reads. */
 export interface Response extends Grant {
+  /** The HTTP status, or 0 if no response arrived. */
   status: number;
-  /** The reading of `now()` before the request. */
+  /** The value of `now()` just before the request was sent. Validity is counted from this time. */
   sentAt: number;
   code?: string;
   leaseId?: string;
@@ -48,8 +55,10 @@ export interface Response extends Grant {
   mode?: string;
   pollAfterMs?: number;
   handOverTimeoutMs?: number;
+  /** The total number of shards. */
   of?: number;
   shards?: ShardGrant[];
+  /** The shards that are being handed over. They are still renewed while their work stops. */
   leaving?: ShardGrant[];
   polls?: (Grant | null)[];
 }
@@ -58,7 +67,7 @@ export function lockPath(lock: string): string {
   return `/v1/locks/${encodeURIComponent(lock)}`;
 }
 
-/** The sidecar's HTTP API. */
+/** A client for the sidecar's HTTP API. */
 export class Sidecar {
   readonly url: string;
   readonly #host: string;
@@ -80,9 +89,9 @@ export class Sidecar {
   }
 
   /**
-   * Never rejects. A response that did not arrive has the status 0.
+   * Sends a request and parses the response. Never rejects: if no response arrives, the result has the status 0.
    *
-   * @param whileAlive whether to wait beyond the timeout, as long as the sidecar responds to other requests
+   * @param whileAlive whether to keep waiting after the timeout, as long as the sidecar responds to health checks
    */
   send(what: Request, timeoutMs = REQUEST_TIMEOUT_MS, signal?: AbortSignal, whileAlive = false): Promise<Response> {
     return new Promise((resolve) => {
@@ -121,7 +130,12 @@ export class Sidecar {
     });
   }
 
-  /** Reads a lock of this mode, and retries until the sidecar responds or the signal aborts. */
+  /**
+   * Reads the state of a lock and checks that it has the given mode. Retries until the sidecar responds or the signal
+   * aborts.
+   *
+   * @param poll sends the request, instead of a plain GET
+   */
   async readLockState(lock: string, mode: "Leader" | "Shards", signal?: AbortSignal, poll?: () => Promise<Response>): Promise<Response> {
     for (let loggedAt = now(); ; await new Sleeper().sleep(RETRY_DELAY_MS, signal)) {
       signal?.throwIfAborted();
@@ -136,7 +150,10 @@ export class Sidecar {
     }
   }
 
-  /** Opens a stream whenever it is wanted, until the signal aborts. Passes on the data of each event, and none at the end of a stream. */
+  /**
+   * Reads a server-sent event stream until the signal aborts, and reconnects whenever `isWanted` returns true. Calls
+   * `onEvent` with the data line of each event, and with "" when a connection closes.
+   */
   async streamEvents(events: Request, isWanted: () => boolean, onEvent: (data: string) => void, signal: AbortSignal): Promise<void> {
     for (; !signal.aborted; await new Sleeper().sleep(1000, signal)) {
       if (!isWanted()) continue;
@@ -164,6 +181,7 @@ export function isRetryable({ status }: Response): boolean {
   return status === 0 || status === 408 || status === 429 || status >= 500;
 }
 
+/** Converts a failed response to the error that the application gets. */
 export function errorOf(response: Response): HoldfastError {
   const detail = response.detail ?? `the status ${response.status} is not that of a sidecar; check HOLDFAST_URL`;
   if (isRetryable(response)) return new UnavailableError(detail);

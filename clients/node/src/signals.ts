@@ -1,19 +1,22 @@
 import { setMaxListeners } from "node:events";
 
-/** Returns a controller whose signal takes many listeners without a warning of a leak. */
+/** Returns an AbortController whose signal accepts any number of listeners without a `MaxListenersExceededWarning`. */
 export function newAbortController(): AbortController {
   const controller = new AbortController();
   try {
     setMaxListeners(Infinity, controller.signal);
   } catch {
-    // Node refuses the signals of jsdom, which never warn.
+    // setMaxListeners rejects jsdom's AbortSignal, which never emits that warning anyway.
   }
   return controller;
 }
 
 const derivedSignals = new WeakMap<AbortSignal, AbortSignal>();
 
-/** Returns a signal that aborts with the caller's. All calls share it, so the caller's gets only one listener. */
+/**
+ * Returns a signal that aborts when the given one does. All calls with the same signal share the result, so that the
+ * application's signal gets only one listener.
+ */
 export function sharedDerivedSignal(signal: AbortSignal): AbortSignal {
   let derived = derivedSignals.get(signal);
   if (signal.aborted) return signal;

@@ -1,6 +1,9 @@
 import { clearTimeout, setTimeout } from "./clock.js";
 
-/** The pauses of one loop. If it is woken between two pauses, it skips the next one. */
+/**
+ * An interruptible sleep for one loop. If `wake` is called while the loop is not sleeping, the next `sleep` returns
+ * immediately.
+ */
 export class Sleeper {
   #isWoken = false;
   #resolveSleep: (() => void) | undefined;
@@ -10,7 +13,7 @@ export class Sleeper {
     this.#resolveSleep?.();
   }
 
-  /** Also ends when the signal aborts, and never rejects. */
+  /** Waits until the time has passed, `wake` is called or the signal aborts. Never rejects. */
   async sleep(ms: number, signal?: AbortSignal): Promise<void> {
     if (ms > 0 && !this.#isWoken && !signal?.aborted) {
       const wake = (): void => this.wake();

@@ -8,15 +8,21 @@ import { Sleeper } from "./sleeper.js";
 import type { Lease } from "./types.js";
 
 export const RENEWALS_PER_LEASE = 3;
-/** For an older sidecar, which does not say when to poll. */
+/** The fallback poll rate for older sidecars, whose responses have no `pollAfterMs`. */
 export const POLLS_PER_LEASE = 10;
-/** After a pause of the process, the lease is over before the work can notice that. */
+/**
+ * How long work may keep running after its validity has expired before a warning is logged. After a process pause, the
+ * lease has already expired when the work first has a chance to notice.
+ */
 const OVERRUN_GRACE_PERIOD_MS = 1000;
 const HANDING_OVER_REASON = "this pod is handing over";
 
 const RELEASED_ERROR = new LeaseLostError("the lease was released, because its work has ended");
 
-/** Lasts from an acquisition to its release. Only a response of the sidecar extends its deadline. */
+/**
+ * Tracks one hold of a key, leadership or shard, from acquisition to release. It aborts the work's signal shortly
+ * before the validity expires. Only a response from the sidecar can extend the validity.
+ */
 export class Term {
   readonly token: number;
   readonly sleeper = new Sleeper();
@@ -28,7 +34,7 @@ export class Term {
   #lossError: LeaseLostError | undefined;
   #isReleased = false;
 
-  /** @param name for the log */
+  /** @param name describes the lock in log messages */
   constructor(
     sidecar: Sidecar,
     readonly name: string,
@@ -56,6 +62,7 @@ export class Term {
     if (!this.mayWork()) this.signal.throwIfAborted();
   };
 
+  /** Tells the work to stop by aborting its signal. Only the first reason is kept. */
   #markLost(reason: string): void {
     if (this.#lossError) return;
     this.#lossError = new LeaseLostError(`the lease was lost: ${reason}`);
@@ -63,7 +70,10 @@ export class Term {
     this.#controller.abort(this.#lossError);
   }
 
-  /** A hand-over extends the validity while the work stops. */
+  /**
+   * Logs a warning if the term is still not released shortly after its validity has expired. The timer reschedules
+   * itself, because a hand-over keeps extending the validity while the work stops.
+   */
   #scheduleOverrunWarning(lost: LeaseLostError): void {
     const advice = "pass the lease's signal to each step, or stop the work when it aborts";
     const warn = (): void =>
@@ -72,6 +82,9 @@ export class Term {
     this.#overrunTimer = leftMs > 0 ? setTimeout(() => this.#scheduleOverrunWarning(lost), leftMs) : setTimeout(warn, OVERRUN_GRACE_PERIOD_MS);
   }
 
+  /**
+   * Returns the error if the lease is lost, and otherwise `undefined`. Marks it as lost if the work time has run out.
+   */
   checkLoss(): LeaseLostError | undefined {
     if (!this.#lossError && this.#deadline.workTimeLeftMs() <= 0) this.#markLost(this.#deadline.expiryReason());
     return this.#lossError;
@@ -81,9 +94,12 @@ export class Term {
     return !this.checkLoss() && !this.#callerSignal?.aborted;
   }
 
-  /** Applies a response. A grant without time or with another token ends the term. */
+  /**
+   * Applies the response to a renewal or poll. If the grant has no validity or a different fencing token, the term is
+   * lost.
+   */
   update(grant: Grant, sentAt: number): void {
-    this.checkLoss(); // After a stall, that is the reason, whatever the sidecar says.
+    this.checkLoss(); // Check the local deadline first, so that a stall is reported as the cause.
     if ((grant.fencingToken ?? 0) !== this.token || !grant.validForMs) {
       this.#deadline.end();
       this.#markLost(grant.detail ?? "this pod no longer holds the lock");
@@ -92,18 +108,26 @@ export class Term {
     }
   }
 
+  /** Extends the deadline by a grant. If the grant announces a hand-over, also tells the work to stop. */
   #extend({ validForMs = 0, waitedMs = 0, handingOver }: Grant, sentAt: number): void {
     this.#deadline.extend(sentAt + waitedMs, validForMs);
     if (handingOver) this.#markLost(HANDING_OVER_REASON);
   }
 
-  /** Is shorter after a slow response, which has used up a part of its validity. */
+  /**
+   * Returns the delay until the next renewal or poll: `pollAfterMs`, or the lease duration divided by
+   * `requestsPerLease` if that is 0. The delay is capped at half of the remaining work time, because a slow response
+   * has already used up part of its validity.
+   */
   refreshIntervalMs(requestsPerLease: number, pollAfterMs = 0): number {
     const left = this.#deadline.workTimeLeftMs();
     return Math.max(Math.min(pollAfterMs || this.#deadline.maxValidityMs / requestsPerLease, left > 0 ? left / 2 : Infinity), 10);
   }
 
-  /** Goes on after the caller's signal has aborted, because the work may need time to stop. */
+  /**
+   * Renews a key's lease until the term is lost or released. It ignores the caller's abort signal, because the work may
+   * need time to stop.
+   */
   async renewUntilLost(renewal: Request): Promise<void> {
     while (!this.checkLoss()) {
       const response = await this.#sidecar.send(renewal);
@@ -113,7 +137,9 @@ export class Term {
     }
   }
 
-  /** The result of the work counts only if the lease has lasted. */
+  /**
+   * Runs the work, and rejects with a `LeaseLostError` if the lease was lost before it settled, even if it succeeded.
+   */
   async runAndRejectIfLost<T>(work: () => T | PromiseLike<T>): Promise<T> {
     let result: T;
     try {
@@ -128,21 +154,25 @@ export class Term {
     return result;
   }
 
-  /** Reports why the work of a leader or a shard had to stop, and its error if that says more. */
+  /**
+   * Logs why the work of a leader or a shard had to stop. Also logs the work's error, unless that only reflects the
+   * cancellation.
+   */
   logStopReason(error?: unknown): void {
     const lost = this.checkLoss();
     if (lost && !lost.message.endsWith(HANDING_OVER_REASON)) console.warn(`holdfast: this pod has stopped leading ${this.name}: ${lost.message}`);
     const { name, cause } = (error ?? {}) as Partial<Error>;
-    // Node also reports the work's own AbortSignal.timeout as an AbortError.
+    // A timeout from the work's own AbortSignal.timeout is also an AbortError, but it is a real failure.
     const isAbort = name === "AbortError" && (cause as Partial<Error> | undefined)?.name !== "TimeoutError";
     const isCancellation = [error, cause].includes(this.signal.reason) || error === lost || isAbort;
     if (error !== undefined && !isCancellation) console.error(`holdfast: ${this.name}: the work has failed:`, error);
   }
 
   /**
-   * Retries, because a sidecar that restarts resumes the lease. If that fails, the lease expires.
+   * Ends the term and sends the release request. Retries while the sidecar is unavailable, because a restarted sidecar
+   * resumes the lease. If all attempts fail, the lease expires.
    *
-   * @returns whether the sidecar has confirmed the release
+   * @returns whether the sidecar confirmed the release
    */
   async release(request: Request): Promise<boolean> {
     let left = Math.min(Math.max(this.validForMs(), 1000), REQUEST_TIMEOUT_MS);

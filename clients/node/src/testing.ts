@@ -9,52 +9,61 @@ import { type RequestBody, LockStore } from "./memory.js";
 import type { Key } from "./types.js";
 
 /**
- * Stands in for the sidecars of several pods, beneath the real client. It needs no sidecar and no Redis.
+ * Simulates the sidecars of several pods, so that tests can use the real client without a sidecar or Redis.
  *
- * Each pod listens on a port of 127.0.0.1. Every name is a lock with one holder, whose first use sets its mode, unless you
- * declare shards. The work learns of `hold`, `revoke` and `handOver` some milliseconds after the call.
+ * Each simulated pod listens on a port of 127.0.0.1. Locks are created on first use, with one holder and the mode that
+ * the first call implies. Only locks of mode Shards must be declared. Running work notices `hold`, `revoke` and
+ * `handOver` a few milliseconds after the call.
  */
 export class InMemoryLocks {
   readonly #locks = new LockStore();
   readonly #pods: Server[] = [];
 
-  /** Starts a pod, and returns its `HOLDFAST_URL`. */
+  /** Starts the fake sidecar of a new pod, and returns its address for use as `HOLDFAST_URL`. */
   async url(): Promise<string> {
     const pod: Server = createServer((request, response) => void this.#serve(pod, request, response).catch(() => response.destroy()));
     this.#pods.push(pod);
     await once(pod.listen(0, "127.0.0.1"), "listening");
-    // A test that forgets to close it still ends.
+    // Do not keep the process alive if a test forgets to call close().
     pod.unref().on("connection", (socket) => socket.unref());
     return `http://127.0.0.1:${(pod.address() as AddressInfo).port}`;
   }
 
-  /** Returns a client in a pod of its own. */
+  /** Starts the fake sidecar of a new pod, and returns a client for it. */
   async pod(): Promise<Holdfast> {
     return new Holdfast(await this.url());
   }
 
-  /** Declares a lock of mode Shards, with 2 to 64 shards. The pods that run work for it divide them evenly. */
+  /**
+   * Declares a lock of mode Shards with 2 to 64 shards, which are divided evenly among the pods that run work for it.
+   */
   declareShards(lock: string, shards: number): void {
     if (!Number.isInteger(shards) || shards < 2 || shards > 64) throw new HoldfastError(`shards is ${shards}; use 2 to 64`);
     this.#locks.declareShards(lock, shards);
   }
 
-  /** A rival holds the key, or else the leadership or all shards, until `revoke`. A holder loses its lease. */
+  /**
+   * Simulates another pod that holds the key until `revoke` is called. Without a key, that pod holds the leadership or
+   * all shards. Any current holder loses its lease.
+   */
   hold(lock: string, key?: Key): void {
     this.#locks.hold(lock, key === undefined ? "" : keyName(key));
   }
 
-  /** Takes the key or the whole lock from its holder, as a failure would. It is free at once, also if it was kept. */
+  /**
+   * Simulates a lost lease for the key, or for the whole lock if no key is given. It is free immediately, even if it
+   * was released with `keepForMs`.
+   */
   revoke(lock: string, key?: Key): void {
     this.#locks.revoke(lock, key === undefined ? "" : keyName(key));
   }
 
-  /** Tells all holders of the lock to stop, as in a rollout. Others can hold it when that work has ended. */
+  /** Tells all holders of the lock to stop, as in a rollout. Others can acquire it once that work has settled. */
   handOver(lock: string): void {
     this.#locks.handOver(lock);
   }
 
-  /** Stops all pods. */
+  /** Stops the fake sidecars of all pods. */
   close(): void {
     for (const pod of this.#pods.splice(0)) pod.close().closeAllConnections();
   }

@@ -1,74 +1,88 @@
-/** As a key of a lock, an integer is the same as its decimal string. */
+/** A key within a lock. For locking, an integer and its decimal string are the same key. */
 export type Key = string | number | bigint;
 
-/** A key or a leadership that this process holds. You can destructure it. */
+/** Represents this process's hold on a key or on a Leader lock. Its members still work after destructuring. */
 export interface Lease {
-  /** Greater than that of every earlier holder. Send it with each write, so that the resource can refuse late writes. */
+  /**
+   * A number that is greater than the token of every earlier holder. Send it with each write, so that the protected
+   * resource can reject the late writes of a stalled holder.
+   */
   readonly fencingToken: number;
-  /** The name under which a resource stores the token. Compare only tokens of the same name. */
+  /**
+   * The name under which the protected resource should store the highest fencing token that it has seen. Tokens are
+   * only comparable if they have the same fence name.
+   */
   readonly fence: string;
-  /** Tells several holders of one lock apart, from 0. */
+  /** The zero-based index of this holder among the holders of the lock. For a `Shard`, it is the shard number. */
   readonly slot: number;
   /**
-   * Aborts with a `LeaseLostError` before another pod can hold the lock, or with the reason of the caller's signal. It
-   * also aborts when the work has ended.
+   * Tells the work to stop. It aborts with a `LeaseLostError` before another pod can hold the lock, or with the reason
+   * of the caller's signal. It also aborts after the work has settled.
    */
   readonly signal: AbortSignal;
-  /** Throws the reason if the work must stop. It reads the clock, so it is also right after a blocked event loop. */
+  /**
+   * Throws the abort reason if the work must stop. It reads the clock, so it is accurate even right after the event
+   * loop was blocked.
+   */
   readonly check: () => void;
   /**
-   * Returns how long no other process can hold the lock, even if the work must already stop. If this process or its pod
-   * ends, that time may be cut short.
+   * Returns the remaining validity: the time during which no other process can hold the lock. It can be positive even
+   * after the work was told to stop. The validity may end early if this process exits or its pod terminates.
    */
   readonly validForMs: () => number;
 }
 
-/** One part of a lock's work, which this process owns under one fencing token. */
+/** One partition of a lock's work, which this process owns under one fencing token. */
 export interface Shard extends Lease {
-  /** From 0 to `of` - 1. */
+  /** The index of this shard, from 0 to `of` - 1. */
   readonly number: number;
-  /** The number of shards. Use it instead of a constant, because the lock's number can change. */
+  /** The total number of shards. Use it instead of a constant, because the lock can be resized. */
   readonly of: number;
-  /** The `shardSelector` with which a controller lists and watches the objects of this shard. */
+  /** The Kubernetes `shardSelector` with which a controller lists and watches the objects of this shard. */
   readonly selector: string;
-  /** Returns whether a key or an integer belongs to this shard, by `shardOf`. */
+  /** Returns whether `shardOf` maps a key or an integer to this shard. */
   readonly owns: (key: Key) => boolean;
 }
 
 export interface Options {
-  /** Ends the wait, or tells the work to stop. The lock is renewed until the work has ended. */
+  /** Cancels the wait for the lock, or tells running work to stop. The lock is renewed until the work has settled. */
   signal?: AbortSignal | undefined;
 }
 
 export interface KeyOptions extends Options {
   /**
-   * How long to wait while another caller holds a key. Without it, `withKey` waits only until that holder shows that it
-   * lives, for a third of its lease at most, and takes the key if that holder releases it or has crashed.
+   * How long to wait while another caller holds the key. By default, `withKey` only waits until that holder proves to
+   * be alive, which takes at most a third of its lease. It takes the key if the holder releases it meanwhile or has
+   * crashed.
    *
    * If `signal` has a timeout, choose a wait that leaves time for the work. Otherwise the calls for a busy key get it
    * just before they abort.
    */
   waitMs?: number | undefined;
   /**
-   * Only for one key, and without `waitMs`. The call rejects with a `HeldError` at once while another caller holds the
-   * key, and never takes the key on that holder's release. With a sidecar of an earlier release, that error may take a
-   * third of a lease. A holder that has crashed counts as holding until its lease is over. A later call waits for up to
-   * one lease and the lock's `lockDelay`, and gets the key.
+   * Rejects with a `HeldError` immediately if another caller holds the key, instead of waiting for its release. It
+   * applies only to a single key, and cannot be combined with `waitMs`. With an older sidecar, the error may take up to
+   * a third of a lease.
+   *
+   * A crashed holder counts as holding the key until its lease expires. A call after that waits for up to one lease
+   * plus the lock's `lockDelay`, and gets the key.
    */
   ifAvailable?: boolean | undefined;
   /**
-   * Only for one key. No caller gets it for this long after work that has succeeded, from one second to 24 hours. The
-   * time counts from the release, so see `once` before you use it for a scheduled job.
+   * How long the key stays unavailable to all callers after the work has succeeded, from one second to 24 hours. It
+   * applies only to a single key. The time counts from the release, so see `once` before you use it for a scheduled
+   * job.
    */
   keepForMs?: number | undefined;
 }
 
 export interface OnceOptions extends Options {
   /**
-   * How long the work counts as done, from one second to 24 hours. It counts from the release, and must outlast the
-   * latest call for the same key.
+   * How long the work counts as done, from one second to 24 hours. The time counts from the release, and must be long
+   * enough to cover the last call for the same key.
    */
   keepForMs: number;
 }
 
+/** A function that runs while a lock is held. It receives the lease, the leases or the shard. */
 export type Work<L, T> = (lease: L) => T | PromiseLike<T>;

@@ -6,27 +6,30 @@ import { lockPath, type Request, type Response, type Sidecar, REQUEST_TIMEOUT_MS
 import { Sleeper } from "./sleeper.js";
 import type { Term } from "./term.js";
 
-/** This process's part in a lock of mode Leader or Shards. */
+/** The process-wide state for one lock of mode Leader or Shards. */
 interface LocalLockState {
-  /** The last one of each shard. */
+  /** The most recent fencing token of each shard. A leader uses the key 0. */
   readonly lastTokens: Map<number, number>;
   readonly loggedWarnings: Set<string>;
   hasWorker?: boolean;
 }
 
-/** One call of `lead` or `runShards`. The sidecar gives each term to one worker of its pod. */
+/** Represents one call of `lead` or `runShards`. The sidecar assigns each term to one worker in its pod. */
 export class Worker {
-  /** An older sidecar cannot tell two workers of a pod apart, so all clients share their candidates. */
+  /**
+   * The state of each lock, by URL. All clients of the process share it, because an older sidecar cannot distinguish
+   * two workers in the same pod.
+   */
   static readonly #localLockStates = new Map<string, LocalLockState>();
 
-  /** Is woken after each event. */
+  /** Times the delay between polls. Each event from the sidecar wakes it, so that the worker polls immediately. */
   readonly sleeper = new Sleeper();
-  /** From the last response. It is 0 if the sidecar ignores ids. */
+  /** The poll interval from the last response, or 0 if the sidecar is too old for worker IDs. */
   pollAfterMs = 0;
   readonly #id = randomUUID();
   readonly #closeController = new AbortController();
   #hasEventStream = false;
-  /** Only a worker of `lead` has one. */
+  /** The batcher for this worker's polls. It is undefined for `runShards`, whose polls are not batched. */
   #batcher: PollBatcher | undefined;
 
   private constructor(
@@ -35,6 +38,10 @@ export class Worker {
     private readonly lockState: LocalLockState,
   ) {}
 
+  /**
+   * Calls `run` with a new worker and then closes it. Throws `NestedError` if this process already has one for the
+   * lock.
+   */
   static async run<T>(sidecar: Sidecar, lock: string, run: (worker: Worker) => Promise<T>): Promise<T> {
     const lockState = Worker.#localLockStates.get(sidecar.url + lockPath(lock)) ?? { lastTokens: new Map<number, number>(), loggedWarnings: new Set<string>() };
     Worker.#localLockStates.set(sidecar.url + lockPath(lock), lockState);
@@ -55,8 +62,9 @@ export class Worker {
   }
 
   /**
-   * Keeps the dedicated connection open until all work has ended, because the sidecar takes its end as proof of that.
-   * If the process's connection replaces it, the sidecar ends it.
+   * Starts the worker's own event stream, unless it was started before. The stream stays open until all work has
+   * settled, because the sidecar treats a closed stream as proof of that. If the batcher's shared stream replaces this
+   * one, the sidecar closes it.
    */
   #ensureEventStream(): void {
     if (this.#hasEventStream) return;
@@ -64,7 +72,7 @@ export class Worker {
     void this.sidecar.streamEvents(this.newRequest("/events"), () => !this.#batcher?.isBatching, () => this.sleeper.wake(), this.#closeController.signal);
   }
 
-  /** Polls once, together with the other workers of the process if it can. Never rejects. */
+  /** Sends one poll, in a batch with the polls of the process's other workers if possible. Never rejects. */
   async pollOnce(running: Term[], signal?: AbortSignal, query = "", waitMs = 0): Promise<Response> {
     if (this.#batcher?.isBatching) {
       const response = await this.#batcher.poll({ lock: this.lock, worker: this.#id, fencingToken: running[0]?.token }, signal);
@@ -75,14 +83,20 @@ export class Worker {
     return await this.sidecar.send(this.newRequest(query, running), waitMs + REQUEST_TIMEOUT_MS, signal);
   }
 
-  /** Allows each token once. Its resignation may still be on its way, and would release the lock under new work. */
+  /**
+   * Records the term's fencing token, and returns whether work may start under it. Each token is admitted only once:
+   * the resign request for a used token may still be in flight, and would release the lock while new work runs.
+   */
   admitTerm(shard: number, term: Term): boolean {
     const isNew = this.lockState.lastTokens.get(shard) !== term.token;
     this.lockState.lastTokens.set(shard, term.token);
     return isNew && term.mayWork();
   }
 
-  /** Names the terms under which work still runs, so that a hand-over waits for that work. */
+  /**
+   * Builds a GET request for the lock with this worker's ID. It lists the fencing tokens of the terms whose work is
+   * still running, so that a hand-over waits for that work.
+   */
   newRequest(suffix = "", running: Iterable<Term> = []): Request {
     const tokens = Array.from(running, ({ token }) => token).join();
     const headers = { "Holdfast-Worker": this.#id, ...(tokens && { "Holdfast-Tokens": tokens }) };
@@ -94,11 +108,12 @@ export class Worker {
   }
 
   /**
-   * Retries until the sidecar responds. A term that arrives after the next poll is due has used up much of its
-   * validity, so new work would lose it at once. Unless work runs, one more poll replaces that response.
+   * Polls until the sidecar responds. If a response grants a term but took longer than the poll interval, much of its
+   * validity is used up, and new work would lose the lease almost immediately. In that case it polls once more, unless
+   * work is already running.
    */
   async pollWithRetry(mode: "Leader" | "Shards", signal: AbortSignal | undefined, running: Term[] = []): Promise<Response> {
-    // Only an older sidecar waits with its response.
+    // An older sidecar treats a leader's request as a long poll. A current one responds immediately.
     const [suffix, waitMs] = mode === "Leader" ? ["?until=held&timeout=30s", 30_000] : ["", 0];
     const send = (): Promise<Response> => this.sidecar.readLockState(this.lock, mode, signal, () => this.pollOnce(running, signal, suffix, waitMs));
     const first = await send();
@@ -109,6 +124,10 @@ export class Worker {
     return response;
   }
 
+  /**
+   * Stores the poll interval of a response. If there is none, warns once that the sidecar is too old to distinguish
+   * workers.
+   */
   recordPollInterval({ pollAfterMs = 0 }: Response): void {
     this.pollAfterMs = pollAfterMs;
     if (pollAfterMs === 0) {
