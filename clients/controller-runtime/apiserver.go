@@ -15,20 +15,25 @@ import (
 	holdfast "github.com/holdfast-dev/holdfast/clients/go"
 )
 
-// In seconds. The first three are those of controller-runtime's Lease.
+// Durations in seconds, which are multiplied by a time unit that tests can shorten. The first three match
+// controller-runtime's defaults for Lease-based leader election.
 const (
 	pollPeriodSeconds    = 2
 	probeTimeoutSeconds  = 5
 	renewDeadlineSeconds = 10
 
-	// A leader of Lead resigns after the first timeout. With an older sidecar it may lead again, and the timeout doubles.
+	// The outage timeout is how long a leader under Lead may be unable to use the API server before it resigns. With an
+	// older sidecar, which cannot report standbys, the same pod may be elected again. The timeout then doubles each
+	// time, up to the maximum.
 	initialOutageTimeoutSeconds = 15
 	maxOutageTimeoutSeconds     = 120
 
-	// If another pod can work, it takes the lock well within this time.
+	// resumeWindowSeconds is how long a leader that resigned without knowing of a standby may campaign again although
+	// it cannot use the API server. A healthy standby would take the lock well within this time.
 	resumeWindowSeconds = 10
 
-	// After an outage, an informer waits up to twice as long as that has lasted. The watches of Lead limit it to this time.
+	// maxInformerBackoffSeconds limits how long a standby waits for its informers to reconnect after an outage. An
+	// informer backs off for up to twice the length of the outage, but watchRetryTransport keeps that below this limit.
 	maxInformerBackoffSeconds = 10
 
 	errorLogPeriodSeconds = 30
@@ -36,30 +41,35 @@ const (
 
 const maxProbeURLs = 3
 
-// An apiServerMonitor keeps the lock with a pod that can use the API server, which a Lease does by its nature. A standby that
-// cannot use it does not campaign. So a leader that cannot use it gives way if a standby waits. An older sidecar cannot
-// tell that, and its leader always gives way.
+// An apiServerMonitor probes the API server, so that the lock stays with a pod that can use it. Lease-based election
+// has this property by design, but a lock in Redis does not.
+//
+// A standby that cannot use the API server does not campaign. A leader that cannot use it therefore resigns if a
+// standby is waiting. An older sidecar cannot report standbys, so with one the leader always resigns.
 type apiServerMonitor struct {
 	httpClient *http.Client
 	serverURL  *url.URL
 	client     *holdfast.Client
 	lock       string
 	log        logr.Logger
-	timeUnit   time.Duration
+	// timeUnit is one second, except in tests.
+	timeUnit time.Duration
 
 	initialOutageTimeout, maxInformerBackoff time.Duration
 
-	// Only one of awaitUsable, awaitReturn and awaitOutage runs at a time.
-	outageTimeout          time.Duration // until a leader without the API server gives way
-	resignedWithoutStandby bool          // without knowing of a standby
-	resumeUntil            time.Time
+	// These fields need no mutex, because only one of awaitUsable, awaitCampaignAllowed and awaitOutage runs at a time.
+	outageTimeout time.Duration // how long a leader tolerates an unusable API server
+	// resignedWithoutStandby is set when this pod resigns although the sidecar cannot report whether a standby waits.
+	resignedWithoutStandby bool
+	// resumeUntil is the end of the window in which this pod may lead again without a usable API server.
+	resumeUntil time.Time
 
 	mu            sync.Mutex
-	probeURLs     []string      // URLs that the controller has the right to read
-	downSince     time.Time     // zero while it is usable
-	recovered     chan struct{} // closed at the end of the present or the last outage
+	probeURLs     []string      // API server URLs that the controller is authorized to read
+	downSince     time.Time     // start of the current outage; zero while the API server is usable
+	recovered     chan struct{} // closed when the current or most recent outage ends
 	errorLoggedAt time.Time
-	cachesFreshAt time.Time // when the informers have connected again
+	cachesFreshAt time.Time // when the informers are assumed to have reconnected after an outage
 }
 
 func (a *apiServerMonitor) addProbeURL(address string) {
@@ -70,8 +80,9 @@ func (a *apiServerMonitor) addProbeURL(address string) {
 	}
 }
 
-// probe reads an object, which needs credentials, rights and etcd. One success is enough, because a single kind can fail
-// for reasons of its own.
+// probe checks that the API server is usable by reading an object, which exercises authentication, authorization and
+// etcd. One successful URL is enough, because a single resource kind can fail for unrelated reasons. Until a URL is
+// known, it reads /readyz.
 func (a *apiServerMonitor) probe(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeoutSeconds*a.timeUnit)
 	defer cancel()
@@ -79,7 +90,8 @@ func (a *apiServerMonitor) probe(ctx context.Context) (err error) {
 	probeURLs := a.probeURLs
 	a.mu.Unlock()
 	if probeURLs == nil {
-		return a.get(ctx, a.serverURL.JoinPath("readyz").String(), http.StatusForbidden) // A proxy may hide that path.
+		// Accept 403, because a proxy in front of the API server may block this path.
+		return a.get(ctx, a.serverURL.JoinPath("readyz").String(), http.StatusForbidden)
 	}
 	for _, address := range probeURLs {
 		if err = a.get(ctx, address, http.StatusOK); err == nil {
@@ -112,6 +124,7 @@ func (a *apiServerMonitor) get(ctx context.Context, address string, acceptedStat
 	return fmt.Errorf("GET %s: %s", request.URL.Path, response.Status)
 }
 
+// checkUsable probes the API server, records the start or end of an outage, and reports whether the probe succeeded.
 func (a *apiServerMonitor) checkUsable(ctx context.Context) bool {
 	err := a.probe(ctx)
 	a.mu.Lock()
@@ -134,7 +147,7 @@ func (a *apiServerMonitor) checkUsable(ctx context.Context) bool {
 	return err == nil
 }
 
-// recoverySignal is nil while the API server is usable.
+// recoverySignal returns a channel that is closed when the current outage ends, or nil if there is no outage.
 func (a *apiServerMonitor) recoverySignal() <-chan struct{} {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -144,7 +157,8 @@ func (a *apiServerMonitor) recoverySignal() <-chan struct{} {
 	return a.recovered
 }
 
-// allowsTerm refuses a pod whose caches may have missed what the last leader has done.
+// allowsTerm reports whether this pod may start leading. Outside the resume window, that needs a usable API server and
+// fresh caches, because stale caches may lack the previous leader's changes.
 func (a *apiServerMonitor) allowsTerm(ctx context.Context) bool {
 	return a.isInResumeWindow() || (a.checkUsable(ctx) && a.hasFreshCaches())
 }
@@ -157,13 +171,13 @@ func (a *apiServerMonitor) hasFreshCaches() bool {
 
 func (a *apiServerMonitor) isInResumeWindow() bool { return time.Now().Before(a.resumeUntil) }
 
-// awaitUsable returns when this pod can use the API server, or ctx has ended.
+// awaitUsable blocks until this pod can use the API server or ctx is cancelled.
 func (a *apiServerMonitor) awaitUsable(ctx context.Context) {
 	for !a.checkUsable(ctx) && a.sleepPollPeriod(ctx) {
 	}
 }
 
-// awaitCampaignAllowed returns when this pod may campaign, or ctx has ended.
+// awaitCampaignAllowed blocks until this pod may campaign for the lock or ctx is cancelled.
 func (a *apiServerMonitor) awaitCampaignAllowed(ctx context.Context) {
 	a.resumeUntil = time.Time{}
 	if a.resignedWithoutStandby {
@@ -173,9 +187,11 @@ func (a *apiServerMonitor) awaitCampaignAllowed(ctx context.Context) {
 	}
 }
 
-// awaitOutage returns when this pod must give way or stop campaigning, or ctx has ended.
+// awaitOutage blocks until an API server outage requires this pod to resign or to stop campaigning, or until ctx is
+// cancelled. The channel leading is closed once this pod is the leader.
 func (a *apiServerMonitor) awaitOutage(ctx context.Context, leading <-chan struct{}) {
-	// At the end of an outage of all pods, a standby may notice that first. So a probe must fail after a standby was seen.
+	// When an outage that affects all pods ends, a standby may notice before the leader does. To avoid a needless
+	// hand-over, resign only if a probe still fails after a standby was seen.
 	sawStandby := false
 	for lastSuccess := time.Now(); a.sleepPollPeriod(ctx); {
 		if a.checkUsable(ctx) {
@@ -202,7 +218,7 @@ func (a *apiServerMonitor) awaitOutage(ctx context.Context, leading <-chan struc
 	}
 }
 
-// sleepPollPeriod reports false if ctx has ended.
+// sleepPollPeriod waits for one poll period. It returns false if ctx is cancelled first.
 func (a *apiServerMonitor) sleepPollPeriod(ctx context.Context) bool {
 	select {
 	case <-ctx.Done():

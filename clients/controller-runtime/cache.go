@@ -11,16 +11,17 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// A termCache is the manager's cache as one term sees it. The informers and their indexes outlast the term.
+// A termCache wraps the manager's cache for one leadership term. Event handlers are removed when the term ends, while
+// the informers and their indexes are shared by all terms.
 type termCache struct {
 	cache.Cache
 	termCtx context.Context
 }
 
-// IndexField accepts an index that an earlier setup has added.
+// IndexField adds an index. It ignores the conflict if an earlier call of the setup function has already added it.
 func (c termCache) IndexField(ctx context.Context, kind client.Object, field string, values client.IndexerFunc) error {
 	err := c.Cache.IndexField(ctx, kind, field, values)
-	// client-go has no type for this error.
+	// Match the message, because client-go has no error type for this case.
 	if err != nil && strings.Contains(err.Error(), "indexer conflict") {
 		return nil
 	}
@@ -35,7 +36,8 @@ func (c termCache) GetInformerForKind(ctx context.Context, kind schema.GroupVers
 	return c.scopeHandlersToTerm(c.Cache.GetInformerForKind(ctx, kind, options...))
 }
 
-// scopeHandlersToTerm removes the handlers of a term at its end, which a controller never does.
+// scopeHandlersToTerm wraps an informer so that its event handlers are removed when the term ends. Controllers never
+// remove their handlers themselves.
 func (c termCache) scopeHandlersToTerm(informer cache.Informer, err error) (cache.Informer, error) {
 	if err != nil {
 		return nil, err
@@ -49,7 +51,7 @@ func (c termCache) scopeHandlersToTerm(informer cache.Informer, err error) (cach
 	}}, nil
 }
 
-// An interceptingInformer passes all handlers to its own function.
+// An interceptingInformer is an informer that routes all AddEventHandler variants through addHandler.
 type interceptingInformer struct {
 	cache.Informer
 	addHandler func(toolscache.ResourceEventHandler, toolscache.HandlerOptions) (toolscache.ResourceEventHandlerRegistration, error)

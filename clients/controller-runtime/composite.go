@@ -16,23 +16,25 @@ import (
 )
 
 const (
-	// defaultLeaseDuration is controller-runtime's default, in seconds.
+	// defaultLeaseDurationSeconds is controller-runtime's default LeaseDuration.
 	defaultLeaseDurationSeconds = 15
 
-	// migrationWindow is how long pods of the old version are assumed to exist after one of them was last seen.
+	// migrationWindow is how long pods that still use Lease-based election are assumed to exist after one was last seen
+	// holding the Lease.
 	migrationWindow = time.Hour
 
-	// foreignHolderSeenAt is the annotation of the Lease that starts the migration window. It has a time of the API
-	// server's clock, in RFC 3339.
+	// foreignHolderSeenAtAnnotation is the Lease annotation that records the start of the migration window. Its value
+	// is a time on the API server's clock, in RFC 3339 format.
 	foreignHolderSeenAtAnnotation = "holdfast.dev/foreign-holder-seen-at"
 )
 
 var errForeignHolder = errors.New("another elector holds the Lease")
 
-// leaseTimings are the timings with which the controller has used its Lease. They have the meanings of client-go's.
+// leaseTimings are the controller's settings for Lease-based election. They have the same meanings as in client-go.
 type leaseTimings struct{ duration, renewDeadline, retryPeriod time.Duration }
 
-// leaseTimingsFromOptions returns the timings of the options, or the defaults if no elector could have run with them.
+// leaseTimingsFromOptions returns the Lease timings that the options configure, or the defaults if client-go would have
+// rejected them.
 func leaseTimingsFromOptions(options manager.Options, timeUnit time.Duration) leaseTimings {
 	defaults := leaseTimings{defaultLeaseDurationSeconds * timeUnit, renewDeadlineSeconds * timeUnit, pollPeriodSeconds * timeUnit}
 	configured := leaseTimings{
@@ -43,24 +45,27 @@ func leaseTimingsFromOptions(options manager.Options, timeUnit time.Duration) le
 	if configured.duration <= configured.renewDeadline || configured.renewDeadline <= configured.retryPeriod || configured.retryPeriod <= 0 {
 		return defaults
 	}
-	configured.retryPeriod = min(configured.retryPeriod, defaults.retryPeriod) // A foreign holder must be noticed soon.
+	// Poll often to notice a foreign holder quickly.
+	configured.retryPeriod = min(configured.retryPeriod, defaults.retryPeriod)
 	return configured
 }
 
-// A compositeLock makes the holder of the Holdfast lock also hold the controller's old Kubernetes Lease, if that exists.
-// Pods that still elect with the Lease ("foreign" holders) then never lead beside it, in a rollout or in a rollback.
+// A compositeLock makes the holder of the Holdfast lock also hold the controller's old Kubernetes Lease, if it exists.
+// Pods that still use Lease-based election ("foreign" holders) then never lead at the same time, during either a
+// rollout or a rollback.
 //
-//   - Only the holder of the Holdfast lock writes the Lease, so all pods of that lock can share one identity, and a
-//     failover between them need not wait for the Lease to expire.
+//   - Only the holder of the Holdfast lock writes the Lease. All pods of that lock can therefore share one identity,
+//     and a failover between them does not wait for the Lease to expire.
 //   - The Lease is never created, released or deleted. A release would let an old standby lead before this process has
 //     exited, and without the Lease an old pod leads as soon as it starts.
-//   - Old standbys write nothing, so they cannot be seen. They take the Lease when the renewals stop. So during the
-//     migration window, a missed renewal deadline ends the term. Afterwards a failed renewal has no effect.
-//   - A live foreign holder always ends the term. As in client-go, a holder is live until this process has seen its
-//     record unchanged for the record's duration, so the offsets between clocks do not matter.
-//   - As in client-go, a renewal is a single update, so that it tolerates as slow an API server as the Lease did.
+//   - Old standbys write nothing, so they cannot be detected, but they take the Lease when its renewals stop. During
+//     the migration window, a missed renewal deadline therefore ends the term. Afterwards a failed renewal has no
+//     effect.
+//   - A live foreign holder always ends the term. As in client-go, a holder counts as live until this process has seen
+//     its record unchanged for the lease duration, so clock skew does not matter.
+//   - As in client-go, a renewal is a single update request, so it tolerates the same API server latency as before.
 //
-// Only one goroutine at a time may use a compositeLock.
+// A compositeLock is not safe for concurrent use.
 type compositeLock struct {
 	leases   leaseClient
 	identity string
@@ -68,19 +73,19 @@ type compositeLock struct {
 	log      logr.Logger
 
 	hasRead         bool
-	observedSpec    *coordination.LeaseSpec // of the last read; nil if the Lease does not exist
-	holderExpiresAt time.Time               // when the record's holder is no longer live
-	isAbandoned     bool                    // whether the record is too old to show that old pods exist
+	observedSpec    *coordination.LeaseSpec // from the last read; nil if the Lease does not exist
+	holderExpiresAt time.Time               // when the holder in observedSpec stops counting as live
+	isAbandoned     bool                    // the Lease is too old or was never held, so it implies no old pods
 
 	lastWritten   *leaseSnapshot // the result of the last request, if that was a successful update
-	syncStartedAt time.Time      // when the last call of sync began
-	deadline      time.Time      // when the term ends without a renewal; zero outside the migration window
+	syncStartedAt time.Time      // when the last call of tryAcquireOrRenew started
+	deadline      time.Time      // when the term ends unless renewed; zero outside the migration window
 
 	lastStatus         string
 	hasLoggedForbidden bool
 }
 
-// acquire returns when a term may begin, or ctx has ended. The caller must hold the Holdfast lock.
+// acquire blocks until the Lease allows a term to start or ctx is cancelled. The caller must hold the Holdfast lock.
 func (c *compositeLock) acquire(ctx context.Context) {
 	c.lastWritten, c.deadline = nil, time.Time{}
 	for {
@@ -94,8 +99,8 @@ func (c *compositeLock) acquire(ctx context.Context) {
 	}
 }
 
-// keepRenewing renews the Lease until ctx ends. If the term must end, it calls onLoss, perhaps from another goroutine
-// and more than once.
+// keepRenewing renews the Lease until ctx is cancelled. If the term must end, it calls onLoss, possibly from another
+// goroutine and more than once.
 func (c *compositeLock) keepRenewing(ctx context.Context, onLoss func(error)) {
 	timer := time.AfterFunc(math.MaxInt64, func() {
 		onLoss(fmt.Errorf("the Lease was not renewed for %s, and pods of the previous version may still wait for it", c.timings.renewDeadline))
@@ -117,8 +122,8 @@ func (c *compositeLock) keepRenewing(ctx context.Context, onLoss func(error)) {
 	}
 }
 
-// awaitRetry returns false if ctx has ended. The period counts from the start of the last attempt, so that the time of a
-// slow request is not added to it.
+// awaitRetry waits for the retry period, and returns false if ctx is cancelled. The period is measured from the start
+// of the last attempt, so that a slow request does not lengthen it.
 func (c *compositeLock) awaitRetry(ctx context.Context) bool {
 	select {
 	case <-ctx.Done():
@@ -127,7 +132,7 @@ func (c *compositeLock) awaitRetry(ctx context.Context) bool {
 	return ctx.Err() == nil
 }
 
-// tryAcquireOrRenew takes or renews the Lease if it can, and returns nil if a term may begin.
+// tryAcquireOrRenew makes one attempt to acquire or renew the Lease. It returns nil if this pod may lead.
 func (c *compositeLock) tryAcquireOrRenew(ctx context.Context) error {
 	c.syncStartedAt = time.Now()
 	if c.lastWritten != nil {
@@ -149,7 +154,8 @@ func (c *compositeLock) tryAcquireOrRenew(ctx context.Context) error {
 	}
 }
 
-// read returns nil if the Lease does not exist. It notes when the record has changed.
+// read fetches the Lease, and returns nil if it does not exist. If its spec has changed since the last read, read
+// restarts the holder's expiry time.
 func (c *compositeLock) read(ctx context.Context) (*leaseSnapshot, error) {
 	current, err := c.leases.get(ctx)
 	if err != nil {
@@ -169,8 +175,8 @@ func (c *compositeLock) read(ctx context.Context) (*leaseSnapshot, error) {
 	return current, nil
 }
 
-// renew writes the shared identity into a Lease that has no live foreign holder, and moves the deadline. It returns nil
-// if a term may begin, which a pod without the right to write may always do.
+// renew writes the shared identity to a Lease that has no live foreign holder, and extends the renewal deadline. It
+// returns nil if this pod may lead. That includes a pod that lacks the RBAC permission to update the Lease.
 func (c *compositeLock) renew(ctx context.Context, current *leaseSnapshot) (err error) {
 	lease := c.buildRenewedLease(current)
 	seenAt, _ := time.Parse(time.RFC3339, lease.Annotations[foreignHolderSeenAtAnnotation])
@@ -201,7 +207,7 @@ func (c *compositeLock) renew(ctx context.Context, current *leaseSnapshot) (err 
 	return nil
 }
 
-// buildRenewedLease returns the Lease as this pod writes it.
+// buildRenewedLease returns a copy of the Lease with this lock as its holder and a new renewal time.
 func (c *compositeLock) buildRenewedLease(current *leaseSnapshot) *coordination.Lease {
 	lease, now := current.DeepCopy(), metav1.NowMicro()
 	isForeign := current.holder() != c.identity
@@ -211,7 +217,8 @@ func (c *compositeLock) buildRenewedLease(current *leaseSnapshot) *coordination.
 	}
 	lease.Spec.RenewTime, lease.Spec.LeaseDurationSeconds = &now, ptr.To(int32(math.Ceil(c.timings.duration.Seconds())))
 
-	// An annotation that is invalid or in the future starts the window again, which is the safe choice.
+	// Start the migration window when taking over from a foreign holder. To be safe, also restart it if the annotation
+	// is invalid or in the future.
 	text, isAnnotated := lease.Annotations[foreignHolderSeenAtAnnotation]
 	seenAt, err := time.Parse(time.RFC3339, text)
 	if isForeign && !c.isAbandoned || isAnnotated && (err != nil || seenAt.After(current.serverTime)) {

@@ -11,14 +11,15 @@ import (
 )
 
 const (
-	// The process exits this long before its validity ends.
+	// exitMargin is how long before the validity expires the process exits if its work has not stopped.
 	exitMargin = 100 * time.Millisecond
 
-	// After a pause of the process, the validity is over before the work can notice that.
+	// overrunGracePeriod is how long the work gets to stop if the validity has already expired. That happens after a
+	// process pause, when the work had no chance to notice in time.
 	overrunGracePeriod = time.Second
 )
 
-// An elector campaigns for one term after another.
+// An elector runs the leader election for Lead, one term at a time.
 type elector struct {
 	client *holdfast.Client
 	lock   string
@@ -27,7 +28,8 @@ type elector struct {
 	exit   func(code int)
 }
 
-// runTerm returns nil after the term or ctx has ended, and all runnables of the term have stopped.
+// runTerm starts the standby runnables of t, campaigns, and leads for one term. It returns after the term has ended or
+// processCtx is cancelled, and all runnables have stopped. The error comes from a runnable or from the campaign.
 func (e elector) runTerm(processCtx context.Context, t *termManager) error {
 	ctx, cancel := context.WithCancel(processCtx)
 	defer cancel()
@@ -47,7 +49,8 @@ func (e elector) runTerm(processCtx context.Context, t *termManager) error {
 	return err
 }
 
-// campaign returns after the term, or when a standby cannot use the API server. That standby keeps its runnables.
+// campaign waits for the lock and leads for one term. It returns early if this pod loses access to the API server while
+// it is a standby. In that case the standby runnables keep running.
 func (e elector) campaign(processCtx, ctx context.Context, t *termManager, stopRunnables func()) error {
 	ctx, cancelCampaign := context.WithCancel(ctx)
 	var watching sync.WaitGroup
@@ -60,14 +63,14 @@ func (e elector) campaign(processCtx, ctx context.Context, t *termManager, stopR
 	result := make(chan error, 2)
 	go func() {
 		result <- e.client.Lead(ctx, e.lock, func(ctx context.Context, lease holdfast.Lease) error {
-			defer cancelCampaign() // Lead must not begin another term with these runnables.
+			defer cancelCampaign() // Runnables cannot be restarted, so Client.Lead must not start a second term.
 			if !e.api.allowsTerm(ctx) {
 				return nil
 			}
 			e.leadUntilTermEnds(ctx, t, lease, stopRunnables)
 			if t.mustExitAfterTerm.Load() {
 				if processCtx.Err() != nil || context.Cause(t.termCtx) != errTermEnded {
-					// The manager shuts down in order meanwhile, and the exit of the process releases the lock.
+					// Let the manager shut down gracefully, but keep the lock until the process exits.
 					result <- nil
 					awaitStopWithinValidity(nil, lease)
 				}
@@ -83,6 +86,8 @@ func (e elector) campaign(processCtx, ctx context.Context, t *termManager, stopR
 	return nil
 }
 
+// leadUntilTermEnds starts the leader-only runnables, and stops all runnables when ctx is cancelled. It exits the
+// process if they do not stop before the validity expires.
 func (e elector) leadUntilTermEnds(ctx context.Context, t *termManager, lease holdfast.Lease, stopWatches func()) {
 	log := e.log.WithValues("fencingToken", lease.FencingToken())
 	log.Info("Started leading")
@@ -97,7 +102,8 @@ func (e elector) leadUntilTermEnds(ctx context.Context, t *termManager, lease ho
 	}
 }
 
-// awaitStopWithinValidity reads the validity again, because a hand-over extends it while the work stops.
+// awaitStopWithinValidity reports whether stopped is closed before the lease's validity expires. It re-reads the
+// validity after each wait, because a hand-over extends it while the work stops.
 func awaitStopWithinValidity(stopped <-chan struct{}, lease holdfast.Lease) bool {
 	timeout := lease.ValidFor() - exitMargin
 	if timeout <= 0 {
@@ -122,8 +128,9 @@ func goInGroup(group *sync.WaitGroup, f func()) {
 	}()
 }
 
-// logIfMultipleHolders logs an error in each leader but that of the first slot. Controllers expect to be the only ones
-// that reconcile, but released versions accept such a lock, so the term still begins.
+// logIfMultipleHolders logs an error if this leader's slot is not 0, which means that the lock allows several leaders.
+// Controllers assume that they are the only reconciler. The term still starts, because released versions accept such a
+// lock.
 func logIfMultipleHolders(log logr.Logger, lease holdfast.Lease) {
 	if lease.Slot() > 0 {
 		log.Error(nil, "Several pods reconcile the same objects, because the lock allows several holders; set holders: 1", "slot", lease.Slot())

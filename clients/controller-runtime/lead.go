@@ -13,28 +13,29 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 )
 
-// Lead runs the controllers that setup adds, and its other runnables that need leader election, only while this process
-// leads the lock. The lock has mode Leader. Call Lead once, before the manager starts, and turn off the manager's own
+// Lead runs the controllers and other leader-election runnables that setup adds only while this process is the leader
+// of the lock, which must have mode Leader. Call Lead once, before the manager starts, and disable the manager's own
 // leader election.
 //
-// The process outlives its terms. So Lead suits only a program whose work all ends with its contexts, and whose webhooks
-// share no memory with its controllers. Other programs, and those that you do not know well, need [NewManager].
+// The process keeps running after it loses the leadership. Lead is therefore only suitable if all work stops when its
+// context is cancelled, and if webhooks share no memory with controllers. For other programs, or if in doubt, use
+// [NewManager].
 //
-// A controller cannot start twice. So Lead calls setup two times before it returns: first to fill the caches, and then
-// for the first term. It calls setup again from another goroutine for each later term, once this pod can use the API
-// server. Setup must use the manager that it is given.
+// A controller cannot be started twice, so setup is called repeatedly. Lead calls it twice before returning: once to
+// warm up the caches, and once for the first term. For each later term, it calls setup again from another goroutine,
+// once this pod can use the API server. setup must use the manager that it is given.
 //
-// Lead returns the errors of the first two setups. The manager's Start returns that of a later setup, that of a
-// runnable, and [holdfast.ErrRefused] if the pod has no such lock. If the work of a term still runs when its validity
-// ends, the process exits with code 1, because a graceful shutdown would let it overlap with the next leader.
+// Lead returns any error from the first two setup calls. The manager's Start returns the error of a later setup call or
+// of a runnable, or [holdfast.ErrRefused] if the pod has no such lock. If a term's work is still running when the
+// validity expires, the process exits with code 1, because a graceful shutdown would overlap with the next leader.
 //
-// Nothing can stop code that has waited for the Elected channel of the setup's manager. So if the setup asks for that
-// channel, the process also exits with code 1 when a term ends, and a manager that stops keeps the lock until the exit.
+// Code that was started by waiting on the manager's Elected channel cannot be stopped. So if setup calls Elected, the
+// process also exits with code 1 when a term ends, and a manager that is shutting down keeps the lock until that exit.
 func Lead(mgr manager.Manager, client *holdfast.Client, lock string, setup func(manager.Manager) error) error {
 	return lead(mgr, client, lock, setup, time.Second, os.Exit)
 }
 
-// lead lets tests shorten a second, and survive an exit.
+// lead implements Lead. Tests pass a shorter timeUnit, and an exit function that does not end the process.
 func lead(mgr manager.Manager, client *holdfast.Client, lock string, setup func(manager.Manager) error, timeUnit time.Duration, exit func(int)) error {
 	log := mgr.GetLogger().WithValues("lock", lock)
 	server, _, err := rest.DefaultServerUrlFor(mgr.GetConfig())
@@ -45,7 +46,7 @@ func lead(mgr manager.Manager, client *holdfast.Client, lock string, setup func(
 		httpClient: mgr.GetHTTPClient(), serverURL: server, client: client, lock: lock, log: log, timeUnit: timeUnit,
 		initialOutageTimeout: initialOutageTimeoutSeconds * timeUnit, outageTimeout: initialOutageTimeoutSeconds * timeUnit, maxInformerBackoff: maxInformerBackoffSeconds * timeUnit,
 	}
-	// Each watch shows a kind that the controller may read.
+	// A successful watch proves that the controller may read that kind, so use it to probe the API server.
 	installWatchRetryTransport(api.httpClient, api, func(watch url.URL) { api.addProbeURL(probeURLForWatch(watch)) })
 	warmUp := &warmUpManager{Manager: mgr}
 	if err := setup(warmUp); err != nil {
@@ -62,7 +63,8 @@ func lead(mgr manager.Manager, client *holdfast.Client, lock string, setup func(
 			if err := e.runTerm(ctx, nextTerm); err != nil || ctx.Err() != nil {
 				return err
 			}
-			// The setup may ask the API server. Only a pod that may have to lead again without it cannot wait.
+			// setup may call the API server, so wait until that is usable. Skip the wait if this pod resigned without
+			// knowing of a standby, because it may have to lead again during the outage.
 			if !api.resignedWithoutStandby {
 				if api.awaitUsable(ctx); ctx.Err() != nil {
 					return nil
@@ -77,8 +79,8 @@ func lead(mgr manager.Manager, client *holdfast.Client, lock string, setup func(
 	})))
 }
 
-// Lease returns the lease under which a reconciler or a runnable works, which has the fencing token. It reports false
-// for a context that does not come from a term.
+// Lease returns the Holdfast lease, with its fencing token, from the context of a reconciler or runnable. It returns
+// false if ctx does not belong to a leadership term.
 func Lease(ctx context.Context) (holdfast.Lease, bool) {
 	lease, ok := ctx.Value(leaseContextKey{}).(holdfast.Lease)
 	return lease, ok
@@ -86,7 +88,8 @@ func Lease(ctx context.Context) (holdfast.Lease, bool) {
 
 type leaseContextKey struct{}
 
-// nonLeaderRunnable does not wait for a Lease. If the manager still has one, another pod might hold it for ever.
+// A nonLeaderRunnable is a runnable that starts on every replica, without waiting for the manager's own leader
+// election. If that election is still enabled, another pod might hold its Lease forever.
 type nonLeaderRunnable func(context.Context) error
 
 func (f nonLeaderRunnable) Start(ctx context.Context) error { return f(ctx) }

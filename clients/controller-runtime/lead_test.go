@@ -41,10 +41,10 @@ const (
 	lock    = "controller"
 	timeout = 30 * time.Second
 
-	// What must not happen gets this long to happen.
+	// quietPeriod is how long a test waits to confirm that something does not happen.
 	quietPeriod = 300 * time.Millisecond
 
-	// It stands for a second in the timings of the API server.
+	// scaledSecond replaces one second in the timings of the API server monitor.
 	scaledSecond = 200 * time.Millisecond
 )
 
@@ -86,7 +86,7 @@ func newReplicaWithLocks(t *testing.T, locks *holdfasttest.Locks) *replica {
 	return r
 }
 
-// startSidecar starts a sidecar. An old one cannot tell whether a standby waits.
+// startSidecar starts a fake sidecar. With hasOldSidecar, it cannot report whether a standby is waiting.
 func (r *replica) startSidecar() *holdfast.Client {
 	if !r.hasOldSidecar {
 		return r.locks.Pod()
@@ -101,7 +101,7 @@ func (r *replica) startSidecar() *holdfast.Client {
 	return holdfast.NewAt(old.URL)
 }
 
-// startStandby lets another pod wait for the lock, and reports when it leads.
+// startStandby makes another pod campaign for the lock. The channel receives a value each time that pod is elected.
 func (r *replica) startStandby() chan bool {
 	leads, pod := make(chan bool, 10), r.locks.Pod()
 	go func() {
@@ -166,7 +166,7 @@ func (r *replica) webhookServer() webhook.Server {
 	return webhook.NewServer(webhook.Options{Host: "127.0.0.1", Port: r.webhookPort, CertDir: folder})
 }
 
-// addController has a name of its own, because names are unique in a process.
+// addController adds a ConfigMap controller with a unique name, because controller names must be unique in a process.
 func (r *replica) addController(mgr ctrl.Manager, onEvent func(name string), work func(context.Context)) error {
 	filter := predicate.NewPredicateFuncs(func(it client.Object) bool {
 		onEvent(it.GetName())
@@ -417,7 +417,7 @@ func TestEachSetupGetsItsSecondCacheStartedOnAStandby(t *testing.T) {
 	receive(r, started)
 }
 
-// startAndTrackTerms reports the begin and the end of each term.
+// startAndTrackTerms starts a manager, and returns channels that receive a value when each term starts and ends.
 func (r *replica) startAndTrackTerms() (begun, ended chan bool) {
 	begun, ended = make(chan bool, 10), make(chan bool, 10)
 	r.start(func(mgr ctrl.Manager) error {

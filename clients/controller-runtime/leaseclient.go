@@ -21,14 +21,14 @@ var (
 )
 
 // A leaseClient reads and updates one Kubernetes Lease. It does not use client-go's typed client, because that hides
-// the Date header, which has the API server's time.
+// the Date response header, which provides the API server's time.
 type leaseClient struct {
 	http    *http.Client
 	url     string
 	timeout time.Duration // of each request
 }
 
-// A leaseSnapshot is the result of one request.
+// A leaseSnapshot is a Lease as the API server returned it, with the local and the server time of that request.
 type leaseSnapshot struct {
 	coordination.Lease
 	requestedAt time.Time // by this process's monotonic clock
@@ -37,8 +37,8 @@ type leaseSnapshot struct {
 
 func (s *leaseSnapshot) holder() string { return ptr.Deref(s.Spec.HolderIdentity, "") }
 
-// age returns the time since the last write. The holder's clock sets renewTime and may be behind, so the times that the
-// API server has set count too.
+// age returns the time since the Lease was last written. renewTime comes from the holder's clock, which may be behind,
+// so the timestamps that the API server sets are considered too.
 func (s *leaseSnapshot) age() time.Duration {
 	age := s.serverTime.Sub(s.CreationTimestamp.Time)
 	if s.Spec.RenewTime != nil {
@@ -52,7 +52,7 @@ func (s *leaseSnapshot) age() time.Duration {
 	return age
 }
 
-// get returns nil if the Lease does not exist.
+// get fetches the Lease. It returns (nil, nil) if the Lease does not exist.
 func (l leaseClient) get(ctx context.Context) (*leaseSnapshot, error) {
 	snapshot, err := l.send(ctx, http.MethodGet, nil)
 	if errors.Is(err, errNotFound) {
@@ -61,8 +61,8 @@ func (l leaseClient) get(ctx context.Context) (*leaseSnapshot, error) {
 	return snapshot, err
 }
 
-// update returns errConflict unless the Lease still has the resource version and the UID that were read. Because of the
-// UID, it never creates a deleted Lease again.
+// update writes the Lease. It returns errConflict if the resource version or the UID has changed since the Lease was
+// read. The UID check ensures that it never recreates a deleted Lease.
 func (l leaseClient) update(ctx context.Context, lease *coordination.Lease) (*leaseSnapshot, error) {
 	body, err := json.Marshal(lease)
 	if err != nil {

@@ -20,27 +20,29 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 )
 
-// How often a process whose term has ended reads its validity.
+// validityPollInterval is how often a process that has lost the leadership checks whether it must exit.
 const validityPollInterval = 20 * time.Millisecond
 
 var errAPIServerUnusable = errors.New("this pod cannot use the API server")
 
-// NewManager replaces controller-runtime's NewManager. The lock of mode Leader takes the place of the Lease, whatever
-// options.LeaderElection says, and the sidecar is that of [holdfast.New].
+// NewManager is a replacement for controller-runtime's NewManager that elects the leader with a Holdfast lock of mode
+// Leader instead of a Lease. It ignores options.LeaderElection, and uses the same sidecar as [holdfast.New].
 //
-// As with a Lease, a process leads for one term. When that ends, the manager stops, and its Start returns an error. The
-// process must then exit, because nothing else stops its goroutines, and it keeps the lock until then. If it still runs at
-// the end of its validity, it exits with code 1. Start returns [holdfast.ErrRefused] if the pod has no such lock.
+// As with a Lease, a process leads for one term. When the term ends, the manager stops, and its Start returns an error.
+// The process must then exit, because nothing else stops its goroutines, and it keeps the lock until it does. If it is
+// still running when the validity expires, it exits with code 1. Start returns [holdfast.ErrRefused] if the pod has no
+// such lock.
 //
-// A pod campaigns only while it can read the Lease options.LeaderElectionID, which need not exist. If it exists, the
-// leader holds it too, so that a rolling update from or to a version that elects with that Lease has one leader. For an
-// hour after such a version last held the Lease, options.RenewDeadline without a renewal ends the term. The options for
-// the timings apply only to that Lease, and the option for its release has no effect.
+// A pod only campaigns while it can read the Lease named by options.LeaderElectionID, which need not exist. If it does
+// exist, the leader also holds it, so that there is only one leader during a rolling update from or to a version that
+// uses Lease-based election. For one hour after such a version last held the Lease, failing to renew it within
+// options.RenewDeadline ends the term. The timing options apply only to that Lease, and
+// options.LeaderElectionReleaseOnCancel has no effect.
 func NewManager(config *rest.Config, lock string, options manager.Options) (manager.Manager, error) {
 	return newManager(config, holdfast.New(), lock, options, time.Second, os.Exit)
 }
 
-// newManager lets tests shorten a second, and survive an exit.
+// newManager implements NewManager. Tests pass a shorter timeUnit, and an exit function that does not end the process.
 func newManager(config *rest.Config, client *holdfast.Client, lock string, options manager.Options, timeUnit time.Duration, exit func(int)) (manager.Manager, error) {
 	m := &singleTermManager{client: client, lock: lock, exit: exit, readyToCampaign: make(chan struct{}), elected: make(chan struct{})}
 	hasLeaseName, hasCustomLock := options.LeaderElectionID != "", options.LeaderElectionResourceLockInterface != nil
@@ -48,7 +50,7 @@ func newManager(config *rest.Config, client *holdfast.Client, lock string, optio
 	options.LeaderElectionID = cmp.Or(options.LeaderElectionID, lock)
 	options.LeaderElection, options.LeaderElectionReleaseOnCancel = true, false
 	options.LeaderElectionResourceLockInterface = resourceLockAdapter{lock, sync.OnceFunc(func() { close(m.readyToCampaign) }), m.elected}
-	// Only the validity ends a term, so client-go's timers must not.
+	// Make client-go's timeouts so long that they never fire. Only the Holdfast lease decides when a term ends.
 	options.RetryPeriod, options.RenewDeadline, options.LeaseDuration = ptr.To(time.Minute), ptr.To(24*time.Hour), ptr.To(48*time.Hour)
 	base := options.BaseContext
 	if base == nil {
@@ -73,7 +75,7 @@ func newManager(config *rest.Config, client *holdfast.Client, lock string, optio
 	namespace := cmp.Or(options.LeaderElectionNamespace, ownNamespace())
 	leaseURL := m.api.serverURL.JoinPath("apis/coordination.k8s.io/v1/namespaces", namespace, "leases", options.LeaderElectionID).String()
 	m.api.addProbeURL(leaseURL)
-	if hasLeaseName { // A Lease that only happens to have the lock's name belongs to another program.
+	if hasLeaseName { // Without an explicit ID, a Lease with the lock's name belongs to another program.
 		m.composite = &compositeLock{
 			leases:   leaseClient{m.api.httpClient, leaseURL, max(timeUnit, timings.renewDeadline/2)},
 			identity: "holdfast.dev/" + ownNamespace() + "/" + lock,
@@ -92,7 +94,8 @@ func ownNamespace() string {
 	return cmp.Or(strings.TrimSpace(string(name)), "default")
 }
 
-// A singleTermManager is a manager that leads once.
+// A singleTermManager is the manager that NewManager returns. It leads for at most one term, after which the process
+// must exit.
 type singleTermManager struct {
 	manager.Manager
 	client *holdfast.Client
@@ -101,12 +104,12 @@ type singleTermManager struct {
 	log    logr.Logger
 	exit   func(code int)
 
-	composite *compositeLock // nil if the options name no Lease
+	composite *compositeLock // nil if options.LeaderElectionID is empty
 
-	readyToCampaign     chan struct{} // closed when the manager is ready to lead
+	readyToCampaign     chan struct{} // closed when the manager starts its leader election
 	elected             chan struct{}
 	lease               holdfast.Lease // set before elected is closed
-	kubernetesLeaseLost atomic.Bool    // whether the process has lost the Kubernetes Lease
+	kubernetesLeaseLost atomic.Bool
 	startOnce           sync.Once
 }
 
@@ -132,7 +135,7 @@ func (m *singleTermManager) Start(processCtx context.Context) error {
 	return errors.Join(context.Cause(ctx), err)
 }
 
-// campaign returns only if no term has begun.
+// campaign waits for the lock, and calls onEnd when the term ends. Once a term has started, campaign never returns.
 func (m *singleTermManager) campaign(ctx context.Context, onEnd func(term context.Context)) error {
 	for ctx.Err() == nil {
 		m.api.awaitUsable(ctx)
@@ -155,7 +158,7 @@ func (m *singleTermManager) campaign(ctx context.Context, onEnd func(term contex
 			m.log.Info("Stopping leading", "reason", context.Cause(term).Error())
 			onEnd(term)
 			stopRenewing()
-			select {} // A return would resign, while the goroutines of the term run on.
+			select {} // Returning would release the lock while the term's goroutines are still running.
 		})
 		cancelCampaign(nil)
 		watching.Wait()
@@ -166,8 +169,9 @@ func (m *singleTermManager) campaign(ctx context.Context, onEnd func(term contex
 	return nil
 }
 
-// holdKubernetesLease waits until the Kubernetes Lease lets the term begin, and fails if the Holdfast lock is lost first. It then
-// renews the Lease until stop is called. The end of the term does not stop that, because a shutdown can be slow.
+// holdKubernetesLease waits until the Kubernetes Lease allows the term to start, and fails if the Holdfast lock is lost
+// first. It then renews the Lease until stop is called. Renewals continue after the term ends, because the shutdown can
+// be slow.
 func (m *singleTermManager) holdKubernetesLease(term context.Context, lease holdfast.Lease, endTerm context.CancelCauseFunc) (stop func(), err error) {
 	if m.composite == nil {
 		return func() {}, nil
@@ -185,13 +189,15 @@ func (m *singleTermManager) holdKubernetesLease(term context.Context, lease hold
 	return stop, nil
 }
 
-// exitBeforeValidityEnds ends the process before another pod can lead. If the manager has stopped for a reason of its own, the sidecar
-// still extends the validity, and a process that lingers would keep the lock for ever.
+// exitBeforeValidityEnds waits while the manager shuts down, and exits the process before another pod can lead. If the
+// manager stopped while the lease is still held and no shutdown was requested, the sidecar keeps extending the
+// validity. A fixed deadline then applies, or a process that does not exit would keep the lock forever.
 func (m *singleTermManager) exitBeforeValidityEnds(processCtx context.Context, cause error) {
 	hasExitDeadline := processCtx.Err() == nil && m.lease.Check() == nil
 	exitDeadline := time.Now().Add(renewDeadlineSeconds * m.api.timeUnit)
 	if errors.Is(cause, errAPIServerUnusable) {
-		exitDeadline = time.Now().Add(m.api.timeUnit) // Its reconciliations cannot finish, and a Lease would not wait for them either.
+		// Without the API server, reconciliations cannot finish. Lease-based election would not wait for them either.
+		exitDeadline = time.Now().Add(m.api.timeUnit)
 	}
 	for m.lease.ValidFor() > exitMargin && !m.kubernetesLeaseLost.Load() && (!hasExitDeadline || time.Now().Before(exitDeadline)) {
 		time.Sleep(validityPollInterval)
@@ -200,7 +206,8 @@ func (m *singleTermManager) exitBeforeValidityEnds(processCtx context.Context, c
 	m.exit(1)
 }
 
-// leaseContext is the context of runnables, some of which start before the term.
+// A leaseContext is the base context of the manager's runnables. It looks up the Holdfast lease on demand, because some
+// runnables start before this process is elected.
 type leaseContext struct {
 	context.Context
 	m *singleTermManager

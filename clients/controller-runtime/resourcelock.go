@@ -10,21 +10,23 @@ import (
 
 const localIdentity = "this process"
 
-// A resourceLockAdapter tells client-go's elector when the term begins. It stores nothing, and never reports the end of a term.
+// A resourceLockAdapter implements client-go's resourcelock.Interface, to tell the manager's elector when this process
+// has acquired the Holdfast lock. It stores nothing, and never reports the loss of the lock.
 type resourceLockAdapter struct {
 	name          string
 	startCampaign func()
 	elected       <-chan struct{}
 }
 
-// Get blocks until the term begins, because the elector would otherwise notice it only at its next poll.
+// Get starts the campaign, and blocks until this process is elected. If it returned earlier, client-go's elector would
+// only notice the election at its next poll.
 func (l resourceLockAdapter) Get(ctx context.Context) (*resourcelock.LeaderElectionRecord, []byte, error) {
 	l.startCampaign()
 	holder := localIdentity
 	select {
 	case <-l.elected:
 	case <-ctx.Done():
-		holder = "another process" // The elector would log an error.
+		holder = "another process" // Report another holder, because the elector would log a returned error.
 	}
 	return &resourcelock.LeaderElectionRecord{HolderIdentity: holder, LeaseDurationSeconds: math.MaxInt32}, []byte(holder), nil
 }

@@ -15,7 +15,8 @@ import (
 
 var errTermEnded = errors.New("the term of this manager has ended; use the manager of the latest setup")
 
-// A termManager is the manager that one setup sees. Its runnables wait as a standby, work, and stop when the leadership ends.
+// A termManager is the manager that Lead passes to the setup function for one term. It runs the added runnables itself:
+// some already while this process is a standby, and the others once it leads. All of them stop when the term ends.
 type termManager struct {
 	manager.Manager
 	standby, leading phase
@@ -23,14 +24,15 @@ type termManager struct {
 	termCtx context.Context
 	endTerm context.CancelCauseFunc
 
-	// Code that waits for Elected cannot learn of the end, because with a Lease the process exits then.
+	// mustExitAfterTerm is set once Elected has been called. Code that waits on that channel cannot be told that the
+	// term has ended, because with Lease-based election the process exits at that point.
 	mustExitAfterTerm atomic.Bool
 
-	mu        sync.Mutex // No runnable is added once stop waits.
+	mu        sync.Mutex // prevents Add from starting a runnable after stop has begun to wait
 	runnables sync.WaitGroup
 }
 
-// A phase has its context once it has begun.
+// A phase is the standby or the leading part of a termManager's lifetime. ctx is only valid after started is closed.
 type phase struct {
 	started chan struct{}
 	ctx     context.Context
@@ -48,6 +50,7 @@ func newTermManager(mgr manager.Manager) *termManager {
 	return t
 }
 
+// stop ends the term, and returns a channel that is closed when all runnables have returned.
 func (t *termManager) stop() <-chan struct{} {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -60,7 +63,8 @@ func (t *termManager) stop() <-chan struct{} {
 	return stopped
 }
 
-// Add also works after the setup, as for a controller that waits for its CustomResourceDefinition.
+// Add schedules a runnable for this term. It can also be called after setup has returned, for example for a controller
+// that waits for its CustomResourceDefinition.
 func (t *termManager) Add(runnable manager.Runnable) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -87,7 +91,8 @@ func (t *termManager) startRunnable(runnable manager.Runnable) error {
 	return t.runInPhase(&t.leading, runnable.Start)
 }
 
-// runInPhase drops an error that follows the end of the phase, because stopping is no failure.
+// runInPhase waits for the phase to start, and runs step with its context. It ignores an error that step returns after
+// that context is cancelled, because a requested stop is not a failure.
 func (t *termManager) runInPhase(p *phase, step func(context.Context) error) error {
 	select {
 	case <-p.started:
@@ -101,7 +106,7 @@ func (t *termManager) runInPhase(p *phase, step func(context.Context) error) err
 	return nil
 }
 
-// needsLeaderElection has the manager's rule.
+// needsLeaderElection reports whether a runnable may only run on the leader, by the same rules as controller-runtime.
 func needsLeaderElection(runnable manager.Runnable) bool {
 	switch it := runnable.(type) {
 	case hasCache:
@@ -120,7 +125,7 @@ func (t *termManager) Elected() <-chan struct{} {
 
 func (t *termManager) GetControllerOptions() config.Controller {
 	options := t.Manager.GetControllerOptions()
-	options.SkipNameValidation = ptr.To(true) // The first setup has registered the names.
+	options.SkipNameValidation = ptr.To(true) // The warm-up setup has already registered the controller names.
 	return options
 }
 

@@ -13,12 +13,15 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 )
 
+// A warmable is a controller that can start its informers before it is elected.
 type warmable interface{ Warmup(context.Context) error }
 
+// hasCache matches a runnable that owns an informer cache, such as an additional cluster.
 type hasCache interface{ GetCache() cache.Cache }
 
-// A warmUpManager is the manager that the first setup sees. Its controllers never work, and only start the informers of their
-// watches. If the controllers of the next term did that, a standby's queues would grow with each object that ever existed.
+// A warmUpManager is the manager that Lead passes to the first setup call. Its controllers never reconcile, and only
+// start the informers for their watches. If the next term's controllers did that instead, a standby's work queues would
+// grow with every object that ever existed.
 type warmUpManager struct {
 	manager.Manager
 
@@ -38,13 +41,14 @@ func (w *warmUpManager) Add(runnable manager.Runnable) error {
 	return nil
 }
 
-// run never fails, because a watch that cannot start must end only a leader. The controllers log their errors.
+// run starts the informers of all added controllers. It always returns nil, because a watch that cannot start should
+// only be fatal for a leader. The controllers log their own errors.
 func (w *warmUpManager) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var warming sync.WaitGroup
 	w.mu.Lock()
-	for _, each := range w.caches { // A watch on one of these waits for it.
+	for _, each := range w.caches { // Start additional caches, because a watch on one blocks until it runs.
 		go func() { _ = each.Start(ctx) }()
 	}
 	for _, each := range w.controllers {
@@ -65,7 +69,7 @@ func (w *warmUpManager) GetControllerOptions() config.Controller {
 
 func (w *warmUpManager) GetCache() cache.Cache { return warmUpCache{w.Manager.GetCache()} }
 
-// A warmUpCache gives no event to any handler.
+// A warmUpCache starts informers but replaces their event handlers with no-ops, so that no work is queued.
 type warmUpCache struct{ cache.Cache }
 
 func (c warmUpCache) GetInformer(ctx context.Context, kind client.Object, options ...cache.InformerGetOption) (cache.Informer, error) {

@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// watchRetryTransport is the transport of a manager that outlives an outage of the API server. A watch that fails in the outage waits
-// for its end. An informer would otherwise back off for up to a minute, and as long again before it lists, so a leader
-// would miss changes and a standby could not lead.
+// A watchRetryTransport is an http.RoundTripper that holds back a watch request that fails during an API server outage,
+// and retries it when the outage ends. Otherwise the informer would back off for up to a minute, and as long again
+// before it relists. Meanwhile a leader would miss changes, and a standby could not lead.
 type watchRetryTransport struct {
 	next          http.RoundTripper
 	api           *apiServerMonitor
@@ -44,7 +44,8 @@ func (w watchRetryTransport) RoundTrip(request *http.Request) (*http.Response, e
 // WrappedRoundTripper lets client-go close idle connections.
 func (w watchRetryTransport) WrappedRoundTripper() http.RoundTripper { return w.next }
 
-// probeURLForWatch drops the selectors, for which the API server would search. Only a name stays, because a role may need it.
+// probeURLForWatch converts a watch URL to a cheap list request for one object. It drops the selectors, which would
+// make the API server scan objects. A selector on metadata.name is kept, because an RBAC role may only allow that name.
 func probeURLForWatch(watch url.URL) string {
 	query := url.Values{"limit": {"1"}}
 	if fields := watch.Query().Get("fieldSelector"); strings.Contains(fields, "metadata.name=") {

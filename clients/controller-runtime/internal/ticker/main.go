@@ -1,6 +1,6 @@
-// Command ticker is the controller of ControllerE2eTest and MigrationE2eTest. It reconciles a ConfigMap ten times a second,
-// and appends a line of "MILLISECONDS POD TERM" to a log each time.
-// It leads by a Lease as a Kubebuilder project does, or by Holdfast.
+// Command ticker is the test controller for ControllerE2eTest and MigrationE2eTest. It reconciles a ConfigMap ten times
+// per second, and each time appends a line "MILLISECONDS POD TERM" to a log file. It elects its leader either with a
+// Lease, like a Kubebuilder project, or with Holdfast.
 package main
 
 import (
@@ -36,7 +36,8 @@ func exitOnError(err error) {
 	}
 }
 
-// setup asks the API server, as a controller with optional kinds does.
+// setup adds the ConfigMap controller. It first calls the discovery API, like a controller that checks for optional
+// kinds.
 func setup(mgr ctrl.Manager, work func(context.Context)) error {
 	if _, err := discovery.NewDiscoveryClientForConfigOrDie(mgr.GetConfig()).ServerResourcesForGroupVersion("v1"); err != nil {
 		return err
@@ -50,8 +51,9 @@ func setup(mgr ctrl.Manager, work func(context.Context)) error {
 	}))
 }
 
-// setupExitDependentWork adds what is right only if the process ends with its term: timers that ignore their context, and a
-// webhook that reads the controller's memory. The term of a process is the time of its first step.
+// setupExitDependentWork adds work that is only correct if the process exits when its term ends: timers that ignore
+// their context, and a webhook that reads the controller's memory. The time of the process's first step identifies its
+// term in the log.
 func setupExitDependentWork(mgr ctrl.Manager, step func(term int64)) error {
 	term := sync.OnceValue(func() int64 { return time.Now().UnixMicro() })
 	repeat := func() {
