@@ -1,14 +1,15 @@
 /**
  * Locks and leader election on independent Redis nodes.
  *
- * <p>Released programs know this jar as an automatic module. So it keeps that name, and is open to reflection.
+ * <p>Earlier versions of this jar were an automatic module. For compatibility, this module keeps that name and is open
+ * to reflection.
  */
-@SuppressWarnings("requires-transitive-automatic") // As an automatic module, this one let its users read Jedis.
+@SuppressWarnings("requires-transitive-automatic") // The former automatic module also let its users read Jedis.
 open module holdfast.redlock {
     requires transitive redis.clients.jedis;
     requires static org.jspecify;
 
-    // Jedis is an automatic module, which cannot say that it needs these.
+    // Dependencies of Jedis, which is an automatic module and cannot declare them itself.
     requires org.apache.commons.pool2;
     requires org.slf4j;
 

@@ -3,5 +3,11 @@ package dev.holdfast.redlock;
 import dev.holdfast.redlock.ExternalNode.Voter;
 import org.jspecify.annotations.Nullable;
 
-/** A node's acknowledgement. From when it counts, and for how many nanoseconds. Only external nodes have a voter. */
+/**
+ * A Redis node's confirmation of an acquisition, commit or renewal, which counts as its vote for a limited time.
+ *
+ * @param since when the request was sent
+ * @param validity for how many nanoseconds after {@code since} the vote counts
+ * @param voter the server that voted; null unless the nodes are external
+ */
 record Acknowledgement(Tick since, long validity, @Nullable Voter voter) {}

@@ -12,17 +12,17 @@ public sealed interface Acquisition {
     /**
      * Another holder has the lock.
      *
-     * @param retryAfter how long until another try can succeed, if the holder has vanished
+     * @param retryAfter the earliest time from now at which another attempt can succeed if the holder has crashed
      */
     record HeldByAnother(Holder holder, Duration retryAfter) implements Acquisition {}
 
     /** No process holds the lock, but the nodes refuse it for {@code left} after {@link Lease#releaseAndKeep}. */
     record Kept(Duration left) implements Acquisition {}
 
-    /** No quorum shows another holder. Contenders may have split the votes. */
+    /** The attempt failed, but no quorum shows another holder. Concurrent contenders may have split the votes. */
     record Contended(Duration retryAfter) implements Acquisition {}
 
-    /** Too few nodes voted in time. */
+    /** Too few Redis nodes voted in time to form a quorum. */
     record NoQuorum(int votes, int needed, List<NodeFault> faults) implements Acquisition {
         @Override
         public String toString() {
@@ -37,11 +37,11 @@ public sealed interface Acquisition {
      * The holder of a lock, as last seen on the nodes.
      *
      * @param pod the name under which the holder opened the node set
-     * @param token its fencing token, or 0 if that is not certain
+     * @param token the holder's fencing token, or 0 if it is not known for certain
      */
     record Holder(String pod, long token) {}
 
-    /** Why one node gave no vote. */
+    /** The address of a Redis node that did not vote, and a human-readable reason. */
     record NodeFault(String node, String reason) {
         @Override
         public String toString() {

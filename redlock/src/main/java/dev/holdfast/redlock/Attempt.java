@@ -13,28 +13,30 @@ import java.util.function.ObjLongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One acquisition, by Redlock with a fencing token.
+ * One attempt to acquire a lock, using the Redlock algorithm with a fencing token.
  *
  * <ol>
- *   <li>Ask all nodes at once to acquire the lock, and to assign the same new number to this attempt.
- *   <li>When a quorum has granted, the largest granted number becomes the token. Usually all nodes granted the same
- *       number, and one round trip is enough. Otherwise commit the token on the nodes that granted a smaller number.
- *   <li>The lock is acquired if a quorum stores (token, attempt) soon enough, and the lease is valid for long enough.
- *   <li>Otherwise release the lock on every node that may have granted it, also on nodes that did not answer. The
- *       attempt's id is never used again.
+ *   <li>Send an acquire request to all nodes at once, with the same proposed token.
+ *   <li>When a quorum has granted the lock, the greatest granted token becomes the fencing token. Usually all nodes
+ *       accept the proposal, and one round trip is enough. Otherwise commit the token on the nodes that granted a
+ *       smaller one.
+ *   <li>The lock is acquired if a quorum stores (token, attempt) soon enough, and enough validity remains.
+ *   <li>Otherwise release the lock on every node that may have granted it, including nodes that did not respond. The
+ *       attempt's id is never reused.
  * </ol>
  *
- * <p>For the plain version, without tokens and witnesses, read {@code LockContext} in <a
+ * <p>For plain Redlock, without fencing tokens and observed expiry, read {@code LockContext} in <a
  * href="https://github.com/go-redsync/redsync/blob/master/mutex.go">redsync's mutex.go</a>.
  */
 final class Attempt {
 
+    /** The state of this attempt on one node. */
     private enum Vote {
         PENDING,
         GRANTED,
         COMMITTING,
         COMMITTED,
-        /** No answer. The node may still carry out the request. */
+        /** The node did not respond. It may still execute the request. */
         SILENT,
         NONE
     }
@@ -57,18 +59,21 @@ final class Attempt {
     private long hint;
     private long token;
     private int heldByOthers;
+
+    /** Whether any node reported that the previous holder did not release the lock gracefully. */
     private boolean dirty;
     private boolean decided;
     private boolean isCheckDue;
     private @Nullable Lease lease;
 
     /**
-     * An attempt that has not started.
+     * Creates an attempt, which does nothing until {@link #start}.
      *
-     * @param watchedSince an observation from before this moment does not show the present holder
+     * @param watchedSince observations from before this time are too old to identify the current holder
      * @param waiter the id under which this process waits in the lock's queue, or empty
-     * @param onAcquired receives the lease, and whether the last holder vanished
-     * @param onRefused receives the reason, and how many nanoseconds the attempt took. Only one of the two is called
+     * @param onAcquired receives the lease, and whether the previous holder failed to release the lock gracefully
+     * @param onRefused receives the reason, and how many nanoseconds the attempt took. Exactly one of the two callbacks
+     *     is called
      */
     Attempt(
             Contenders contenders,
@@ -136,7 +141,7 @@ final class Attempt {
                     commit(node);
                 }
             }
-            case Reply.Done() -> { // The answer to a commit.
+            case Reply.Done() -> { // The response to a commit.
                 acknowledge(node, sent, now);
                 votes[node] = Vote.COMMITTED;
             }
@@ -157,7 +162,10 @@ final class Attempt {
         }
     }
 
-    /** What an earlier attempt of this process has left is no holder. Its release reaches the node before this request. */
+    /**
+     * Repeats the acquire request once on a node that still had the record of an ended attempt of this process. The
+     * release of that record has just been queued, and reaches the node first.
+     */
     private void askAgain(int node, Tick now) {
         if (decided || askedTwice.get(node)) {
             fault(node, Vote.NONE, "it still has the entry of an earlier attempt");
@@ -167,7 +175,9 @@ final class Attempt {
         }
     }
 
-    /** Once the lock is acquired, the lease decides whether an acknowledgement still counts. */
+    /**
+     * Records a node's acknowledgement. Once the lock is acquired, the lease decides whether a late one still counts.
+     */
     private void acknowledge(int node, Tick sent, Tick now) {
         if (lease == null) {
             claim.acknowledge(node, sent, now, timing, _ -> {});
@@ -204,12 +214,12 @@ final class Attempt {
         int pending = votes(Vote.PENDING);
         int possible = committed + pending + votes(Vote.GRANTED) + votes(Vote.COMMITTING);
         int cast = votes.length - faults.size() - pending;
-        // The reason is only known when it is clear whether a quorum of nodes votes at all.
+        // The reason for a refusal is known only when it is clear whether a quorum of nodes votes at all.
         boolean isReasonKnown = cast >= quorum || cast + pending < quorum;
         if ((possible < quorum && isReasonKnown) || (cast >= quorum && isSplit(possible))) {
             refuse(refusal(cast, now), now);
         } else if (cast >= quorum && heldByOthers > 0 && !isCheckDue) {
-            // No reply comes from a node that has just frozen.
+            // Check again on a timer, because a node that has just frozen sends no reply that would trigger a check.
             isCheckDue = true;
             engine.after(Congestion.SILENCE / 2, () -> {
                 isCheckDue = false;
@@ -218,7 +228,10 @@ final class Attempt {
         }
     }
 
-    /** Contenders that have split the other nodes would each wait for the timeout of a node that is frozen. */
+    /**
+     * Whether the votes are split, so that a quorum would need a node that seems to be down. Without this check, each
+     * contender would wait for the timeout of a frozen node.
+     */
     private boolean isSplit(int possible) {
         int unlikely = 0;
         for (int node = 0; node < votes.length && heldByOthers > 0; node++) {
@@ -227,7 +240,10 @@ final class Attempt {
         return possible - unlikely < engine.quorum;
     }
 
-    /** A quorum has granted, so no other process holds the lock. A caller must not skip its work as if one did. */
+    /**
+     * Builds the result for a quorum whose votes came too late, or included a replaced server. It is {@code NoQuorum},
+     * because no other process holds the lock, and the caller must not skip its work as if one did.
+     */
     private Acquisition withoutValidVotes(Tick now) {
         String reason = claim.sawReplaced()
                 ? "a server of this quorum was replaced"
@@ -252,7 +268,10 @@ final class Attempt {
         }
     }
 
-    /** Makes the node store the token, unless it does so already. A node with a larger number cannot store it. */
+    /**
+     * Commits the fencing token on the node, unless the node has already granted exactly that token. A node that
+     * granted a greater one cannot store it.
+     */
     private void commit(int node) {
         if (numbers[node] == token) {
             votes[node] = Vote.COMMITTED;
@@ -276,7 +295,7 @@ final class Attempt {
         return refusal(engine, watch, watchedSince, retryAfter).orElseGet(() -> new Acquisition.Contended(retryAfter));
     }
 
-    /** Why the lock is not available, if the nodes have shown a reason since {@code from}. */
+    /** Returns why the lock is unavailable (held or kept), if the observations since {@code from} show a reason. */
     static Optional<Acquisition> refusal(Engine engine, RecordWatch watch, Tick from, Duration retryAfter) {
         Optional<Acquisition> held =
                 watch.holder(from).map(holder -> new Acquisition.HeldByAnother(holder, retryAfter));

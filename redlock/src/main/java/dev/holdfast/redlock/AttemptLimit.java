@@ -5,25 +5,32 @@ import java.util.Queue;
 import java.util.function.BooleanSupplier;
 
 /**
- * Bounds the attempts of one engine that wait for responses. So a release never waits behind many acquisitions, and an
- * attempt's timeouts begin only when it is sent. Only tasks of the engine use it.
+ * Limits the number of an engine's attempts that are in flight, and queues the others. As a result, a release never
+ * waits behind many acquisitions, and an attempt's timeouts start only when it is sent. Only engine tasks use it.
  */
 final class AttemptLimit {
 
-    /** A connection has two calls of 64 requests in flight, so more attempts would only wait in its queue. */
+    /**
+     * The limit of attempts in flight. A connection has at most two calls of 64 requests in flight, so more attempts
+     * would only wait in its queue.
+     */
     static final int MOST = 128;
 
-    /** These go first, because a lock is free while they wait. */
+    /**
+     * Queued attempts of contenders that have been waiting for their lock. They go first, because the lock is free
+     * meanwhile.
+     */
     private final Queue<BooleanSupplier> ofWaiters = new ArrayDeque<>(0);
 
     private final Queue<BooleanSupplier> ofNewcomers = new ArrayDeque<>(0);
     private int inFlight;
 
     /**
-     * Starts an attempt now or later.
+     * Starts an attempt now, or when the number in flight drops below the limit.
      *
      * @param isOfWaiter whether the contender has waited for this lock
-     * @param start returns false if the contender has withdrawn. Otherwise {@link #onDecided} must follow in a later task
+     * @param start starts the attempt, or returns false if the contender has withdrawn. After true, {@link #onDecided}
+     *     must follow in a later task
      */
     void submit(boolean isOfWaiter, BooleanSupplier start) {
         (isOfWaiter ? ofWaiters : ofNewcomers).add(start);

@@ -11,9 +11,10 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The identity of one acquisition on the nodes. It contains an id that is never used again, the number of its last
- * operation, and the last acknowledgement of each node. The attempt passes it on to the lease. Only methods that change
- * nothing may be called outside of tasks.
+ * The identity and the votes of one acquisition on the Redis nodes. It has an attempt id that is never reused, the
+ * sequence number of its last request, and each node's last acknowledgement. It builds the requests, and releases the
+ * lock. A successful {@link Attempt} passes it on to the lease. Outside of engine tasks, call only the read-only
+ * methods and {@link #reserveAtLeast}.
  */
 final class Claim {
 
@@ -23,7 +24,10 @@ final class Claim {
     /** The name of the lock's slot on the nodes. */
     private final String name;
 
-    /** The timing of the next request. The lease never gets shorter, as an application may rely on the longer one. */
+    /**
+     * The lease timing for the next request. The lease duration never shrinks, because an application may rely on the
+     * longer one.
+     */
     volatile LeaseTiming timing;
 
     final String id;
@@ -32,26 +36,27 @@ final class Claim {
     private final AtomicLong operation = new AtomicLong();
     private boolean sawReplaced;
 
-    /** The nodes that may have stored this claim. */
+    /** The nodes that may have stored this claim, and therefore need its release. */
     private final BitSet storing = new BitSet(0);
 
-    /** The nodes that may store it at any time, because a request to them has got no response. */
+    /** The nodes that did not respond to a request of this claim, and may still execute it at any time. */
     private final BitSet inDoubt = new BitSet(0);
 
-    /** How long the nodes refuse the lock after the release, and the wall time when that ends, both in milliseconds. */
+    /** The {@code keepFor} duration: how long the nodes refuse the lock after the release. */
     private long keptMillis;
 
+    /** The wall time at which {@code keepFor} ends. */
     private long keptUntil;
     private volatile long leastReserveMillis;
 
-    /** The last acknowledgement of each node. Any thread may read the array, so it is replaced and never changed. */
+    /** The last acknowledgement of each node. The array is copy-on-write, because any thread may read it. */
     private volatile @Nullable Acknowledgement[] acknowledged;
 
     Claim(Engine engine, Claims claims, Lock lock, int slot, LeaseTiming timing) {
         this(engine, claims, lock, slot, timing, claims.begin());
     }
 
-    /** The claim of an earlier process. See {@link Claims#adopt}. */
+    /** Restores the claim that an earlier process saved. See {@link Claims#adopt}. */
     Claim(Engine engine, Claims claims, Lock lock, SavedLease saved) {
         this(
                 engine,
@@ -99,7 +104,7 @@ final class Claim {
                 name, id, operation.incrementAndGet(), timing.leaseMillis(), lock.keepMillis(), token);
     }
 
-    /** Notes what the reply to an acquisition, a commit or a renewal means for the release. */
+    /** Tracks, from the reply to an acquisition, commit or renewal, whether the node will need a release. */
     void onWriteReply(int node, Tick sent, Reply reply) {
         if (reply instanceof Reply.Unreachable && engine.hasSentSince(node, sent)) {
             inDoubt.set(node);
@@ -110,11 +115,12 @@ final class Claim {
     }
 
     /**
-     * A node acknowledged a request. An older acknowledgement never replaces a newer one.
+     * Records that a node has acknowledged a request. An older acknowledgement never replaces a newer one.
      *
      * @param asked the timing that the request was sent with
-     * @param first receives all acknowledgements after a change, before they count
-     * @return whether that cancelled the acknowledgement of another node
+     * @param first receives the updated acknowledgements before other threads can see them, so that it can save them
+     * @return whether another node's acknowledgement was cancelled, because this node reports that its server was
+     *     replaced
      */
     boolean acknowledge(
             int node, Tick sent, Tick received, LeaseTiming asked, Consumer<@Nullable Acknowledgement[]> first) {
@@ -154,7 +160,10 @@ final class Claim {
         return Arrays.stream(all).anyMatch(other -> showsReplaced(voterOf(other, now), voter));
     }
 
-    /** A witness that is replaced itself has outdated records, so an earlier member in them means nothing. */
+    /**
+     * Whether the membership that {@code witness} records invalidates the vote of {@code server}. If the witness has
+     * itself been replaced, its records are outdated, so an older member in them is ignored.
+     */
     private boolean showsReplaced(@Nullable Voter witness, @Nullable Voter server) {
         if (witness == null || server == null || witness.place() == server.place()) {
             return false;
@@ -166,17 +175,20 @@ final class Claim {
                         && !rules.isReplaced(witness.member(), server.members().at(witness.place())));
     }
 
+    /**
+     * The external server that gave this acknowledgement; null if there is none, or if the acknowledgement has expired.
+     */
     private @Nullable Voter voterOf(@Nullable Acknowledgement acknowledgement, Tick now) {
         return acknowledgement == null || remaining(acknowledgement, now) <= 0 ? null : acknowledgement.voter();
     }
 
-    /** The last acknowledgement of each node. Do not change the array. */
+    /** Returns the last acknowledgement of each node. Callers must not modify the array. */
     @Nullable
     Acknowledgement[] acknowledged() {
         return acknowledged;
     }
 
-    /** The number of the last operation. */
+    /** The sequence number of this claim's last request. */
     long operation() {
         return operation.get();
     }
@@ -186,7 +198,10 @@ final class Claim {
         return sawReplaced;
     }
 
-    /** How long the acknowledgements of {@code needed} nodes still count, in nanoseconds; at most 0 if they do not. */
+    /**
+     * Returns the nanoseconds for which at least {@code needed} nodes' acknowledgements stay valid; 0 or less if too
+     * few are valid.
+     */
     long remaining(Tick now, int needed) {
         @Nullable Acknowledgement[] all = acknowledged;
         long[] left = new long[all.length];
@@ -197,7 +212,10 @@ final class Claim {
         return left[left.length - needed];
     }
 
-    /** How long this node's acknowledgement still counts, in nanoseconds; at most 0 if it does not. */
+    /**
+     * Returns the nanoseconds for which this node's acknowledgement stays valid; 0 or less if it is missing or has
+     * expired.
+     */
     long remainingOn(int node, Tick now) {
         return remaining(acknowledged[node], now);
     }
@@ -206,36 +224,45 @@ final class Claim {
         return of == null ? Long.MIN_VALUE : of.validity() - engine.rules.heldFor(of.since(), now);
     }
 
-    /** A node showed another record of this lock. See {@link Claims#releaseLeftover}. */
+    /**
+     * Releases the record that a node reported if it belongs to an ended attempt of this process, and returns whether
+     * it did. See {@link Claims#releaseLeftover}.
+     */
     boolean releaseLeftover(int node, LockRecord record) {
         return claims.releaseLeftover(node, lock, slot, record);
     }
 
-    /** Makes {@link #release} leave a record that makes the nodes refuse the lock for this long. */
+    /** Sets {@code keepFor}: after {@link #release}, the nodes refuse the lock for this long. */
     void keepAfterwards(long millis) {
         keptMillis = millis;
         keptUntil = engine.environment.wallMicros() / 1000 + millis;
     }
 
     /**
-     * Releases the lock on the nodes. {@link ReleaseRetries} repeats that for a node that may keep the entry. The
-     * claim counts as released when each node has answered or timed out once.
+     * Releases the lock on the nodes. {@link ReleaseRetries} repeats the request for any node that may still have the
+     * record. The claim counts as released when each node has responded or timed out once.
      *
      * @param concerned the nodes that may have this claim
-     * @param token 0 if the attempt has failed
+     * @param token the fencing token, or 0 if the attempt has failed
      * @param successor the holder that may take the lock first, if it waits for it; empty for none
-     * @param decided takes whether a quorum has confirmed the release, as soon as that is certain
+     * @param decided receives whether a quorum has confirmed the release, as soon as that is certain
      */
     void release(BitSet concerned, long token, Departure departure, String successor, Consumer<Boolean> decided) {
         new FirstRelease(concerned, new Release(token, departure, successor), decided).start();
     }
 
-    /** See {@link Lease#reserveAtLeast}. Any thread may call it. */
+    /**
+     * Sets the minimum time for which a release reserves the lock for a successor. Any thread may call it. See
+     * {@link Lease#reserveAtLeast}.
+     */
     void reserveAtLeast(long millis) {
         leastReserveMillis = millis;
     }
 
-    /** Runs a task when no later process needs to repeat a release. That is at once if a quorum has confirmed it. */
+    /**
+     * Runs a task once no later process needs to repeat the release: at once if a quorum has confirmed it, and
+     * otherwise after one lease duration.
+     */
     void afterRelease(boolean isConfirmed, Runnable task) {
         if (isConfirmed) {
             task.run();
@@ -244,7 +271,10 @@ final class Claim {
         }
     }
 
-    /** Makes the requests of one release. It may be kept for long, so it refers to no lease and no caller. */
+    /**
+     * Builds the first request and the retries of one release. Retries may retain it for a long time, so it references
+     * neither the lease nor the caller.
+     */
     private final class Release {
         private final long token;
         private final Departure departure;
@@ -265,7 +295,10 @@ final class Claim {
             return after(engine.now().leastSince(startedAt));
         }
 
-        /** A late release must not keep the lock for longer than its caller asked, or reserve it for an old successor. */
+        /**
+         * Builds the request for this many nanoseconds after the release began. A late retry must not extend
+         * {@code keepFor}, or reserve the lock for an outdated successor.
+         */
         private Request after(long nanos) {
             long keepFor = keptMillis - nanos / 1_000_000;
             if (keepFor > 0) {
@@ -280,8 +313,11 @@ final class Claim {
         }
     }
 
+    /**
+     * Sends a release once to each node, counts the confirmations, and passes the replies on to {@link ReleaseRetries}.
+     */
     private final class FirstRelease {
-        /** Nodes that have neither answered nor timed out. */
+        /** The nodes that have neither responded nor timed out yet. */
         private final BitSet unheard;
 
         private final BitSet confirmed = new BitSet();
@@ -306,7 +342,7 @@ final class Claim {
 
         private void onReply(int node, Reply reply) {
             switch (reply) {
-                // A node without this lease is as free as after a release, but it does not refuse other holders.
+                // On a node without this lease, a plain release has nothing to do, but keepFor has not taken effect.
                 case Reply.Gone _ when keptMillis > 0 -> failed.set(node);
                 case Reply.Done _, Reply.Gone _ -> confirmed.set(node);
                 case Reply.NoVote _, Reply.Unreachable _ -> failed.set(node);

@@ -11,19 +11,25 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.IntStream;
 
-/** The ids of this process's attempts and waiters, and which of the attempts are not released yet. */
+/** Generates the ids of this process's attempts and waiters, and tracks which attempts have not been released yet. */
 final class Claims {
 
-    /** Long enough for a successor's round trip, and short if it has vanished. */
+    /**
+     * How long a release reserves the lock for a successor. This covers the successor's round trip, but wastes little
+     * time if the successor has crashed.
+     */
     private static final long RESERVE_MILLIS = 300;
 
-    /** The same for a successor in another region. */
+    /** The reservation time if several clusters share the nodes, where the successor may be in another region. */
     private static final long RESERVE_MILLIS_ACROSS_CLUSTERS = 1000;
 
-    /** Ends the part of a waiter's id that older versions do not read. */
+    /**
+     * Marks the id of a waiter whose application is requesting the lock. It ends the part of the id that older versions
+     * do not parse.
+     */
     private static final String ASKING = ".asking@";
 
-    /** This process's name, as others see it. */
+    /** This process's holder name, which other processes see on the nodes. */
     final String holder;
 
     /** For how long a release reserves the lock for a successor, unless the lease is shorter. */
@@ -36,15 +42,21 @@ final class Claims {
 
     private volatile Optional<EngineLeases> engineLeases = Optional.empty();
 
-    // Only tasks use these fields.
+    // Only engine tasks use the fields below.
     private final Set<String> unreleased = new HashSet<>();
-    /** Attempts whose holder vanished. A node that still shows one missed its release, and gets another release. */
+    /**
+     * Recent attempts that were released as {@link Departure#VANISHED}. A node that still shows one has missed the
+     * release, and gets it again with the same departure.
+     */
     private final Map<String, Boolean> vanished = new LruMap<>(1024);
-    /** Attempts of earlier processes that are this one's now. An application may still rely on their other attempts. */
+    /**
+     * The attempts that this process has resumed from earlier processes. Their other attempts must not be released,
+     * because an application may still rely on them.
+     */
     private final Set<String> adopted = new HashSet<>(0);
-    /** Attempts that the next process may have resumed. */
+    /** The attempts that the next process may have resumed, and that this one must never release. */
     private final Set<String> leftBehind = new HashSet<>(0);
-    /** For each node. */
+    /** The pending release retries, by node index. */
     private final List<ReleaseRetries> retries;
 
     private boolean draining;
@@ -63,7 +75,7 @@ final class Claims {
 
     // Any thread may call these methods.
 
-    /** Where leases are saved; empty if they are not. */
+    /** The store of this engine's saved leases; empty if leases are not saved. */
     Optional<EngineLeases> engineLeases() {
         return engineLeases;
     }
@@ -80,23 +92,29 @@ final class Claims {
         return newId() + '@' + holder;
     }
 
-    /** A waiter's id begins with its place in the queue. Places sort by arrival if wall clocks agree, which only fairness needs. */
+    /**
+     * Creates a waiter id that begins with the queue position, so that ids sort in queue order. Positions reflect
+     * arrival order only if the wall clocks agree, but only fairness depends on that.
+     */
     String newWaiterId(long place) {
         return digits(place) + '.' + newAttemptId();
     }
 
-    /** The id of a waiter whose application is known to wait for the lock. */
+    /** Creates the id of a waiter whose application is known to be requesting the lock. */
     String newAskingWaiterId(long place) {
         return digits(place) + '.' + newId() + ASKING + holder;
     }
 
-    /** The name of the process that has this id from {@link #newAskingWaiterId}; empty for any other id. */
+    /** Extracts the holder name from an id made by {@link #newAskingWaiterId}; empty for any other id. */
     static Optional<String> nameIfAsking(String waiterId) {
         int mark = waiterId.indexOf(ASKING);
         return mark < 0 ? Optional.empty() : Optional.of(waiterId.substring(mark + ASKING.length()));
     }
 
-    /** An id that only counts the waiters ahead of a place. It contains no holder's name, so it is never a successor. */
+    /**
+     * Returns a dummy waiter id for counting the waiters ahead of a queue position. It contains no holder name, so it
+     * is never chosen as a successor.
+     */
     String countingId(long place) {
         return digits(place) + '.' + process;
     }
@@ -106,12 +124,15 @@ final class Claims {
         return "0".repeat(Math.max(0, 16 - digits.length())) + digits;
     }
 
-    /** The id of a waiter behind all others. It contains no holder's name, so it is never a successor. */
+    /**
+     * Creates a waiter id that sorts behind all others. It contains no holder name, so it is never chosen as a
+     * successor.
+     */
     String newLastWaiterId() {
         return "9".repeat(16) + '.' + newId();
     }
 
-    /** See {@link Redlock#drain}. */
+    /** Stops new acquisitions, and completes when all attempts are released. See {@link Redlock#drain}. */
     CompletableFuture<Void> drain() {
         engine.run(() -> {
             draining = true;
@@ -120,14 +141,14 @@ final class Claims {
         return drained.copy();
     }
 
-    // Only tasks call these methods.
+    // Only engine tasks call the methods below.
 
-    /** False if this process acquires no more leases. */
+    /** Whether this process may still acquire leases, which it may not once the engine is draining or closed. */
     boolean mayAcquire() {
         return !engine.isClosed() && !draining;
     }
 
-    /** The id of a new attempt, which counts as unreleased from now on. */
+    /** Returns the id of a new attempt, and tracks the attempt as unreleased. */
     String begin() {
         assert engine.inTask();
         String id = newAttemptId();
@@ -135,14 +156,14 @@ final class Claims {
         return id;
     }
 
-    /** An attempt of an earlier process counts as an unreleased one of this process from now on. */
+    /** Takes over an earlier process's attempt, and tracks it as unreleased. */
     void adopt(String id) {
         assert engine.inTask();
         adopted.add(id);
         unreleased.add(id);
     }
 
-    /** This process never releases the attempt, because the next one may resume it. */
+    /** Leaves an attempt to the next process, which may resume it. This process then never releases it. */
     void leaveBehind(String id) {
         assert engine.inTask();
         leftBehind.add(id);
@@ -150,7 +171,9 @@ final class Claims {
         completeDrain();
     }
 
-    /** Each node that may have had the attempt has answered its release or timed out. */
+    /**
+     * Marks an attempt as released, after each node that may have stored it has responded to the release or timed out.
+     */
     void released(String id, Departure departure) {
         assert engine.inTask();
         unreleased.remove(id);
@@ -166,7 +189,7 @@ final class Claims {
         }
     }
 
-    /** No more releases follow. */
+    /** Completes the future of {@link #drain}, because no more releases will follow. */
     void end() {
         engine.callBack(() -> drained.complete(null));
     }
@@ -176,7 +199,8 @@ final class Claims {
     }
 
     /**
-     * Releases what an ended attempt of this process left on a node that missed its release, or got it too early.
+     * Releases the record if it belongs to an ended attempt of this process. That happens if the node missed the
+     * release, or received it before the acquisition.
      *
      * @return whether the record is such a leftover
      */
@@ -187,6 +211,7 @@ final class Claims {
         return release.isPresent();
     }
 
+    /** Builds a release for an ended attempt of this process that has no pending retry; empty for any other attempt. */
     private Optional<Request> forgottenRelease(Lock lock, int slot, String id) {
         boolean isOwn = id.startsWith(process) || adopted.contains(id);
         if (!isOwn || unreleased.contains(id) || leftBehind.contains(id)) {

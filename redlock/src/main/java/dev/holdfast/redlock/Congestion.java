@@ -6,23 +6,30 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How long requests wait because the nodes or this process lack CPU. As in TCP Vegas, that is the time of a response less
- * that of the fastest one, so a distant node does not count as slow. All times are in nanoseconds. Only tasks use it.
+ * Estimates how long requests are queued because the Redis nodes or this process lack CPU, and tracks which nodes are
+ * failing. As in TCP Vegas, the queueing delay is the response time minus the fastest response time seen, so a distant
+ * node does not count as slow. All times are in nanoseconds. Only engine tasks use it.
  */
 final class Congestion {
 
-    /** A shorter delay counts as none. */
+    /** A queueing delay below this threshold does not count as congestion. */
     static final long LEAST = Duration.ofMillis(200).toNanos();
 
     private static final long GREATEST = Duration.ofSeconds(2).toNanos();
 
-    /** A delay fades by this part of the time since, because the work that has waited would bring it back at once. */
+    /**
+     * A peak delay decays by the elapsed time divided by this number. It decays slowly, because the throttled work
+     * would otherwise bring the congestion back at once.
+     */
     private static final int FADING = 4;
 
-    /** Once a node responds again, other processes need up to this long to reconnect and to repeat their releases. */
+    /** How long other processes need at most to reconnect and to repeat their releases after a node has recovered. */
     private static final long RECOVERY = Duration.ofSeconds(2).toNanos();
 
-    /** A node that owes responses counts as failing after this silence. Its timeouts may have grown to many times that. */
+    /**
+     * A node with outstanding requests counts as failing after this long without a response. Its request timeouts may
+     * have grown to many times this value.
+     */
     static final long SILENCE = Duration.ofMillis(500).toNanos();
 
     private final Node[] nodes;
@@ -48,7 +55,7 @@ final class Congestion {
             from.failedAt = now;
         } else {
             from.silentSince = now;
-            // A refusal may come without a round trip.
+            // A NoVote reply may be generated locally, so it is no sample of the round trip time.
             from.fastest = reply instanceof Reply.NoVote ? from.fastest : Math.min(from.fastest, took);
             long delay = Math.min(took - from.fastest, GREATEST);
             if (delay >= LEAST && delay >= from.faded(now)) {
@@ -58,12 +65,15 @@ final class Congestion {
         }
     }
 
-    /** Whether the last request to this node got no response, or the node has gone silent since. */
+    /** Whether the node's last request failed, or its outstanding requests have had no response for too long. */
     boolean isFailing(int node, Tick now) {
         return nodes[node].isFailing || nodes[node].isSilent(now);
     }
 
-    /** How many nodes have just failed to respond, so that they may have entries of other processes' failed attempts. */
+    /**
+     * Counts the nodes that are unresponsive or have recently failed. They may still have records of other processes'
+     * failed attempts.
+     */
     long failedLately(Tick now) {
         return Arrays.stream(nodes)
                 .filter(node ->
@@ -71,7 +81,7 @@ final class Congestion {
                 .count();
     }
 
-    /** The recent delay of a quorum, or 0. */
+    /** Returns the recent queueing delay of the fastest quorum of nodes, or 0 if there is no congestion. */
     long delay(Tick now) {
         long[] delays = new long[nodes.length];
         for (int node = 0; node < delays.length; node++) {
@@ -90,6 +100,8 @@ final class Congestion {
         private int owed;
         private boolean isFailing;
         private @Nullable Tick failedAt;
+
+        /** When the node last responded, or when it last got a request while none was outstanding. */
         private Tick silentSince;
 
         Node(Tick now) {

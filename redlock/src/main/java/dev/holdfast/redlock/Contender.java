@@ -10,22 +10,26 @@ import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Contends for a lock until it acquires the lock, has waited long enough, or withdraws. Thread-safe.
+ * One caller's asynchronous acquisition of a lock. It tries until it succeeds, times out or is withdrawn. Thread-safe.
  *
- * <p>A lock with several holders has a slot for each. The contender tries one slot after the other, beginning with a
+ * <p>A lock with several holders has a slot for each. The contender tries the slots one after another, beginning with a
  * random one. If all slots are held, it waits for all of them, and takes the first that becomes free.
  */
 public final class Contender {
 
-    /** Waits forever. */
+    /** The wait duration that means no timeout. */
     public static final Duration FOREVER = Patience.FOREVER;
 
-    /** Waits only while the holder seems to have vanished, for little more than one lease of that holder at most. */
+    /**
+     * The wait duration that selects a try-lock, which waits only while the holder seems to have crashed. It gives up
+     * when the holder renews, and waits at most slightly longer than that holder's lease.
+     */
     public static final Duration WHILE_VANISHED = Patience.WHILE_VANISHED;
 
     /**
-     * Like {@link #WHILE_VANISHED}, but does not wait for a holder whose lease, by the wall clocks, still runs. So a holder
-     * that lives causes a refusal at once. If the clocks differ, the refusal comes with its next renewal or its release.
+     * The wait duration that selects a try-lock like {@link #WHILE_VANISHED}, but waits only if the holder's lease has
+     * already expired by the wall clock. A live holder therefore causes an immediate refusal. If the wall clocks are
+     * skewed, the refusal comes with the holder's next renewal or its release.
      */
     public static final Duration WHILE_OVERDUE = Patience.WHILE_OVERDUE;
 
@@ -34,21 +38,25 @@ public final class Contender {
     private final Listener listener;
     private final Tick startedAt;
 
-    /** In the order in which they start. */
+    /** One contender for each slot of the lock, in the order in which they start. */
     private final List<SlotContender> slots;
 
-    /** Takes the place of the slots in a contender from {@link Redlock#resume}. */
+    /** Resumes a saved lease if this contender comes from {@link Redlock#resume}. {@link #slots} is then empty. */
     private final @Nullable Resumption resumption;
 
     private volatile boolean staysBehind;
 
-    // Only callbacks use these fields. They run one at a time.
+    // Only listener callbacks, which run one at a time, use the fields below.
     private final List<Acquisition> refusals = new ArrayList<>(1);
     private int started = 1;
     private @Nullable OfSlot winner;
     private Optional<Holder> known = Optional.empty();
 
-    /** @param callbacks runs the listener */
+    /**
+     * Creates a contender for all slots of the lock.
+     *
+     * @param callbacks runs the listener
+     */
     Contender(Contenders contenders, Lock lock, Patience patience, Listener listener, Executor callbacks) {
         Engine engine = contenders.engine;
         this.contenders = contenders;
@@ -67,7 +75,7 @@ public final class Contender {
         }
     }
 
-    /** A contender that only resumes the saved lease of this slot. */
+    /** Creates a contender that only resumes the saved lease of this slot. */
     Contender(Contenders contenders, Lock lock, int slot, Listener listener) {
         this.contenders = contenders;
         this.lock = lock;
@@ -77,11 +85,12 @@ public final class Contender {
         this.resumption = new Resumption(contenders, lock, slot, listener, contenders.engine.environment.callbacks());
     }
 
-    /** Begins to contend. Call once. */
+    /** Starts contending. Call it once. */
     public void start() {
         if (resumption != null) {
             resumption.start();
-        } else if (staysBehind) { // It makes no first attempt, whose refusal would start the next slot.
+        // A lower-priority waiter makes no first attempt, so no refusal would start the next slot.
+        } else if (staysBehind) {
             slots.forEach(slot -> slot.start(Duration.ZERO));
         } else {
             slots.getFirst().start(Duration.ZERO);
@@ -89,8 +98,8 @@ public final class Contender {
     }
 
     /**
-     * Sets its standing among the waiters of other processes, before or after {@link #start}. At first it is {@link
-     * Standing#WORKS}. Has no effect on a contender that does not wait in the queue.
+     * Sets the contender's priority among the waiters of other processes, before or after {@link #start}. The default
+     * is {@link Standing#WORKS}. Has no effect on a contender that does not wait, or on a try-lock.
      *
      * @hidden
      */
@@ -99,7 +108,7 @@ public final class Contender {
     }
 
     /**
-     * Like {@link #stand(Standing)}, behind the waiters of the same standing and a lower preference.
+     * Sets the priority like {@link #stand(Standing)}, and a preference rank within it. A lower rank goes first.
      *
      * @hidden
      */
@@ -108,9 +117,10 @@ public final class Contender {
     }
 
     /**
-     * Like {@link #stand(Standing, int)}.
+     * Sets the priority and the preference rank like {@link #stand(Standing, int)}.
      *
-     * @param isAsking whether {@link Redlock#askingWaiter} finds it while its standing is better than {@link Standing#IDLE}
+     * @param isAsking whether the application is requesting the lock. {@link Redlock#askingWaiter} then finds this
+     *     contender, as long as its priority is higher than {@link Standing#IDLE}
      * @hidden
      */
     public void stand(Standing standing, int preference, boolean isAsking) {
@@ -119,10 +129,10 @@ public final class Contender {
     }
 
     /**
-     * Begins to watch the lock, and contends after a while. In the meantime it leaves the lock to others, but already
-     * watches the holder's record, in case the holder has crashed.
+     * Starts contending after an initial backoff. During the backoff, the contender leaves the lock to others, but
+     * already watches the holder's record, in case the holder has crashed.
      *
-     * @param standDown how long it does not contend
+     * @param standDown the initial backoff
      * @hidden
      */
     public void start(Duration standDown) {
@@ -142,8 +152,9 @@ public final class Contender {
     }
 
     /**
-     * The lock's holder, as a quorum of nodes showed it last. One of the holders if there are several. Never this process,
-     * because nodes may still show a lease of an earlier one in this pod, or a lease that this one does not use yet.
+     * Returns the lock's holder as last reported by a quorum of nodes, or one of them if there are several. It never
+     * returns this process's own name, because the nodes may still show the lease of an earlier process in this pod, or
+     * a lease that the caller has not received yet.
      */
     public Optional<Holder> holder() {
         return slots.stream()
@@ -153,8 +164,8 @@ public final class Contender {
     }
 
     /**
-     * Whether this process could take the lock now, if it did not stand down. If there is a {@link #holder}, that one has
-     * not renewed for a whole lease.
+     * Whether this process could acquire the lock now, ignoring any backoff. If there is also a {@link #holder}, that
+     * holder has not renewed for a whole lease.
      *
      * @hidden
      */
@@ -178,6 +189,7 @@ public final class Contender {
         };
     }
 
+    /** Combines the events of one slot's contender with those of the others. The first slot that is acquired wins. */
     private final class OfSlot implements Listener {
         private final int position;
 
@@ -188,7 +200,7 @@ public final class Contender {
         @Override
         public void onResult(Acquisition result) {
             if (winner != null) {
-                return; // This slot's contender withdraws, and releases a lease that it acquired meanwhile.
+                return; // Another slot has won. This one is being withdrawn, which releases any lease it got.
             }
             if (result instanceof Acquisition.Acquired) {
                 winner = this;
@@ -244,18 +256,19 @@ public final class Contender {
     /** Receives a contender's progress, in order, on the environment's {@linkplain Environment#callbacks callbacks}. */
     public interface Listener {
 
-        /** The result. Called once. Only {@link #onLease} follows. */
+        /** Receives the result. It is called once, and only {@link #onLease} is called after it. */
         void onResult(Acquisition acquisition);
 
-        /** A change of the lease, after it was acquired. */
+        /** Receives each event of the lease after it was acquired. */
         default void onLease(LeaseEvent event) {}
 
-        /** An attempt failed, and the contender keeps waiting. */
+        /** Called when an attempt has failed and the contender keeps waiting. */
         default void onRefusal(Acquisition refusal) {}
 
         /**
-         * Another process holds the lock now, or none does. If many contenders of this process wait for one lock, only
-         * the first four receive each change. {@link Contender#holder} is current for all.
+         * Called when the lock's holder changes, with an empty value if no other process holds it. If many contenders
+         * of this process wait for one lock, only the first four are notified of each change. {@link Contender#holder}
+         * is current for all of them.
          */
         default void onHolder(Optional<Holder> holder) {}
     }

@@ -8,7 +8,10 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.IntConsumer;
 
-/** What the contenders of one process share. Only tasks call its methods. */
+/**
+ * The state that all contenders of one engine share: limits, local wait queues and cached observations. Only engine
+ * tasks call its methods.
+ */
 final class Contenders {
 
     final Engine engine;
@@ -18,13 +21,19 @@ final class Contenders {
     final Pacing attemptsOfStandbys;
     final Pacing pollsOfStandbys;
 
-    /** Ends each contender that waits or holds. */
+    /** The close handler of each contender that is waiting or holds a lease. */
     private final Set<Runnable> ends = new HashSet<>();
 
-    /** As many as there are keys that callers may try in turn, because a try needs what the last one has seen. */
+    /**
+     * The observations of earlier contenders, by slot name. A caller that only retries needs them to detect a crashed
+     * holder, so the cache must cover all keys that callers may try in rotation.
+     */
     private final Map<String, RecordWatch> watches = new LruMap<>(8192);
 
-    /** Makes each waiter poll a node. By the waiters' ids, which is their order in the queues. */
+    /**
+     * For each queued waiter, a function that polls the node with a given index. Sorted by waiter id, which is the
+     * queue order.
+     */
     private final Map<String, IntConsumer> polls = new TreeMap<>();
 
     private final Map<Line.Entrance, Line> lines = new HashMap<>();
@@ -37,7 +46,7 @@ final class Contenders {
         this.pollsOfStandbys = Pacing.ofPolls(engine);
     }
 
-    /** Runs {@code end} when the engine is closed. False if it is closed already. */
+    /** Registers a handler that runs when the engine closes. Returns false if the engine is already closed. */
     boolean register(Runnable end) {
         return !engine.isClosed() && ends.add(end);
     }
@@ -50,11 +59,12 @@ final class Contenders {
         List.copyOf(ends).forEach(Runnable::run);
     }
 
-    /** What earlier contenders have seen of this lock, or else the given watch. */
+    /** Returns the cached observations of earlier contenders for this lock, or the given watch if there are none. */
     RecordWatch earlierWatch(String lock, RecordWatch otherwise) {
         return watches.getOrDefault(lock, otherwise);
     }
 
+    /** Caches the watch for later contenders, or evicts the cached one if the lock is free on all nodes. */
     void remember(String lock, RecordWatch watch) {
         if (watch.isAnyTaken()) {
             watches.put(lock, watch);
@@ -63,7 +73,7 @@ final class Contenders {
         }
     }
 
-    /** Reads a lock from each node, for later contenders. */
+    /** Reads a lock's record from each node, and caches the observations for later contenders. */
     void watch(String lock) {
         RecordWatch first = new RecordWatch(engine.rules, engine.nodes());
         for (int node = 0; node < engine.nodes(); node++) {
@@ -78,7 +88,9 @@ final class Contenders {
         }
     }
 
-    /** The line in which others wait already, or else a new one that begins with what this waiter has seen. */
+    /**
+     * Returns this process's local queue for the key, and creates it with this waiter's observations if there is none.
+     */
     Line line(Line.Entrance key, RecordWatch watch, Tick since) {
         return lines.computeIfAbsent(key, _ -> new Line(watch, since));
     }
@@ -95,7 +107,10 @@ final class Contenders {
         polls.remove(waiter);
     }
 
-    /** A node votes again. The waiters' last poll may have missed it, and the next is far away if leases are long. */
+    /**
+     * Makes all waiters poll a node that has just regained its vote. Their last poll may have missed it, and with long
+     * leases the next one is far away.
+     */
     void poll(int node) {
         List.copyOf(polls.values()).forEach(poll -> poll.accept(node));
     }

@@ -4,29 +4,34 @@ import java.time.Duration;
 import java.util.concurrent.CompletionStage;
 
 /**
- * What the operator knows beyond the nodes, with which it ends a quarantine before the node set's longest lease. The engine
- * calls it as a callback of its {@link Environment}, so it must not block. After a failure, it calls again in a second.
+ * Lets the operator shorten a Redis node's quarantine to less than {@code maxLeaseDuration}, because it knows which
+ * leases are really in use. The engine calls it on the {@link Environment}'s callback executor, so it must not block.
+ * After a failure, the engine retries a second later.
  *
  * @hidden
  */
 public interface EarlyAdmission {
 
-    /** Reads, without a cache, a bound that covers everything up to this call. Exclusion depends on it. */
+    /**
+     * Reads the lease bound, which must cover every lease granted before this call. It must bypass caches, because
+     * mutual exclusion depends on it.
+     */
     CompletionStage<Bound> readBound();
 
     /**
-     * Whether a node may be admitted early although too few other nodes can be read. The order of tokens then depends on
-     * wall clocks.
+     * Whether a node may be admitted early although too few other nodes can be read. The order of fencing tokens then
+     * depends on wall clocks.
      *
-     * @param watchedFor the loss of memory is at least so old
+     * @param watchedFor how long ago, at least, the node lost its data
      */
     CompletionStage<Boolean> mayUseClock(Duration watchedFor);
 
     /**
-     * How long the quarantine must last.
+     * The lease bound, which is the minimum length of the quarantine.
      *
-     * @param duration no lease, with its {@code lockDelay}, and no roster entry has needed a longer quarantine
-     * @param alsoByClock whether it is worth calling {@link #mayUseClock}
+     * @param duration the longest quarantine that any lease, including its {@code lockDelay}, or any roster entry has
+     *     needed
+     * @param alsoByClock whether {@link #mayUseClock} could return true, so that it is worth calling
      * @hidden
      */
     record Bound(Duration duration, boolean alsoByClock) {}

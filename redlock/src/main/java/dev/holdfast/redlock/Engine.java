@@ -14,11 +14,12 @@ import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 
 /**
- * The tasks, timers, nodes and numbers of one node set in one process.
+ * The event loop for one node set in one process. It runs tasks and timers, sends requests to the Redis nodes, and
+ * tracks the greatest fencing token seen.
  *
- * <p>All calls, replies and timers enter the engine as tasks, which run one at a time. So the engine has no locks, and
- * the simulation can produce every order in which the tasks may run. A task never writes to a socket and never runs
- * callers' code.
+ * <p>All calls, replies and timers enter the engine as <i>engine tasks</i>, which run one at a time. The engine
+ * therefore needs no locks, and the simulation can produce every order in which the tasks may run. A task never writes
+ * to a socket and never runs callers' code.
  */
 final class Engine {
 
@@ -26,7 +27,7 @@ final class Engine {
     final Environment environment;
     final SafetyRules rules;
     final int quorum;
-    /** Absent unless the nodes are external. */
+    /** Tracks which server is behind each node's address; empty unless the nodes are external. */
     final Optional<Servers> servers;
 
     final ValidityLimit validityLimit = new ValidityLimit();
@@ -39,14 +40,14 @@ final class Engine {
     private final Answers answers;
     private final Serial tasks;
 
-    /** Whether a flush is due already. It also sends the requests that are queued until then. */
+    /** Whether a flush is already scheduled. That flush also sends the requests that are queued before it runs. */
     private volatile boolean flushIsDue;
 
     // Set once, before the first task.
     private IntConsumer onDoubt = _ -> {};
     private Runnable onEnd = () -> {};
 
-    // Only tasks use these fields.
+    // Only engine tasks use the fields below.
     private boolean closed;
     private long largestNumber;
     private final Congestion congestion;
@@ -66,18 +67,21 @@ final class Engine {
         this.rounds = new SharedRounds(environment, tasks);
     }
 
-    /** Receives each reply, on the thread that has read it. */
+    /** Receives each reply with its response time in nanoseconds, on the thread that read it. */
     @FunctionalInterface
     interface Answers {
         void answered(int node, Request request, Reply reply, long took);
     }
 
-    /** Sets what runs when the status of a node may have changed, as after a reply without a vote. */
+    /**
+     * Sets the handler that receives the index of a node whose status may have changed, for example after a reply
+     * without a vote.
+     */
     void onDoubt(IntConsumer task) {
         onDoubt = task;
     }
 
-    /** Sets what runs when the engine is closed. */
+    /** Sets the handler that runs when the engine closes. */
     void onEnd(Runnable task) {
         onEnd = task;
     }
@@ -102,7 +106,7 @@ final class Engine {
         return nodes.get(node).failureCause();
     }
 
-    /** See {@link LockNode#hasSentSince}. */
+    /** Whether a request may have been sent to the node since this time. See {@link LockNode#hasSentSince}. */
     boolean hasSentSince(int node, Tick time) {
         return nodes.get(node).hasSentSince(time);
     }
@@ -111,7 +115,7 @@ final class Engine {
         return environment.now();
     }
 
-    /** See {@link Redlock#check}. */
+    /** Validates the lock's lease duration and returns its timing. See {@link Redlock#check}. */
     LeaseTiming timing(Lock lock) {
         if (lock.leaseDuration().compareTo(longestLease) > 0) {
             throw new IllegalArgumentException("leaseDuration " + lock.leaseDuration() + " of lock " + lock.name()
@@ -121,7 +125,10 @@ final class Engine {
         return LeaseTiming.of(lock.leaseDuration(), environment.drift());
     }
 
-    /** Runs a task after all earlier ones, on this thread or on the one that runs tasks already. */
+    /**
+     * Runs a task after all earlier ones, on this thread or on the thread that is already running tasks. An exception
+     * in the task closes the engine.
+     */
     void run(Runnable task) {
         tasks.add(() -> {
             try {
@@ -134,12 +141,12 @@ final class Engine {
         environment.work(tasks::drain);
     }
 
-    /** Runs a task whenever the connection to a node is lost or made. */
+    /** Runs a task whenever the connection to a node is lost or established. */
     void onConnection(int node, Runnable task) {
         nodes.get(node).observe(() -> run(task));
     }
 
-    /** Whether the calling thread runs a task now. For assertions. */
+    /** Whether the calling thread is running an engine task. Used in assertions. */
     boolean inTask() {
         return tasks.inTask();
     }
@@ -148,7 +155,7 @@ final class Engine {
         run(this::end);
     }
 
-    // Only tasks call these methods.
+    // Only engine tasks call the methods below.
 
     private void end() {
         if (!closed) {
@@ -164,18 +171,21 @@ final class Engine {
         return closed;
     }
 
-    /** Runs code after the present task, outside of tasks. It must not block. See {@link Serial#afterwards}. */
+    /**
+     * Runs code after the current task, outside of the task queue. The code must not block. See
+     * {@link Serial#afterwards}.
+     */
     void outside(Runnable next) {
         assert inTask();
         tasks.afterwards(next);
     }
 
-    /** Runs callers' code. */
+    /** Runs callers' code on the callback executor, after the current task. */
     void callBack(Runnable code) {
         outside(() -> environment.callbacks().execute(code));
     }
 
-    /** Runs a task later, unless it was cancelled in a task or the engine was closed before. */
+    /** Schedules an engine task. It does not run if an earlier task cancels the timer or closes the engine. */
     Environment.Timer after(long nanos, Runnable task) {
         assert inTask();
         boolean[] cancelled = {false};
@@ -194,7 +204,7 @@ final class Engine {
 
     /** Sends a request to a node. The reply arrives exactly once, in a separate task. */
     void ask(int node, Request request, Consumer<Reply> onReply) {
-        if (isClosed()) { // Otherwise a release might still reach some nodes, with requests that were queued before.
+        if (isClosed()) { // Fail here, or a release could still reach some nodes together with requests queued earlier.
             run(() -> onReply.accept(new Reply.Unreachable("closed")));
             return;
         }
@@ -218,7 +228,7 @@ final class Engine {
 
     private void askExternal(Servers all, int node, Request request, Consumer<Reply> onReply) {
         if (all.holdBack(node, () -> ask(node, request, onReply))) {
-            onDoubt.accept(node); // Begins the first look, if the engine was not started.
+            onDoubt.accept(node); // Triggers the first probe if the engine has not been started.
             return;
         }
         Tick sent = now();
@@ -238,7 +248,7 @@ final class Engine {
             run(() -> {
                 congestion.onReply(node, reply, took, received);
                 boolean counts = voter.map(all::voted).orElse(true) || !isVote;
-                // Not NoVote, because the server has carried out the request, and needs the release.
+                // Unreachable instead of NoVote, because the server has executed the request and needs a release.
                 deliver(node, counts ? reply : new Reply.Unreachable("another server answered"), onReply);
                 if (voter.isPresent()
                         && !voter.get().members().equals(all.sights().at(node).members())) {
@@ -249,22 +259,22 @@ final class Engine {
         flushLater();
     }
 
-    /** See {@link Congestion#delay}. */
+    /** The current queueing delay in nanoseconds, or 0 without congestion. See {@link Congestion#delay}. */
     long congestion() {
         return congestion.delay(now());
     }
 
-    /** See {@link Congestion#isFailing}. */
+    /** Whether the node has stopped responding. See {@link Congestion#isFailing}. */
     boolean isFailing(int node) {
         return congestion.isFailing(node, now());
     }
 
-    /** See {@link Congestion#failedLately}. */
+    /** How many nodes are unresponsive or have recently failed. See {@link Congestion#failedLately}. */
     long failedLately() {
         return congestion.failedLately(now());
     }
 
-    /** Whether the reply counts towards a quorum that a lease or a waiter relies on. */
+    /** Whether the reply to this request counts towards a quorum that a lease or a waiter relies on. */
     private static boolean isVote(Request request) {
         return request instanceof Request.Acquire
                 || request instanceof Request.Renew
@@ -273,12 +283,12 @@ final class Engine {
                 || request instanceof Request.Enlist;
     }
 
-    /** The server of the reply that the present task delivers; empty unless the nodes are external. */
+    /** The server that sent the reply which the current task delivers; empty unless the nodes are external. */
     Optional<Voter> voter(int node) {
         return servers.isPresent() ? servers.get().voter(node) : Optional.empty();
     }
 
-    /** Looks at an external node. The answer arrives in a separate task, unless the engine is closed. */
+    /** Probes an external node's status. The response arrives in a separate task, unless the engine is closed. */
     void look(int node, Look look, Consumer<Sight> onSight) {
         Tick sent = now();
         outside(() -> external(node).look(look, sight -> {
@@ -292,7 +302,7 @@ final class Engine {
         }));
     }
 
-    /** Changes an external node, and runs a task if that had an effect. */
+    /** Applies a membership change to an external node, and runs a task if the change took effect. */
     void change(int node, Change change, Runnable onChanged) {
         outside(() -> external(node).change(change, changed -> {
             if (changed) {
@@ -312,7 +322,7 @@ final class Engine {
                         lock,
                         () -> run(look),
                         change -> run(() -> {
-                            // A waiter would try again with each change on a node that it must not ask.
+                            // Ignore a node whose votes do not count, or each of its changes would trigger an attempt.
                             if (servers.isEmpty()
                                     || servers.get().objection(node, now()).isEmpty()) {
                                 onChange.accept(change);
@@ -324,7 +334,7 @@ final class Engine {
         if (!flushIsDue) {
             flushIsDue = true;
             outside(() -> {
-                flushIsDue = false; // First, because requests that are queued from now on need another flush.
+                flushIsDue = false; // Reset first, because requests queued from now on need another flush.
                 nodes.forEach(LockNode::flush);
             });
         }
@@ -348,7 +358,10 @@ final class Engine {
         largestNumber = Math.max(largestNumber, number);
     }
 
-    /** The number that an attempt proposes to all nodes. It is above every number in any reply so far. */
+    /**
+     * Returns the fencing token that a new attempt proposes to all nodes. It exceeds every token seen in any reply so
+     * far.
+     */
     long newHint() {
         long hint = rules.hint(largestNumber, environment.wallMicros());
         saw(hint);

@@ -15,19 +15,25 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
-/** The part of {@link SavedLeases} that belongs to one engine. Thread-safe. */
+/**
+ * One engine's view of {@link SavedLeases}: the leases that it can resume, and those that it currently saves.
+ * Thread-safe.
+ */
 final class EngineLeases {
 
-    /** See {@link SavedLease#nodes}. */
+    /**
+     * A hash of the node set, its addresses, its maximum lease duration and the holder name. Only leases saved with the
+     * same hash are resumed.
+     */
     final String nodes;
 
     private final SavedLeases saved;
     private final Engine engine;
 
-    /** Renews each saved lease that is held. */
+    /** For each saved lease that is held, a function that renews it. */
     private final Map<LeaseFile.Place, Supplier<CompletableFuture<?>>> renewals = new ConcurrentHashMap<>();
 
-    // What earlier processes left.
+    // The leases and the unfinished keepFor releases that earlier processes saved.
     private final Map<Slot, Leftover> leases = new LinkedHashMap<>();
     private final List<Leftover> releases = new ArrayList<>();
 
@@ -50,7 +56,10 @@ final class EngineLeases {
         }
     }
 
-    /** A process may have acquired a slot again before it noticed that its earlier lease had lapsed. */
+    /**
+     * Of two saved leases for one slot, returns the one with the greater fencing token and erases the other. A process
+     * may have reacquired a slot before it noticed that its earlier lease had expired.
+     */
     private static Leftover later(Leftover one, Leftover other) {
         boolean isOneLater = one.lease().token() > other.lease().token();
         (isOneLater ? other : one).place().erase();
@@ -64,19 +73,22 @@ final class EngineLeases {
                 .toList();
     }
 
-    /** The lease that an earlier process left in this slot. Only one caller gets it. */
+    /** Removes and returns the lease that an earlier process saved for this slot, so that only one caller gets it. */
     synchronized Optional<Leftover> take(String lock, int slot) {
         return Optional.ofNullable(leases.remove(new Slot(lock, slot)));
     }
 
-    /** The calls of {@link Lease#releaseAndKeep} that an earlier process may not have finished. */
+    /** Removes and returns the calls of {@link Lease#releaseAndKeep} that an earlier process may not have finished. */
     synchronized List<Leftover> takeReleases() {
         List<Leftover> taken = List.copyOf(releases);
         releases.clear();
         return taken;
     }
 
-    /** Erases the leases that no caller has taken, and outdated ones of node sets that no engine has asked for. */
+    /**
+     * Erases this engine's saved leases that no caller has resumed, and the expired leases of node sets that no engine
+     * has opened.
+     */
     synchronized void drop() {
         leases.values().forEach(leftover -> leftover.place().erase());
         leases.clear();
@@ -89,7 +101,7 @@ final class EngineLeases {
         return saved.newPlace();
     }
 
-    /** The lease in this place is held, and this call renews it. */
+    /** Registers the function that {@link #renewAll} calls to renew the held lease in this file entry. */
     void add(LeaseFile.Place place, Supplier<CompletableFuture<?>> renewal) {
         renewals.put(place, renewal);
     }

@@ -8,14 +8,18 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
 /**
- * A node at an address that may lead to another server at any time, or to several. Its server records the
- * {@link Members} of the set, and shows them with each vote. Strictly for use by the engine. Thread-safe.
+ * A Redis node that Holdfast does not manage, so its address may lead to another server at any time, or to several.
+ * Each server records the {@link Members} of the set, and returns them with each vote. Strictly for use by the engine.
+ * Thread-safe.
  *
  * @hidden
  */
 public interface ExternalNode extends LockNode {
 
-    /** Like {@link #send}. The reply comes with its server if that has a vote. */
+    /**
+     * Sends a request like {@link #send}. The callback also receives the identity of the server that replied, if that
+     * server has a vote.
+     */
     void vote(Request request, BiConsumer<Reply, Optional<Voter>> reply);
 
     @Override
@@ -24,27 +28,30 @@ public interface ExternalNode extends LockNode {
     }
 
     /**
-     * Reads the server's status. If a new connection reaches another server, later requests go there too. Never blocks.
+     * Probes the server's status. If a new connection reaches another server, later requests go there too. Never
+     * blocks.
      *
-     * @param sight is called exactly once, within some seconds
+     * @param sight receives the result exactly once, within a few seconds
      */
     void look(Look look, Consumer<Sight> sight);
 
     /**
-     * Changes the server of the last look. Never blocks.
+     * Applies a membership change to the server that the last probe reached. Never blocks.
      *
      * @param changed is called exactly once, with true if the change certainly had an effect
      */
     void change(Change change, Consumer<Boolean> changed);
 
     /**
-     * A server that votes in this place, and what it records.
+     * The identity of a voting server, and the membership that it records.
      *
+     * @param place the server's node index
+     * @param generation identifies the server and its data. It changes when the server loses its data
      * @hidden
      */
     record Voter(int place, String generation, Members members) {
 
-        /** The server as the others must record it. */
+        /** This server's own membership entry, which the other servers must also record. */
         Member member() {
             Member own = members.at(place);
             return own.generation().equals(generation) ? own : Member.UNRECORDED;
@@ -52,15 +59,15 @@ public interface ExternalNode extends LockNode {
     }
 
     /**
-     * A status request that also tells the server which servers the sender reaches.
+     * A status probe, which also reports to the server which servers the sender can reach.
      *
      * @param nonce as in {@link Request.Status}
-     * @param afresh whether it needs a new connection. Otherwise it uses that of the last look
-     * @param reached for each place, the generation of the member that the sender reaches, or {@link #NOBODY}. If the
-     *     server records that member, it counts as in use
-     * @param inUseMillis for how long
-     * @param signature identifies all servers that the sender reaches; empty if one did not answer. The server stores it
-     *     for the sender's cluster
+     * @param afresh whether the probe needs a new connection. Otherwise it reuses that of the last probe
+     * @param reached for each node index, the generation of the member that the sender reaches, or {@link #NOBODY}. If
+     *     the server records that member, it marks it as in use
+     * @param inUseMillis how long those members stay marked as in use
+     * @param signature identifies all servers that the sender reaches; empty if one did not respond. The server stores
+     *     it for the sender's cluster
      * @param clusters all clusters that share the set, beginning with that of the sender
      * @hidden
      */
@@ -73,7 +80,7 @@ public interface ExternalNode extends LockNode {
             List<String> clusters) {
 
         /**
-         * The sender reaches no member in this place.
+         * The value in {@code reached} for a node index at which the sender reaches no member.
          *
          * @hidden
          */
@@ -81,28 +88,31 @@ public interface ExternalNode extends LockNode {
     }
 
     /**
-     * The answer to a look.
+     * The result of a status probe of one server.
      *
-     * @param run identifies the server's process; empty if it is not known
+     * @param run the Redis {@code run_id} of the server process; empty if it is unknown
      * @param status the reply to a {@link Request.Status}
      * @param members empty unless the status is {@link Reply.Admitted} or {@link Reply.Forgotten}
-     * @param inUse the places whose recorded member some process has reached lately
-     * @param signed the clusters that have stored the look's signature
+     * @param inUse the node indexes whose recorded member some process has reached recently
+     * @param signed the clusters that have stored the same signature as the probe's
      * @hidden
      */
     record Sight(String run, Reply status, Members members, Set<Integer> inUse, Set<String> signed) {
 
-        /** The server did not answer, or cannot be a node. */
+        /** Creates the result for a server that did not respond, or that cannot serve as a node. */
         public static Sight without(Reply status) {
             return refused("", status);
         }
 
-        /** This server process cannot be the node, for example because it has the data of another one. */
+        /**
+         * Creates the result for a server process that cannot serve as this node, for example because it has another
+         * node's data.
+         */
         public static Sight refused(String run, Reply status) {
             return new Sight(run, status, new Members(List.of()), Set.of(), Set.of());
         }
 
-        /** Identifies the server and its memory, also before it votes; empty if the server showed none. */
+        /** Identifies the server and its data, even before it is admitted; empty if the server reported no identity. */
         String generation() {
             return switch (status) {
                 case Reply.Admitted admitted -> admitted.generation();
@@ -111,7 +121,7 @@ public interface ExternalNode extends LockNode {
             };
         }
 
-        /** The server's largest number. */
+        /** The greatest fencing token that the server has stored, or 0 if it reported none. */
         long max() {
             return switch (status) {
                 case Reply.Admitted admitted -> admitted.max();
@@ -122,30 +132,31 @@ public interface ExternalNode extends LockNode {
     }
 
     /**
-     * One atomic step on the server.
+     * A membership change that one server applies atomically.
      *
      * @hidden
      */
     sealed interface Change {
 
         /**
-         * Records a member with a greater turn, if the place still has the expected one. The server keeps a member that
-         * is in use, and never changes its own place while it votes.
+         * Records a newer member for a node index, by compare-and-set against the expected member. The server keeps a
+         * member that is in use, and never changes its own entry while it votes.
          *
          * @hidden
          */
         record Enter(int place, Member expected, Member member) implements Change {}
 
         /**
-         * Admits the server if it still records the expected members. It then also records each inherited one that has
-         * a greater turn, because its predecessor may have had to show them.
+         * Admits the server if it still records the expected members. It then also records each inherited member that
+         * is newer than its own entry, because the server that it replaces may have been required to report them.
          *
          * @hidden
          */
         record Admit(Request.Admit admit, Members expected, Members inherited) implements Change {}
 
         /**
-         * Ends this generation unless it is in use. The server then has no vote, as after a loss of memory.
+         * Revokes the vote of this server generation, unless it is in use. The server is then treated as if it had lost
+         * its data.
          *
          * @hidden
          */

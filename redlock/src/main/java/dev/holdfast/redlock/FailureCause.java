@@ -1,13 +1,14 @@
 package dev.holdfast.redlock;
 
 /**
- * Why a Redis node is unreachable or has no vote, for programs. Most failures have none of these causes. {@link NodeStatus#reason} is for people.
+ * A machine-readable cause of why a Redis node is unreachable or has no vote. Most failures have none of these causes.
+ * {@link NodeStatus#reason} is the human-readable counterpart.
  *
  * @hidden
  */
 public enum FailureCause {
     /**
-     * DNS has said neither yes nor no.
+     * The DNS lookup got no definite response, neither an address nor a denial.
      *
      * @hidden
      */
@@ -25,7 +26,7 @@ public enum FailureCause {
      */
     PASSWORD_REFUSED,
     /**
-     * The node speaks no TLS, or its certificate is not trusted.
+     * The node does not support TLS, or its certificate is not trusted.
      *
      * @hidden
      */
@@ -55,13 +56,13 @@ public enum FailureCause {
      */
     SEVERAL_SERVERS,
     /**
-     * The other external nodes record a later server in this one's place.
+     * The other external nodes record that a newer server has replaced this one.
      *
      * @hidden
      */
     REPLACED,
     /**
-     * Some process uses another server in the place of this external node.
+     * Some process still uses a different server as this external node.
      *
      * @hidden
      */

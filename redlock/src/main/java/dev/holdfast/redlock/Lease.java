@@ -14,7 +14,7 @@ import java.util.function.Consumer;
  * A lock that this process holds, until the lease is released or lost. The lease renews itself. Thread-safe.
  *
  * <p>Each call of {@link #isHeld} reads the clock, so a process that was frozen sees at once that it has lost the lock.
- * Check {@link #validFor} before each guarded action, and give the fencing token to the resource.
+ * Check {@link #validFor} before each guarded action, and pass the fencing token to the protected resource.
  */
 public final class Lease implements AutoCloseable {
 
@@ -23,11 +23,18 @@ public final class Lease implements AutoCloseable {
     private final Claim claim;
     private final LeaseState state;
     private final CompletableFuture<Ending> ended = new CompletableFuture<>();
+
+    /**
+     * Completes when a hand-over has begun and all validity granted to the application has expired, or the lease has
+     * ended.
+     */
     private final CompletableFuture<Void> promisesKept = new CompletableFuture<>();
 
-    // Only tasks of the engine use these fields.
+    // Only engine tasks use the fields below.
     private final LeaseRenewal renewal;
     private Consumer<LeaseEvent> listener = _ -> {};
+
+    /** Whether the caller has received this lease, which it has not during {@code lockDelay}. */
     private boolean reported;
 
     Lease(Engine engine, RedlockObserver observer, LeaseState state, RecordWatch watch) {
@@ -43,19 +50,22 @@ public final class Lease implements AutoCloseable {
         return claim.lock.name();
     }
 
-    /** The slot of this lease, from 0 on. A resource must store the last token of each slot separately. */
+    /**
+     * The zero-based index of this lease's slot. A protected resource must track the last fencing token of each slot
+     * separately.
+     */
     public int slot() {
         return claim.slot;
     }
 
-    /** Larger than the token of any earlier lease of this lock and slot; below 2^53. */
+    /** The fencing token, which is greater than that of any earlier lease of this lock and slot, and below 2^53. */
     public long fencingToken() {
         return state.token;
     }
 
     /**
-     * The duration that each renewal asks for. It may differ from the lock's present setting, because a lease never gets
-     * shorter, not even when another process resumes it.
+     * The lease duration that each renewal requests. It may differ from the lock's current setting, because a lease
+     * never gets shorter, not even when another process resumes it.
      */
     public Duration leaseDuration() {
         return Duration.ofNanos(claim.timing.lease());
@@ -72,7 +82,7 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * {@link #promise(Duration)} without an upper bound.
+     * Grants as much validity as possible. See {@link #promise(Duration)}.
      *
      * @hidden
      */
@@ -81,10 +91,11 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * How long an application may rely on the lock, from this instant. No other process takes over before that time has
-     * passed, unless {@link #release} is called earlier. Zero if the lock is not held, or {@code maxHold} is over.
+     * Grants validity: returns how long from now an application may rely on the lock. No other process takes over
+     * before that time has passed, unless {@link #release} is called earlier. Returns zero if the lock is not held, or
+     * if {@code maxHold} has passed.
      *
-     * @param atMost the longest time to promise
+     * @param atMost the maximum validity to grant
      * @hidden
      */
     public Duration promise(Duration atMost) {
@@ -92,7 +103,8 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Promises a time that may be longer than the lease is valid now. Only later renewals can make it certain.
+     * Grants this entire validity, even if it exceeds what the lease currently has left. The excess is safe only if
+     * later renewals succeed.
      *
      * @return false if a hand-over has begun, or if the lease {@linkplain Redlock#expireAfter expires} sooner
      * @hidden
@@ -102,10 +114,11 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Begins a hand-over. From now on {@link #promise} never promises a later moment than before. Renewals continue
+     * Begins a hand-over: from now on, {@link #promise} does not extend the validity already granted. Renewals continue
      * until the release, even beyond {@code maxHold}.
      *
-     * @return completes when the last promise has run out, or the lease is over. Then release the lease
+     * @return a future that completes when the granted validity has expired or the lease has ended. Release the lease
+     *     then
      * @hidden
      */
     public CompletableFuture<Void> stopPromising() {
@@ -115,9 +128,10 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Extends the last promise although a hand-over has begun, unless it has run out. {@link #promise} returns the result.
+     * Extends the granted validity even during a hand-over, unless it has already expired. {@link #promise} then
+     * returns the extended validity.
      *
-     * @param atMost the longest time to promise, from this instant
+     * @param atMost the maximum validity to grant, from now
      * @hidden
      */
     public void prolong(Duration atMost) {
@@ -125,7 +139,7 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * About how long it takes until the next automatic renewal; zero if that is late.
+     * The approximate time until the next automatic renewal; zero if that renewal is overdue.
      *
      * @hidden
      */
@@ -136,7 +150,7 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * How long an application may still rely on earlier promises; zero if they have run out.
+     * The remainder of the validity that has already been granted to the application; zero if it has expired.
      *
      * @hidden
      */
@@ -145,7 +159,7 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Whether this or an earlier process has ever made a promise under this lease.
+     * Whether this or an earlier process has ever granted validity under this lease.
      *
      * @hidden
      */
@@ -154,7 +168,8 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Whether {@link #promise} may still promise later moments. False after {@link #stopPromising} or the end.
+     * Whether {@link #promise} may still extend the granted validity. False after {@link #stopPromising}, and after the
+     * lease has ended.
      *
      * @hidden
      */
@@ -163,11 +178,12 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Saves the lease from now on, so that the next process can {@linkplain Redlock#resume resume} it. The state is in
-     * the file when this returns, unless the file is full. Does nothing without {@link Redlock#keepIn}, after {@link
-     * #stopSaving}, or if the lease is over. If this process dies in {@link #releaseAndKeep}, the next one finishes the release.
+     * Persists the lease from now on, so that the next process can {@linkplain Redlock#resume resume} it. The state is
+     * in the file when this returns, unless the file is full. Does nothing without {@link Redlock#keepIn}, after
+     * {@link #stopSaving}, or if the lease has ended. If this process dies during {@link #releaseAndKeep}, the next one
+     * finishes the release.
      *
-     * @param note for the next process. It replaces the last one
+     * @param note the caller's own data for the next process. It replaces the previous note
      * @throws IllegalArgumentException if the note is longer than {@link SavedLeases#LONGEST_NOTE}
      * @hidden
      */
@@ -180,8 +196,8 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * No later process resumes this lease. Call it before you tell an application that the lease is over, if the release
-     * follows only then. {@link #releaseAndKeep} is still saved.
+     * Erases the saved lease, so that no later process resumes it. Call it before you report the end of the lease to an
+     * application, if the release only follows afterwards. {@link #releaseAndKeep} is still saved.
      *
      * @hidden
      */
@@ -189,12 +205,12 @@ public final class Lease implements AutoCloseable {
         state.stopSaving();
     }
 
-    /** Completes when the lease is over, with the reason. */
+    /** Returns a future that completes with the reason when the lease ends. */
     public CompletableFuture<Ending> ended() {
         return ended.copy();
     }
 
-    /** How many nodes have acknowledged the lease recently enough to count. */
+    /** The number of Redis nodes whose last acknowledgement of this lease is still valid. */
     public int acknowledgedBy() {
         Tick now = engine.now();
         return (int) engine.allNodes().stream()
@@ -215,7 +231,10 @@ public final class Lease implements AutoCloseable {
         return result;
     }
 
-    /** Releases the lock, and waits for the nodes. This takes about half a second if too few nodes answer. */
+    /**
+     * Releases the lock, and blocks until the nodes have responded. This takes about half a second if too few of them
+     * respond.
+     */
     @Override
     public void close() {
         CompletableFuture<Boolean> decided = new CompletableFuture<>();
@@ -234,19 +253,20 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Releases the lock in favour of one waiter.
+     * Releases the lock, optionally handing it to a chosen successor.
      *
-     * @param successor the holder for which the nodes reserve the lock for 300 ms (across clusters, a second), if it waits for the lock; empty for
-     *     none
-     * @param departure whether the next holder waits for {@code lockDelay}. It also waits if this lease has already run
-     *     out
+     * @param successor the name of the holder for which the nodes reserve the lock, if it is waiting; empty for none.
+     *     The reservation lasts 300 ms, or a second across clusters
+     * @param departure decides whether the next holder waits for {@code lockDelay}. It also waits if this lease has
+     *     already expired
      */
     public CompletableFuture<Boolean> release(String successor, Departure departure) {
         return release(successor, departure, 0);
     }
 
     /**
-     * Gives the successor of a later {@link #release(String, Departure)} at least this time, but never more than a lease.
+     * Sets the minimum time for which a later {@link #release(String, Departure)} reserves the lock for its successor.
+     * The reservation never exceeds one lease duration.
      *
      * @hidden
      */
@@ -261,8 +281,9 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Releases the lock, and makes the nodes refuse it for this long. Use it for work that must not be repeated soon.
-     * This is not a lease. It ends by each node's own clock, and nodes without storage may forget it.
+     * Releases the lock, and makes the nodes refuse it to everyone for this long. Use it for work that must not be
+     * repeated soon. This is weaker than a lease: it ends by each node's own clock, and a node without persistence may
+     * forget it.
      *
      * @return whether the lock was held and a quorum of nodes refuses it now
      */
@@ -270,10 +291,14 @@ public final class Lease implements AutoCloseable {
         return release("", Departure.IN_ORDER, keepFor.toMillis());
     }
 
-    /** @param decided runs in a task of the engine */
+    /**
+     * Ends the lease and sends the release.
+     *
+     * @param decided receives, in an engine task, whether the lock was held and a quorum has confirmed the release
+     */
     private void release(String successor, Departure departure, long keptMillis, Consumer<Boolean> decided) {
         Tick now = engine.now();
-        // After the deadline another process may hold the lock already, so that is a loss.
+        // After the lease has expired, another process may already hold the lock, so this counts as a loss.
         Ending how = state.remaining(now) > 0 ? Ending.RELEASED : Ending.LOST;
         long kept = how == Ending.RELEASED ? keptMillis : 0;
         if (state.end(how, kept)) {
@@ -293,28 +318,31 @@ public final class Lease implements AutoCloseable {
         }
     }
 
-    /** Sets how long the lease may be held, counted from when the caller received it; absent for no limit. */
+    /**
+     * Sets {@code maxHold}: how long the lease may be held, counted from when the caller received it; empty for no
+     * limit.
+     */
     public void limit(Optional<Duration> bound) {
         state.limit(bound);
         engine.run(renewal::reschedule);
     }
 
-    // Everything below runs in tasks of the engine.
+    // The methods below run in engine tasks.
 
-    /** Starts the automatic renewals. {@code maxHold} counts from {@link #report} on. */
+    /** Starts the automatic renewals. {@code maxHold} starts only with {@link #report}. */
     void keep(Consumer<LeaseEvent> events) {
         listener = events;
         renewal.start();
     }
 
-    /** Starts the automatic renewals of a resumed lease, with a round now. */
+    /** Starts the automatic renewals of a resumed lease, beginning with an immediate one. */
     void keepAgain(Consumer<LeaseEvent> events) {
         listener = events;
         reported = true;
         renewal.startResumed();
     }
 
-    /** The caller receives the lease. */
+    /** Marks the lease as delivered to the caller, which starts {@code maxHold}. */
     void report() {
         reported = true;
         state.holdFrom(engine.now());
@@ -330,7 +358,10 @@ public final class Lease implements AutoCloseable {
         renewal.acknowledge(node, sent, now, asked);
     }
 
-    /** Ends the lease as lost. Releases it on the nodes when the last promise has run out. */
+    /**
+     * Ends the lease as lost or overdue. The release on the nodes follows when the validity granted to the application
+     * has expired.
+     */
     void lose() {
         Ending how = renewal.isToBeRenewed() ? Ending.LOST : Ending.OVERDUE;
         if (state.end(how, 0)) {
@@ -392,7 +423,7 @@ public final class Lease implements AutoCloseable {
         }
     }
 
-    /** How one round of renewal ended. */
+    /** The outcome of one renewal round, in which the lease sends a request to the Redis nodes. */
     public sealed interface Renewal {
 
         /** A quorum acknowledged this round. */
@@ -401,17 +432,20 @@ public final class Lease implements AutoCloseable {
         /** No quorum acknowledged this round. The lease is still valid for {@code validFor}. */
         record Missed(Duration validFor, List<NodeFault> faults) implements Renewal {}
 
-        /** The lease is over, and no renewal can bring it back. */
+        /** The lease has ended, and no renewal can restore it. */
         record Lost() implements Renewal {}
     }
 
-    /** How a lease ended. It decides whether the next holder waits for {@code lockDelay}. */
+    /** How the holder gave up a lease, which decides whether the next holder waits for {@code lockDelay}. */
     public enum Departure {
-        /** The holder has stopped. The next holder does not wait. */
+        /** Graceful: the holder has stopped its work. The next holder does not wait. */
         IN_ORDER,
-        /** The holder may still be working, because it vanished or does not answer. The next holder waits. */
+        /**
+         * Not graceful: the holder may still be working, because it has disappeared or is unresponsive. The next holder
+         * waits.
+         */
         VANISHED,
-        /** No caller received this lease. The next holder waits if this one had to wait. */
+        /** The lease was never delivered to a caller. The next holder waits only if this one had to wait. */
         UNREPORTED
     }
 }

@@ -5,19 +5,25 @@ import java.time.Duration;
 /** A change of a lease, reported to its holder. */
 public sealed interface LeaseEvent {
 
-    /** A renewal failed, and less than half is left. Without a renewal, the lease ends after {@code validFor}. */
+    /**
+     * A renewal has failed, and less than half of the lease is left. Unless a renewal succeeds, the lease ends after
+     * {@code validFor}.
+     */
     record AtRisk(Duration validFor) implements LeaseEvent {}
 
-    /** The lease was at risk and is safe again. */
+    /** The lease was at risk, and has been renewed again. */
     record Recovered(Duration validFor) implements LeaseEvent {}
 
-    /** {@code maxHold} is over, so release the lease. It is not renewed any more unless a hand-over begins. */
+    /**
+     * {@code maxHold} has passed, so the holder should release the lease. It is no longer renewed, unless a hand-over
+     * begins.
+     */
     record Overdue(Duration validFor) implements LeaseEvent {}
 
-    /** The lease is over. This is always the last event. */
+    /** The lease has ended. This is always the last event. */
     record Ended(Ending ending) implements LeaseEvent {}
 
-    /** Why a lease is over. */
+    /** Why a lease has ended. */
     enum Ending {
         /** The holder released the lease. */
         RELEASED,

@@ -14,23 +14,31 @@ import java.util.function.Consumer;
 import java.util.zip.CRC32C;
 
 /**
- * Records of bytes in memory that outlives the process. The process may die between any two instructions. The next one
- * then reads each record as it was before or after the interrupted call, or not at all. Thread-safe.
+ * A crash-safe store of byte records, in memory that outlives the process. The process may die between any two
+ * instructions. The next process then reads each record either as it was before the interrupted call, as it was after
+ * it, or not at all. Thread-safe.
  *
  * <pre>
  * head: "HOLDFAST" (8) version (4) marker (8) clocks (32), filled up to one unit
  * cell: marker (8) checksum of the rest (4) length (4) record number (8) write number (8) bytes, filled up to units
  * </pre>
  *
- * <p>A write fills a free cell, and then erases the marker of the record's old cell. So an outdated copy never outlives
- * the call, and cannot stand in for a damaged one. The marker is random, so no caller's text can pass for a cell.
+ * <p>An update is copy-on-write: it fills a free cell, and then erases the marker of the record's old cell. An outdated
+ * copy therefore never outlives the call, and cannot be mistaken for the record if the new cell is damaged. The marker
+ * is random, so a caller's data cannot be mistaken for a cell.
  */
 final class LeaseFile {
 
-    /** Raise it with each change of this layout or of {@link SavedLease}. Each version ignores the files of others. */
+    /**
+     * The format version. Increment it with each change of this layout or of {@link SavedLease}. Files of any other
+     * version are ignored.
+     */
     static final int VERSION = 1;
 
-    /** In bytes. Each key of a sidecar fits with the longest note, and two files fit into the sidecar's volume. */
+    /**
+     * The maximum file size. All keys of a sidecar fit with the longest note, and two such files fit into the sidecar's
+     * volume.
+     */
     static final int LARGEST = 6 << 20;
 
     static final int CLOCKS_BYTES = 32;
@@ -49,15 +57,20 @@ final class LeaseFile {
     private static final int UNIT = 128;
     private static final int FIRST_SIZE = 4 << 10;
 
-    /** A caller waits while the file grows, and this much takes a fraction of a millisecond. */
+    /**
+     * The most by which the file grows at once. The caller blocks meanwhile, and this amount takes a fraction of a
+     * millisecond.
+     */
     private static final int LARGEST_STEP = 128 << 10;
 
     private final Memory memory;
+
+    /** The random value with which each valid cell of this file begins. */
     private final long marker;
     private final Consumer<String> problems;
     private final CRC32C checksum = new CRC32C();
 
-    /** The offsets of free cells, by their size. No list is empty. */
+    /** The offsets of the free cells, by cell size. No list is empty. */
     private final TreeMap<Integer, Deque<Integer>> free = new TreeMap<>();
 
     private ByteBuffer content;
@@ -66,17 +79,20 @@ final class LeaseFile {
     private boolean wasFull;
     private volatile boolean closed;
 
-    /** The memory of a file. */
+    /** The storage behind the file. */
     interface Memory {
-        /** All of it, after zeros were added up to this size. No later write into the result can fail. */
+        /**
+         * Pads the storage with zeros to this size, and returns a buffer for all of it. No later write into that buffer
+         * can fail.
+         */
         ByteBuffer growTo(int size) throws IOException;
 
-        /** In bytes, a multiple of the unit. */
+        /** The maximum size in bytes, which is a multiple of the cell alignment. */
         default int largest() {
             return LARGEST;
         }
 
-        /** Follows each write into the buffer. */
+        /** Called after each write into the buffer, with the range that has changed. */
         default void changed(int at, int length) {}
 
         /** Writes the file again if another program has changed it. Returns whether it is intact now. */
@@ -86,11 +102,11 @@ final class LeaseFile {
     }
 
     /**
-     * Begins an empty file.
+     * Creates an empty file.
      *
-     * @param clocks identifies the origins of the clocks
+     * @param clocks identifies the boot and the time namespace, which determine the origins of the monotonic clocks
      * @param marker a random number
-     * @param problems learns of the first record that finds no room
+     * @param problems receives a message the first time that a record does not fit
      */
     LeaseFile(Memory memory, byte[] clocks, long marker, Consumer<String> problems) throws IOException {
         this.memory = memory;
@@ -105,9 +121,9 @@ final class LeaseFile {
     }
 
     /**
-     * The undamaged records of a file, in the order of their first writes.
+     * Reads the intact records of a file, in the order in which they were first written.
      *
-     * @param problems learns why the whole file is ignored
+     * @param problems receives the reason if the whole file is ignored
      */
     static List<byte[]> read(ByteBuffer file, byte[] clocks, Consumer<String> problems) {
         String objection = objection(file, clocks);
@@ -137,6 +153,7 @@ final class LeaseFile {
         return List.copyOf(records.values());
     }
 
+    /** Returns why the file's header is unusable, or an empty string if it is valid. */
     private static String objection(ByteBuffer file, byte[] clocks) {
         if (file.capacity() < UNIT || file.getLong(0) != MAGIC || (file.getLong(MARKER_AT) & 1) == 0) {
             return "their file is damaged";
@@ -155,35 +172,38 @@ final class LeaseFile {
         return (int) checksum.getValue();
     }
 
-    /** From now on the file does not change. */
+    /** Freezes the file: later writes and erasures have no effect. */
     synchronized void close() {
         closed = true;
     }
 
-    /** Whether the next process will read all records. */
+    /**
+     * Rewrites the file if another program has changed it. Returns whether the next process will be able to read all
+     * records.
+     */
     synchronized boolean repair() {
         return !closed && memory.repair();
     }
 
-    /** The place of a record that is not written yet. */
+    /** Returns a handle for a new record. It occupies no space until its first write. */
     Place newPlace() {
         return new Place();
     }
 
-    /** Where one record is. */
+    /** A handle to one record, which moves to another cell with each write. */
     final class Place {
         private long record;
         private int size;
 
-        /** 0 while the record is not in the file. */
+        /** The offset of the record's cell; 0 while the record is not in the file. */
         private volatile int at;
 
         private Place() {}
 
         /**
-         * Replaces the record. Without room, erases it.
+         * Replaces the record's content, or erases the record if the new content does not fit.
          *
-         * @return false if the record is {@linkplain #isLeftBehind left behind} as it was
+         * @return false if the file is closed and still has the old content; see {@link #isLeftBehind}
          */
         boolean write(byte[] bytes) {
             synchronized (LeaseFile.this) {
@@ -192,7 +212,7 @@ final class LeaseFile {
                 }
                 int needed = Math.ceilDiv(BYTES_AT + bytes.length, UNIT) * UNIT;
                 if (!move(bytes, needed)) {
-                    erase(); // Its own cell may be the only room.
+                    erase(); // The record's current cell may be the only free space.
                     move(bytes, needed);
                 }
                 return true;
@@ -247,7 +267,7 @@ final class LeaseFile {
             }
         }
 
-        /** Whether the file was closed with this record in it. The next process may read it. */
+        /** Whether the file was closed with this record in it, so that the next process may read it. */
         boolean isLeftBehind() {
             return closed && at != 0;
         }
@@ -257,7 +277,9 @@ final class LeaseFile {
         free.computeIfAbsent(size, _ -> new ArrayDeque<>(2)).push(cell);
     }
 
-    /** Whether so many bytes after the last cell can be written. */
+    /**
+     * Grows the file if needed, so that this many bytes fit after the last cell. Returns false if that is impossible.
+     */
     private boolean growBy(int bytes) {
         int size = content.capacity();
         if (end + bytes <= size) {

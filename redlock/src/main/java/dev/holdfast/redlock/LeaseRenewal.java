@@ -10,10 +10,12 @@ import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** The timer of a {@link Lease}, and its rounds of renewal. Only tasks of the engine use it. */
+/**
+ * Renews a {@link Lease} periodically, and detects when it is at risk, overdue or expired. Only engine tasks use it.
+ */
 final class LeaseRenewal {
 
-    /** In nanoseconds. Report the loss this long before validity ends, so that it is never late. */
+    /** The loss of a lease is reported this long before its validity ends, so that the report is never late. */
     private static final long LAST_MOMENT = 5_000_000;
 
     private final Engine engine;
@@ -27,10 +29,13 @@ final class LeaseRenewal {
     private Environment.@Nullable Timer timer;
     private Tick roundAt;
 
-    /** In nanoseconds. By how much all rounds so far were early, less how much they were late. */
+    /**
+     * How far the renewals are ahead of their schedule: the total time by which they were early, minus the total by
+     * which they were late.
+     */
     private long ahead;
 
-    /** For each node, the renewals that it has not answered yet. Each one gets a reply, if only that of a timeout. */
+    /** The number of renewals in flight, by node index. Each one gets a reply eventually, if only a timeout. */
     private final int[] unanswered;
 
     private boolean atRisk;
@@ -39,12 +44,13 @@ final class LeaseRenewal {
     /** Whether the lease was resumed, and no quorum has renewed it since. */
     private boolean catchingUp;
 
-    /** Learns what the timer and the rounds find, within their tasks. */
+    /** Receives the results of the timer and of the renewals, inside engine tasks. */
     interface Owner {
         void onEvent(LeaseEvent event);
 
         void onRound(Renewal outcome, long tookNanos);
 
+        /** Called during a hand-over, once the validity granted to the application has expired. */
         void onPromisesEnded();
 
         void onLapsed();
@@ -61,7 +67,7 @@ final class LeaseRenewal {
         this.seat = engine.rounds.seat(round -> step(engine.now(), round));
     }
 
-    /** Whether too little of a lease is left to go on with it. */
+    /** Whether the lease has expired, or has too little time left to be continued. */
     static boolean hasLapsed(Engine engine, LeaseState state, Tick now) {
         return !engine.rules.mayStillRenew(state.remaining(now) - LAST_MOMENT);
     }
@@ -72,7 +78,10 @@ final class LeaseRenewal {
         engine.processEnd.observe(announceExpiry);
     }
 
-    /** Starts with a round now, because the restart has used up part of the lease. */
+    /**
+     * Starts the renewals of a resumed lease. The first one is immediate, because the restart has used up part of the
+     * lease.
+     */
     void startResumed() {
         engine.processEnd.observe(announceExpiry);
         catchingUp = true;
@@ -81,6 +90,7 @@ final class LeaseRenewal {
         onTimer();
     }
 
+    /** Renews at once when the process announces its exit, so that the nodes store the shortened lease. */
     private void announceExpiry() {
         if (isToBeRenewed()) {
             renew(engine.allNodes(), _ -> {});
@@ -97,7 +107,10 @@ final class LeaseRenewal {
         }
     }
 
-    /** An additional round. The lease keeps its duration if that is longer than the asked one. */
+    /**
+     * Renews now, in addition to the periodic renewals. The lease keeps its duration if that is longer than the
+     * requested one.
+     */
     void renewNow(LeaseTiming asked, Consumer<Renewal> onDecided) {
         claim.timing = asked.lease() > claim.timing.lease() ? asked : claim.timing;
         renew(engine.allNodes(), onDecided);
@@ -109,11 +122,14 @@ final class LeaseRenewal {
         if (overdue) {
             renew(
                     engine.allNodes(),
-                    _ -> {}); // It has not been renewed since maxHold was over, so its end may be near.
+                    _ -> {}); // Renewals stopped at maxHold, so the lease may be about to expire.
         }
     }
 
-    /** Sets the timer again after a change. In the last moment the timer is already due, and must not move. */
+    /**
+     * Reschedules the timer after a change. Just before the lease expires, the timer is already due and must not be
+     * moved.
+     */
     void reschedule() {
         Tick now = engine.now();
         if (!state.isOver() && isToBeRenewed() && state.remaining(now) > LAST_MOMENT) {
@@ -122,7 +138,8 @@ final class LeaseRenewal {
     }
 
     /**
-     * One timer for everything: renewals, the warning, and the ends of the lease, of promises and of {@code maxHold}.
+     * Handles the lease's single timer, which serves renewals, the at-risk warning, and the expiry of the lease, of the
+     * granted validity and of {@code maxHold}.
      */
     private void onTimer() {
         Tick now = engine.now();
@@ -133,7 +150,7 @@ final class LeaseRenewal {
         }
     }
 
-    /** False after {@code maxHold}, unless a hand-over has begun. */
+    /** Whether renewals continue. They stop after {@code maxHold}, unless a hand-over has begun. */
     boolean isToBeRenewed() {
         return !overdue || !state.isPromising();
     }
@@ -142,7 +159,11 @@ final class LeaseRenewal {
         seat.bookRenewal(roundAt, state.timing.renewEvery(), ahead);
     }
 
-    /** @param round the round that this lease leads or joins; null between two rounds */
+    /**
+     * Checks all deadlines, sends the renewals that are due, and reschedules the timer.
+     *
+     * @param round the batch of a periodic renewal; null between two periodic renewals
+     */
     private void step(Tick now, @Nullable Gathering round) {
         if (state.isOver()) {
             return;
@@ -208,8 +229,8 @@ final class LeaseRenewal {
     }
 
     /**
-     * All nodes in a round. Between two rounds, only the nodes that have missed the last one. A reply that is merely late
-     * causes no retry, because that would triple the renewals of a process that lacks CPU.
+     * Selects the nodes to renew: all for a periodic renewal, and otherwise only those that missed the last one. A
+     * reply that is merely slow causes no retry, because that would triple the renewals of a process that lacks CPU.
      */
     private BitSet nodesToRenew(Tick now, @Nullable Gathering round) {
         BitSet nodes = new BitSet();
@@ -244,13 +265,13 @@ final class LeaseRenewal {
                         reply -> round.onReply(node, reply)));
     }
 
-    /** Counts an acknowledgement; false if the lease is over. */
+    /** Records a node's acknowledgement. Returns false if it is ignored because the lease has ended or expired. */
     boolean acknowledge(int node, Tick sent, Tick now, LeaseTiming asked) {
         if (state.isOver() || !engine.rules.mayStillRenew(state.remaining(now))) {
             return false;
         }
         boolean cancels = state.acknowledge(node, sent, now, asked);
-        if (cancels && timer != null) { // The lease may end earlier now.
+        if (cancels && timer != null) { // A cancelled vote may end the lease earlier, so check it again at once.
             timer.cancel();
             timer = engine.after(0, this::onTimer);
         }
@@ -261,7 +282,7 @@ final class LeaseRenewal {
         return true;
     }
 
-    /** One round of renewal. */
+    /** Counts the replies to one set of renewal requests, and decides the outcome. */
     private final class Round {
         private final Consumer<Renewal> onDecided;
         private final List<NodeFault> faults = new ArrayList<>(0);
@@ -302,7 +323,8 @@ final class LeaseRenewal {
                 decide(new Renewal.Lost());
             } else if (renewed >= engine.quorum) {
                 boolean hasOtherPeriod = state.timing.renewEvery() != sentWith.renewEvery();
-                state.timing = sentWith; // Not earlier, or the rest of a shorter lease would look like a risk.
+                // Switch only now, or the remainder of the shorter lease would be reported as at risk.
+                state.timing = sentWith;
                 if (hasOtherPeriod) {
                     bookRound();
                 }

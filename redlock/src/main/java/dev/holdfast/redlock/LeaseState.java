@@ -14,24 +14,25 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a {@link Lease} has promised, and whether it has ended. Thread-safe.
+ * The state of a {@link Lease} that other threads can see: the validity granted to the application, and whether the
+ * lease has ended. Thread-safe.
  *
- * <p>The next process may resume the lease, so the file must never be behind what others know. Each promise, each
- * acknowledgement, the beginning of a hand-over and the end are therefore saved under this object's monitor, before any
- * other thread can see them.
+ * <p>The next process may resume the lease, so the saved state must never lag behind what others have seen. Each grant
+ * of validity, each acknowledgement, the start of a hand-over and the end of the lease are therefore written to the
+ * file under this object's monitor, before any other thread can see them.
  */
 final class LeaseState {
 
-    /** In nanoseconds, about 36 years. A longer time would overflow a clock. */
+    /** The cap for durations that are added to a clock reading, about 36 years. A longer one could overflow. */
     static final long LONGEST_TIME = 1L << 60;
 
-    /** In nanoseconds. An announced expiry leaves this time for an orderly release. */
+    /** The time for a graceful release that is added to an announced expiry. */
     private static final long TIME_TO_RELEASE = 500_000_000;
 
     final Claim claim;
     final long token;
 
-    /** The timing that a quorum has acknowledged. The claim has that of the next request. */
+    /** The timing that a quorum has acknowledged. {@link Claim#timing} is the one for the next request. */
     volatile LeaseTiming timing;
 
     private final Engine engine;
@@ -42,6 +43,10 @@ final class LeaseState {
     // These fields change only under the monitor, which is never held for long.
     private volatile Promises promises;
     private volatile @Nullable Ending ending;
+
+    /**
+     * The announced expiry: when the lease ends because this process is about to exit; null if no exit is announced.
+     */
     private volatile @Nullable Tick expiry;
     private volatile LeaseFile.@Nullable Place place;
     private String note = "";
@@ -57,7 +62,7 @@ final class LeaseState {
         this.promises = new Promises(heldSince, true);
     }
 
-    /** Takes over what an earlier process has saved, and its place in the file. */
+    /** Restores the state that an earlier process saved, and takes over its entry in the file. */
     synchronized void restore(Leftover leftover, Tick now) {
         SavedLease saved = leftover.lease();
         holdFrom(saved.heldSince());
@@ -66,7 +71,7 @@ final class LeaseState {
         place = leftover.place();
     }
 
-    /** The lock's {@code maxHold} counts from this moment. */
+    /** Sets the time from which the lock's {@code maxHold} counts. */
     void holdFrom(Tick since) {
         heldSince = since;
         limit(claim.lock.maxHold());
@@ -80,24 +85,30 @@ final class LeaseState {
         maxHold = bound.map(NANOSECONDS::convert).orElse(Long.MAX_VALUE);
     }
 
-    /** In nanoseconds; at most 0 when it is over. */
+    /** Returns the nanoseconds until {@code maxHold} is reached; 0 or less afterwards. */
     long untilMaxHold(Tick now) {
         return maxHold - now.mostSince(heldSince);
     }
 
-    /** How long the lease still lasts, in nanoseconds; at most 0 if it does not. */
+    /** Returns the nanoseconds for which the lease remains valid; 0 or less if it has expired. */
     long remaining(Tick now) {
         long acknowledged = acknowledgedFor(now);
         Tick end = expiry;
         return end == null ? acknowledged : Math.min(acknowledged, engine.rules.untilExpiry(end, now));
     }
 
-    /** Like {@link #remaining}, but without an announced expiry, which is no fault of the nodes. */
+    /**
+     * Returns the nanoseconds for which a quorum's acknowledgements remain valid. Unlike {@link #remaining}, it ignores
+     * an announced expiry, which does not mean that renewals are failing.
+     */
     long acknowledgedFor(Tick now) {
         return isLeftBehind() ? 0 : claim.remaining(now, needed);
     }
 
-    /** The lease that the next renewal writes to the nodes, in milliseconds. Runs in a task. */
+    /**
+     * The lease duration that the next renewal writes to the nodes, shortened if the process is about to exit. Runs in
+     * an engine task.
+     */
     long nextLeaseMillis(Tick now) {
         long whole = claim.timing.leaseMillis();
         Tick processEnd = engine.processEnd.moment();
@@ -107,7 +118,10 @@ final class LeaseState {
                 : Math.min(whole, engine.rules.leaseMillisUntil(end, now, engine.environment.drift()));
     }
 
-    /** This process and the next one must know of the expiry before a node does. Null if it cannot be saved. */
+    /**
+     * Sets and saves the announced expiry, which this process and the next must know before any node does. Returns the
+     * expiry, or null if the next process might read a state without it.
+     */
     private synchronized @Nullable Tick expireAt(Tick processEnd) {
         Tick end = engine.rules.expiresAfter(processEnd, promises).plus(TIME_TO_RELEASE);
         Tick before = expiry;
@@ -115,7 +129,10 @@ final class LeaseState {
         return write(promises, claim.acknowledged(), Optional.empty()) ? expiry : null;
     }
 
-    /** The file has no field for the expiry, so that every version can read it. */
+    /**
+     * Backdates the acknowledgements for saving, so that they end at the announced expiry. The file has no field for
+     * the expiry, so that every version can read it.
+     */
     private List<@Nullable Acknowledgement> untilExpiry(@Nullable Acknowledgement[] all) {
         Tick end = expiry;
         if (end == null) {
@@ -148,12 +165,15 @@ final class LeaseState {
         return promises.until().leastSince(heldSince) > 0;
     }
 
-    /** Nanoseconds until the last promise has run out. Once this has returned 0 or less, {@link #prolong} has no effect. */
+    /**
+     * Returns the nanoseconds until the granted validity expires. Once this has returned 0 or less, {@link #prolong}
+     * has no effect.
+     */
     synchronized long promiseLeft(Tick now) {
         return engine.rules.promiseLeft(promises.until(), now);
     }
 
-    /** See {@link SavedLeases#close}. */
+    /** Whether the saved lease now belongs to the next process. See {@link SavedLeases#close}. */
     boolean isLeftBehind() {
         LeaseFile.Place own = place;
         return own != null && own.isLeftBehind();
@@ -168,7 +188,9 @@ final class LeaseState {
         return left > 0 && promiseUntil(now.plus(left)) ? Duration.ofNanos(left) : Duration.ZERO;
     }
 
-    /** After the last promise the release may have begun, so only a promise that still runs can be extended. */
+    /**
+     * Extends the granted validity, but only if it has not expired, because the release may begin as soon as it has.
+     */
     synchronized void prolong(Duration atMost) {
         Tick now = engine.now();
         long left = certainFor(now, atMost);
@@ -187,7 +209,10 @@ final class LeaseState {
         return promises.open() && (end == null || until.mostSince(end) < 0) && promiseUntil(until);
     }
 
-    /** False if the next process would not know of the promise. */
+    /**
+     * Saves and then records a grant of validity up to this time. Returns false, and grants nothing, if the next
+     * process would not know of it.
+     */
     private boolean promiseUntil(Tick moment) {
         Promises more = promises.including(moment);
         boolean isSafe = write(more, claim.acknowledged(), Optional.empty());
@@ -200,12 +225,16 @@ final class LeaseState {
         promises = promises.closed();
     }
 
-    /** See {@link Claim#acknowledge}. */
+    /** Saves and then records a node's acknowledgement. See {@link Claim#acknowledge}. */
     synchronized boolean acknowledge(int node, Tick sent, Tick now, LeaseTiming asked) {
         return claim.acknowledge(node, sent, now, asked, all -> write(promises, all, Optional.empty()));
     }
 
-    /** @param renew for {@link EngineLeases#renewAll} */
+    /**
+     * Starts saving the lease, or replaces its note.
+     *
+     * @param renew renews the lease, for {@link EngineLeases#renewAll}
+     */
     synchronized void save(EngineLeases leases, String newNote, Supplier<CompletableFuture<?>> renew) {
         if (isResumable) {
             LeaseFile.Place own = place == null ? leases.newPlace() : place;
@@ -223,7 +252,7 @@ final class LeaseState {
         }
     }
 
-    /** Ends the lease, first for the next process and then for this one. False if it was over already. */
+    /** Ends the lease, first in the file and then in memory. Returns false if it had already ended. */
     synchronized boolean end(Ending how, long keptMillis) {
         if (isOver()) {
             return false;
@@ -240,7 +269,7 @@ final class LeaseState {
         return true;
     }
 
-    /** Erases a saved {@link Lease#releaseAndKeep} as soon as no process has to repeat it. Runs in a task. */
+    /** Erases a saved {@link Lease#releaseAndKeep} as soon as no process has to repeat it. Runs in an engine task. */
     void eraseAfterRelease(boolean isConfirmed) {
         LeaseFile.Place own = place;
         if (own != null) {
@@ -248,7 +277,10 @@ final class LeaseState {
         }
     }
 
-    /** Ends the writes of a lease that can be resumed. Returns its place if they have not ended before. */
+    /**
+     * Stops saving the lease as resumable. Returns its file entry, or null if it has none or saving had already
+     * stopped.
+     */
     private LeaseFile.@Nullable Place retire() {
         LeaseFile.Place own = isResumable ? place : null;
         isResumable = false;
@@ -258,7 +290,10 @@ final class LeaseState {
         return own;
     }
 
-    /** Saves this state if the lease is saved. False if the next process may read an older one. */
+    /**
+     * Writes this state to the file if the lease is being saved. Returns false if the next process may read an older
+     * state.
+     */
     private boolean write(Promises given, @Nullable Acknowledgement[] acknowledged, Optional<Tick> keptUntil) {
         LeaseFile.Place own = place;
         if (own == null || (!isResumable && keptUntil.isEmpty())) {

@@ -3,17 +3,18 @@ package dev.holdfast.redlock;
 import java.time.Duration;
 
 /**
- * Every duration of a lease, derived once from its length; all in nanoseconds.
+ * The timeouts and intervals that are derived from a lease duration, all in nanoseconds.
  *
- * @param lease the length that nodes record. A contender must watch the record for this long on its own clock
+ * @param lease the lease duration that the nodes record. A contender must see the record unchanged for this long on its
+ *     own clock
  * @param validity how long an acknowledgement counts for the holder, from the moment its request was sent
- * @param acquireWithin an acquisition that takes longer, from first send to final check, does not count
- * @param renewEvery how often the holder renews
- * @param rejoinEvery how often the holder retries nodes that have not acknowledged
- * @param operationTimeout how long a node may take to answer
- * @param riskBudget how long before the end of validity the lease counts as at risk. By then a renewal has failed, and
- *     at most half of the lease is left
- * @param pollEvery how often a waiter polls the nodes, in case a notification was lost
+ * @param acquireWithin the acquisition timeout, from the first request to the final check. A slower acquisition fails
+ * @param renewEvery the renewal interval
+ * @param rejoinEvery the retry interval for nodes that have not acknowledged a renewal
+ * @param operationTimeout the timeout of a request to a node
+ * @param riskBudget the remaining validity at which the lease counts as at risk. By then a renewal has failed, and at
+ *     most half of the lease is left
+ * @param pollEvery the interval at which a waiter polls the nodes, in case a notification was lost
  * @hidden
  */
 public record LeaseTiming(
@@ -26,11 +27,13 @@ public record LeaseTiming(
         long riskBudget,
         long pollEvery) {
 
-    /** Shorter leases leave no room for a lost renewal. */
+    /** The minimum lease duration. A shorter lease would leave no time to retry a lost renewal. */
     public static final Duration SHORTEST = Duration.ofMillis(100);
 
+    /** The maximum lease duration. */
     public static final Duration LONGEST = Duration.ofMinutes(10);
 
+    /** A fixed margin that is subtracted from the validity, in addition to the allowance for clock drift. */
     private static final long GUARD = Duration.ofMillis(10).toNanos();
     static final Duration SLOWEST_OPERATION = Duration.ofMillis(500);
 
@@ -52,16 +55,16 @@ public record LeaseTiming(
         long validity = (long) (lease * (1 - drift) / (1 + drift)) - GUARD;
         long operationTimeout = Math.min(SLOWEST_OPERATION.toNanos(), lease / 10);
         long stopBudget = lease / 10;
-        // Leaves time for two rounds of renewal before the holder has to stop.
+        // Leaves time for two renewal rounds before the holder has to stop.
         long renewEvery = Math.min(lease / 3, (validity - stopBudget - operationTimeout) / 2);
         if (renewEvery <= operationTimeout) {
             throw new IllegalArgumentException("leaseDuration " + text(leaseDuration)
                     + " leaves no time to renew with a clock drift of " + drift + "; set a longer leaseDuration");
         }
-        // By then, the next renewal has been sent and has timed out.
+        // When only this much validity is left, the next renewal has been sent and has timed out.
         long riskBudget = Math.min(lease / 2, validity - renewEvery - operationTimeout);
         long rejoinEvery =
-                (renewEvery + 2) / 3; // Rounded up, or the third time would come just before a renewal is due.
+                (renewEvery + 2) / 3; // Rounded up, or the third retry would come just before a renewal is due.
         return new LeaseTiming(
                 lease, validity, lease / 2, renewEvery, rejoinEvery, operationTimeout, riskBudget, lease / 8);
     }

@@ -6,22 +6,22 @@ import java.util.Optional;
 import java.util.SequencedSet;
 
 /**
- * The waiters of one process for one slot of a lock, in the order of their arrival. Only the first few stand in the
- * queue on the nodes. The others send and receive nothing, so a hand-over costs the same however many they are.
+ * A FIFO queue of this process's waiters for one slot of a lock. Only the first few, the <i>front</i>, join the queue
+ * on the Redis nodes. The others send and receive nothing, so the cost of a hand-over does not grow with their number.
  *
- * <p>Only tasks call its methods, except for {@link #holder}.
+ * <p>Only engine tasks call its methods, except for {@link #holder()}.
  */
 final class Line {
 
     /**
-     * How many waiters of a process stand in the queue on the nodes. It must be above {@link WaitQueue#NEARLY_FIRST} by
-     * two, so that other processes see that more follow, even while one of these acquires the lock.
+     * How many of a process's waiters join the queue on the Redis nodes. It must exceed {@link WaitQueue#NEARLY_FIRST}
+     * by two, so that other processes see that more waiters follow, even while one of these acquires the lock.
      */
     static final int FRONT = 4;
 
     /**
-     * The waiters at the front keep it up to date. With its own watch, each waiter would begin to time a crashed holder only
-     * at the front, and might give up before the lease is over.
+     * The observations of the lock, shared by all waiters and updated by those at the front. With a watch of its own, a
+     * waiter would start timing a crashed holder only at the front, and might time out before the lease expires.
      */
     final RecordWatch watch;
 
@@ -30,21 +30,26 @@ final class Line {
     private int atFront;
     private volatile Optional<Holder> holder = Optional.empty();
 
-    /** @param since when the first waiter began to contend */
+    /**
+     * Creates an empty queue.
+     *
+     * @param since when the first waiter began to contend
+     */
     Line(RecordWatch watch, Tick since) {
         this.watch = watch;
         this.since = since;
     }
 
     /**
-     * A process has one line for each of these.
+     * Identifies a local queue. Try-locks and ordinary waiters for the same slot have separate queues.
      *
-     * @param comesLast whether its waiters let all others go first
+     * @param slot the slot's name on the Redis nodes
+     * @param comesLast whether the waiters are try-locks, which let all other waiters go first
      */
     record Entrance(String slot, boolean comesLast) {}
 
     interface Waiter {
-        /** The waiter has reached the front, behind so many others. */
+        /** Called when the waiter reaches the front, with the number of this process's waiters that are ahead of it. */
         void advance(int ahead);
     }
 
@@ -75,7 +80,7 @@ final class Line {
         return atFront == 0;
     }
 
-    /** The watch has seen something. */
+    /** Refreshes the cached holder after the shared watch was updated. */
     void observed() {
         if (!behind.isEmpty()) {
             holder = watch.holder(since);

@@ -10,12 +10,13 @@ import java.util.regex.Pattern;
  *
  * @param name unique within its node set; at most 512 printable ASCII characters without spaces
  * @param leaseDuration how long a contender must see a crashed holder's record unchanged before it takes the lock over
- * @param lockDelay how long the next holder waits before it starts, if the last holder vanished
+ * @param lockDelay how long the next holder waits before it starts, if the previous holder did not release the lock
+ *     gracefully
  * @param maxHold how long a holder may keep the lock; absent for no limit
  * @param holders how many holders the lock may have at once. Each holder has a slot with its own lease and fencing
  *     tokens. Tokens of different slots are not comparable
- * @param permanent whether nodes keep the lock's entry forever. Use false if the number of names has no limit. Nodes
- *     then delete an entry a minute after an orderly release, and otherwise an hour or more after its last use
+ * @param permanent whether the nodes keep the lock's entry forever. Use false if the number of names is unbounded. The
+ *     nodes then delete an entry a minute after a graceful release, and otherwise an hour or more after its last use
  */
 public record Lock(
         String name,
@@ -25,15 +26,18 @@ public record Lock(
         int holders,
         boolean permanent) {
 
-    /** Limited because a waiter polls the nodes for each slot. */
+    /** The maximum number of holders of a lock. It is limited because a waiter polls the nodes for each slot. */
     public static final int MOST_HOLDERS = 50;
 
-    /** In milliseconds. Longer than a waiter needs to take the lock. */
+    /**
+     * The TTL of a non-permanent lock's entry after a graceful release. It is longer than a waiter needs to acquire the
+     * lock.
+     */
     private static final long KEPT_AFTER_RELEASE = 60_000;
 
     private static final Pattern NAME = Pattern.compile("[\\x21-\\x7e]{1,512}");
 
-    /** Checks all settings but the lease duration. An acquisition checks that one against the node set. */
+    /** Validates all settings except the lease duration, which an acquisition checks against the node set. */
     public Lock {
         if (!NAME.matcher(name).matches()) {
             throw new IllegalArgumentException(
@@ -69,9 +73,8 @@ public record Lock(
     }
 
     /**
-     * The same lock with this number of holders. The number can change while the lock is held. On the nodes, the
-     * additional slots are locks with the names {@code name#1}, {@code name#2} and so on, so no other lock may have
-     * these names.
+     * Returns a copy with this number of holders. The number can change while the lock is held. On the nodes, the
+     * additional slots are locks named {@code name#1}, {@code name#2} and so on, so no other lock may have these names.
      */
     public Lock withHolders(int number) {
         return new Lock(name, leaseDuration, lockDelay, maxHold, number, permanent);
@@ -86,12 +89,15 @@ public record Lock(
         return new Lock(nameOf(number), leaseDuration, lockDelay, Optional.empty(), permanent);
     }
 
-    /** On the nodes, each slot is a separate lock. The first slot has the lock's name for any number of holders. */
+    /**
+     * Returns the name of a slot on the Redis nodes, where each slot is a separate lock. The first slot always has the
+     * lock's own name.
+     */
     String nameOf(int slot) {
         return slot == 0 ? name : name + '#' + slot;
     }
 
-    /** How long nodes keep this lock's entry after its last use, in milliseconds; 0 means forever. */
+    /** The TTL of this lock's entry on the nodes, in milliseconds from its last use; 0 means no expiry. */
     long keepMillis() {
         if (permanent) {
             return 0;
@@ -102,10 +108,10 @@ public record Lock(
     }
 
     /**
-     * How long nodes keep this lock's entry after a release, in milliseconds; 0 means forever. After an orderly
-     * release, only the lock's number and a short reservation are left in the entry. Nodes can delete it soon, because
-     * a node without the entry uses the largest number of any lock instead. After any other release, the entry may also
-     * say that the next holder must wait for {@code lockDelay}.
+     * The TTL of this lock's entry after a release, in milliseconds; 0 means no expiry. After a graceful release, the
+     * entry has only the last fencing token and a short reservation. It can expire soon, because a node without the
+     * entry uses its greatest token of any lock instead. After any other release, the entry may also record that the
+     * next holder must wait for {@code lockDelay}.
      */
     long keepMillis(Departure departure) {
         return permanent || departure != Departure.IN_ORDER ? keepMillis() : KEPT_AFTER_RELEASE;

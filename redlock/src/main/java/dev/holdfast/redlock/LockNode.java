@@ -4,7 +4,7 @@ import java.util.Optional;
 import java.util.function.Consumer;
 
 /**
- * One independent node, as the protocol sees it. Strictly for use by the engine. Thread-safe.
+ * The engine's interface to one independent Redis node. Strictly for use by the engine. Thread-safe.
  *
  * <p>Requests of one process reach the node in the order in which they were sent, unless the connection broke in
  * between. Callbacks may run on any thread.
@@ -13,7 +13,7 @@ import java.util.function.Consumer;
  */
 public interface LockNode extends AutoCloseable {
 
-    /** The address, for people. */
+    /** The node's address in human-readable form. */
     String address();
 
     /**
@@ -26,7 +26,10 @@ public interface LockNode extends AutoCloseable {
     /** Sends the queued requests, now or together with later ones. */
     void flush();
 
-    /** False if no request has left for the node since that time. Then none that has failed since can still arrive. */
+    /**
+     * Whether any request may have been sent to the node since this time. If not, no request that has failed since then
+     * can still arrive there.
+     */
     default boolean hasSentSince(Tick time) {
         return true;
     }
@@ -40,8 +43,8 @@ public interface LockNode extends AutoCloseable {
     }
 
     /**
-     * Notifies the observer of changes of a lock's record, at most once each, while the connection lasts. A
-     * notification is a hint to try, never a vote.
+     * Subscribes to the changes of a lock's record. Each change is delivered at most once, while the connection lasts.
+     * A notification is only a hint to make an attempt, and never counts as a vote.
      *
      * @param missed is called when the observer may have missed a change. This is the case when notifications begin,
      *     also after a reconnect, and when a notification cannot be read
@@ -49,7 +52,8 @@ public interface LockNode extends AutoCloseable {
     Subscription subscribe(String lock, Runnable missed, Consumer<Reply.Observed> observer);
 
     /**
-     * Reports when the connection is lost or made again. The node's status may have changed then.
+     * Sets the listener for when the connection is lost or re-established, after which the node's status may have
+     * changed.
      *
      * @param changed is called after each change. A second call of this method replaces it
      */
@@ -59,7 +63,7 @@ public interface LockNode extends AutoCloseable {
     void close();
 
     /**
-     * Ends the notifications.
+     * A handle for cancelling a subscription.
      *
      * @hidden
      */

@@ -1,21 +1,22 @@
 package dev.holdfast.redlock;
 
 /**
- * The record of a lock on one node, which every client can read. Operation numbers come from the sender and rise, so a
+ * The state of a lock on one Redis node, which every client can read. The sender's sequence numbers only increase, so a
  * record that was renewed or taken over never equals an earlier one.
  *
- * @param attempt the attempt that has the lock, {@link #FREE}, {@link #KEPT}, or {@code ~w} if the lock is reserved for
- *     the waiter w
- * @param operation the number of the operation that wrote this record. For {@link #KEPT}, the wall time at which the
- *     record ends
+ * @param attempt the id of the attempt that holds the lock, {@link #FREE}, {@link #KEPT}, or {@code ~w} if the lock is
+ *     reserved for the waiter w
+ * @param operation the sequence number of the request that wrote this record. For {@link #KEPT}, the wall time in
+ *     milliseconds at which the record expires
  * @param leaseMillis how long another client must see the record unchanged before it may take the lock
  * @hidden
  */
 public record LockRecord(String attempt, long operation, long leaseMillis) {
 
+    /** The value of {@code attempt} if the lock is free. */
     static final String FREE = "-";
 
-    /** No attempt has the lock, but the node still refuses it. */
+    /** The value of {@code attempt} during {@code keepFor}: nobody holds the lock, but the node still refuses it. */
     static final String KEPT = "!";
 
     boolean isFree() {
@@ -30,7 +31,7 @@ public record LockRecord(String attempt, long operation, long leaseMillis) {
         return attempt.length() == waiter.length() + 1 && attempt.charAt(0) == '~' && attempt.endsWith(waiter);
     }
 
-    /** Neither free, nor kept, nor reserved. */
+    /** Whether an attempt holds the lock, which is then neither free, nor kept, nor reserved. */
     boolean isHeld() {
         return !isFree() && !isKept() && attempt.charAt(0) != '~';
     }

@@ -3,7 +3,7 @@ package dev.holdfast.redlock;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/** A map that drops its least recently used entry when it has too many. */
+/** A map that evicts its least recently used entry when it exceeds a maximum size. */
 final class LruMap<K, V> extends LinkedHashMap<K, V> {
     private static final long serialVersionUID = 1;
     private final int most;

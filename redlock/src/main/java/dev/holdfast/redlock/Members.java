@@ -5,9 +5,10 @@ import java.util.Collections;
 import java.util.List;
 
 /**
- * Which server has each place of a set of external nodes, as one of these servers records it. Strictly for use by the
- * engine and its nodes.
+ * The membership of a set of external nodes, as one of its servers records it: which server belongs to each node index.
+ * Strictly for use by the engine and its nodes.
  *
+ * @param places the members, by node index
  * @hidden
  */
 public record Members(List<Member> places) {
@@ -17,19 +18,22 @@ public record Members(List<Member> places) {
     }
 
     /**
-     * A server in one place.
+     * The server that is recorded for one node index.
      *
-     * @param turn a greater one replaces a smaller one
-     * @param generation identifies the server and its memory
+     * @param turn the membership epoch of that index. A member with a greater epoch replaces one with a smaller epoch
+     * @param generation identifies the server and its data
      * @hidden
      */
     public record Member(long turn, String generation) {
 
-        /** Stands for a server that began to vote without a record, as all did in released versions. */
+        /**
+         * The placeholder for a server that began to vote without being recorded, as all servers did in earlier
+         * versions.
+         */
         public static final Member UNRECORDED = new Member(0, "-");
     }
 
-    /** The record of a server that has recorded nothing yet. */
+    /** Returns the membership of a server that has not recorded any member yet. */
     static Members unrecorded(int places) {
         return new Members(Collections.nCopies(places, Member.UNRECORDED));
     }
@@ -44,7 +48,7 @@ public record Members(List<Member> places) {
         return new Members(changed);
     }
 
-    /** For each place, the member with the greater turn. */
+    /** Merges two memberships by taking, for each node index, the member with the greater epoch. */
     Members merge(Members other) {
         Members merged = this;
         for (int place = 0; place < places.size(); place++) {

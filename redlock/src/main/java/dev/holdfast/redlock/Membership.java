@@ -17,25 +17,29 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Admits new servers to a set of external nodes. The server that had the place before may still run, and other
- * processes may still count it. So the quarantine alone is not enough. Only tasks use this class.
+ * Admits new servers to a set of external Redis nodes. The server that previously had a node's address may still be
+ * running, and other processes may still count its votes, so a quarantine alone is not enough. Four rules close that
+ * gap. Only engine tasks use this class.
  *
  * <ol>
- *   <li><b>Replace.</b> Voting servers record the new one. When so many have done so that every quorum with the old
- *       server contains one of them, the quarantine begins.
- *   <li><b>Start.</b> If too few servers vote for that, all servers must record the same members, and every cluster
- *       must have signed that it reaches them. The quarantine then lasts twice as long.
- *   <li><b>Forget.</b> Each vote shows what its server records. A {@code Claim} drops the acknowledgements of a server
- *       that another voter does not record.
- *   <li><b>Look again.</b> A server counts only while new connections reach it ({@link Servers}).
+ *   <li><b>Replace.</b> The voting servers record the new server. Its quarantine begins when so many have done so that
+ *       every quorum with the old server contains one of them.
+ *   <li><b>Start.</b> If too few servers vote for that, the set bootstraps: all servers must record the same members,
+ *       and every cluster must have stored a signature to confirm that it reaches them. The quarantine then lasts twice
+ *       as long.
+ *   <li><b>Forget.</b> Each vote includes the membership that its server records. {@code Claim} drops the
+ *       acknowledgements of a server that another voter does not record.
+ *   <li><b>Look again.</b> A server's votes count only while probes on new connections still reach it
+ *       ({@link Servers}).
  * </ol>
  *
- * <p>Safety does not need two more steps. A member that is in use keeps its place, so that one wrong list of addresses
- * takes no node from the others. And a replaced server is expelled, so that it can become a member again.
+ * <p>Two more steps serve availability, not safety. A member that is in use is not replaced, so that one process with
+ * wrong addresses cannot take a node from the others. And a replaced server is expelled, so that it can become a member
+ * again.
  */
 final class Membership {
 
-    /** The clusters of a set that only one cluster uses. */
+    /** The placeholder list of clusters for a node set that only one cluster uses. */
     static final List<String> ONE_CLUSTER = List.of("-");
 
     private static final long SECOND = Duration.ofSeconds(1).toNanos();
@@ -50,8 +54,10 @@ final class Membership {
     private @Nullable Agreement agreement;
 
     /**
+     * Creates the membership protocol of one engine.
+     *
      * @param clusters see {@link Look#clusters}
-     * @param lookAgain makes the next look at a node begin now
+     * @param lookAgain triggers an immediate probe of the node with the given index
      */
     Membership(Engine engine, Servers servers, List<String> clusters, IntConsumer lookAgain) {
         this.engine = engine;
@@ -65,7 +71,7 @@ final class Membership {
                 .toList();
     }
 
-    /** See {@link Redlock#shareWith}. */
+    /** Updates the clusters that share the set. See {@link Redlock#shareWith}. */
     void shareWith(List<String> now) {
         if (!rules.keepsAgreement(clusters, now)) {
             agreement = null;
@@ -74,8 +80,8 @@ final class Membership {
     }
 
     /**
-     * Nanoseconds from one look at a node to the next. A new server gets at least 32 looks before it starts a set, so
-     * that several servers behind its address do not pass for one.
+     * Returns the interval in nanoseconds between probes of a node in this state. A new server is probed at least 32
+     * times before it bootstraps a set, so that several servers behind one address are not mistaken for one.
      */
     long pause(NodeStatus.State state) {
         return switch (state) {
@@ -85,7 +91,10 @@ final class Membership {
         };
     }
 
-    /** Looks at a node, and passes on its status. A server whose votes do not count has {@link Reply.NoVote}. */
+    /**
+     * Probes a node, and passes its status to the callback. The status is {@link Reply.NoVote} for an admitted server
+     * whose votes do not count.
+     */
     void look(int node, String nonce, Consumer<Reply> onStatus) {
         Sights before = servers.sights();
         Tick sent = engine.now();
@@ -116,8 +125,9 @@ final class Membership {
     }
 
     /**
-     * Makes the voters that missed a server's admission record it, or else makes it a new server. The latter waits until
-     * the other nodes were looked at again, because one of them may only have been restarting with its data.
+     * Resolves the dispute about an admitted server that the others do not all record. If enough voters confirm it, the
+     * rest record it too. Otherwise it is expelled, and must join as a new server. The expulsion waits until the other
+     * nodes have been probed again, because one of them may only have been restarting with its data.
      */
     private void settle(Voter server, Sights sights) {
         long disputedFor = engine.now().leastSince(places.get(server.place()).undisputedAt);
@@ -128,7 +138,10 @@ final class Membership {
         }
     }
 
-    /** Processes with another maxLeaseDuration must not agree, because their quarantines differ. */
+    /**
+     * Identifies the servers that this process reaches; empty if one did not respond. It includes
+     * {@code maxLeaseDuration}, because processes whose quarantines differ must not reach an agreement.
+     */
     private String signature() {
         String reached = servers.sights().signature();
         return reached.isEmpty() ? "" : engine.longestLease.toMillis() + ":" + reached;
@@ -147,14 +160,14 @@ final class Membership {
     }
 
     /**
-     * How far a new server has come.
+     * The state of a new server's admission.
      *
-     * @param reason why it has no vote yet, for people
-     * @param admittedByClock whether it is being admitted although too few others could be read
+     * @param reason a human-readable reason why the server has no vote yet
+     * @param admittedByClock whether it is being admitted although too few other servers could be read
      */
     record Progress(String reason, boolean admittedByClock) {}
 
-    /** Takes the next step for a server that has just shown this loss of memory. */
+    /** Takes the next step towards admitting a server that has just reported this data loss. */
     Progress advance(int node, Reply.Forgotten loss) {
         Sights sights = servers.sights();
         noteAgreement(sights);
@@ -182,7 +195,10 @@ final class Membership {
                 : "it waits until cluster " + missing.getFirst() + " reaches the same servers";
     }
 
-    /** The member that the server is to become. Empty if its look may be older than another server's record. */
+    /**
+     * Returns the member that the new server is to become. Empty if another server's record may be newer than the probe
+     * of this one.
+     */
     private Optional<Candidate> candidate(int node, Reply.Forgotten loss, Sights sights) {
         Place place = places.get(node);
         Member member = sights.latest().at(node);
@@ -192,8 +208,8 @@ final class Membership {
                             place.turnBefore, sights.at(node).members().at(node).turn())) {
                 return Optional.empty();
             }
-            // With few voters, only servers that have left may know the latest turn. Such a server would dispute
-            // the new ones if its address moved back. The clock is above its turn.
+            // With few voters, the latest epoch may be known only to servers that have left. Such a server would
+            // dispute the new ones if its address moved back, so use the wall clock, which is above its epoch.
             long clock = sights.haveEnoughVoters() ? 0 : engine.environment.wallMicros() / 1_000_000;
             member = new Member(Math.max(member.turn() + 1, clock), loss.nonce());
         }
@@ -204,7 +220,10 @@ final class Membership {
         return Optional.ofNullable(place.candidate);
     }
 
-    /** Makes each server record this member, unless it has done so. */
+    /**
+     * Makes each responding server record this member for the node index, unless it already has that epoch or a later
+     * one.
+     */
     private void enter(int place, Member member, Sights sights) {
         for (int node = 0; node < places.size(); node++) {
             Sight sight = sights.at(node);
@@ -214,7 +233,10 @@ final class Membership {
         }
     }
 
-    /** Rule 1. A voter that has lost its memory since its record does not count, even if it records the server again. */
+    /**
+     * Checks the <i>replace</i> rule: whether enough voters have recorded the candidate for a whole quarantine. For a
+     * voter that has lost its data since, the earlier record does not count, even if it records the candidate again.
+     */
     private boolean isRecordedLongEnough(int node, Candidate candidate, Sights sights) {
         Map<Integer, Tick> recorders = new HashMap<>();
         others(node)
@@ -234,7 +256,10 @@ final class Membership {
         });
     }
 
-    /** Rule 2. A look without an answer does not begin the wait again, because turns never fall. */
+    /**
+     * Tracks since when all servers and clusters have agreed, for the <i>start</i> rule. A probe without a response
+     * does not restart that wait, because epochs never decrease.
+     */
     private void noteAgreement(Sights sights) {
         boolean isAnyRefused = all().anyMatch(node -> sights.at(node).status() instanceof Reply.NoVote);
         if (isAgreed(sights)) {
@@ -270,8 +295,8 @@ final class Membership {
     }
 
     /**
-     * How many of these nodes were last looked at after a quarantine. Only such a look shows all numbers from before it.
-     * Looks at the others again if the quarantine is over.
+     * Counts the nodes whose last probe was sent after the quarantine ended. Only such a probe shows all fencing tokens
+     * from before it. If the quarantine has ended, probes the other nodes again.
      */
     private int looksAfter(Tick begin, long quarantine, List<Integer> nodes) {
         double drift = engine.environment.drift();
@@ -293,14 +318,20 @@ final class Membership {
         change(node, new Change.Admit(admit, sights.at(node).members(), sights.inherited()));
     }
 
-    /** The last look at one node, and the new server there. */
+    /** The state of one node index: its last probe, and the new server that waits for admission there. */
     private static final class Place {
         private Tick lookedAt;
-        /** When the last look began that did not continue a dispute about the server. */
+        /**
+         * When the last probe was sent that did not continue a dispute about the server. The age of a dispute counts
+         * from here.
+         */
         private Tick undisputedAt;
 
         private String signature = "";
-        /** The latest turn that this process knew when the look began. The server that answered is not older. */
+        /**
+         * The latest epoch that this process knew when it sent the probe. The server that responded is not older than
+         * that epoch.
+         */
         private long turnBefore;
 
         private @Nullable Candidate candidate;
@@ -311,14 +342,20 @@ final class Membership {
         }
     }
 
-    /** @param recordedAt since when this process knows that a voter records the member, by its place and generation */
+    /**
+     * A new server that waits for admission.
+     *
+     * @param lostAt when this process made the server a candidate, after seeing its data loss
+     * @param recordedAt when this process first saw each voter record the member, keyed by the voter's node index and
+     *     generation
+     */
     private record Candidate(Member member, Tick lostAt, Map<String, Tick> recordedAt) {
         Candidate(Member member, Tick lostAt) {
             this(member, lostAt, new LruMap<>(64));
         }
     }
 
-    /** Since when all servers and all clusters agree on these members. */
+    /** A membership on which all servers and all clusters agree, and the time since when they have. */
     private record Agreement(Members members, String signature, Tick since) {
         boolean is(String other) {
             return signature.equals(other);

@@ -1,11 +1,11 @@
 package dev.holdfast.redlock;
 
 /**
- * The status of one node.
+ * The status of one Redis node, as this process sees it.
  *
- * @param reason why the node does not vote, or why it refuses acquisitions, for people; otherwise empty
- * @param recoveredByClock how often this process admitted the node although too few other nodes could be read.
- *     Exclusion held, but the order of tokens depended on wall clocks
+ * @param reason a human-readable reason why the node does not vote or refuses acquisitions; otherwise empty
+ * @param recoveredByClock how often this process admitted the node although too few other nodes could be read. Mutual
+ *     exclusion held, but the order of fencing tokens depended on wall clocks
  */
 public record NodeStatus(String address, State state, String reason, int recoveredByClock) {
 

@@ -4,28 +4,34 @@ import java.util.LinkedHashSet;
 import java.util.SequencedSet;
 
 /**
- * During {@link Congestion}, spreads one kind of the standbys' work, so that the nodes and this process have time for
- * renewals. A process with a few locks seldom waits here. Only tasks of the engine use it.
+ * A rate limiter for the attempts or the polls of standbys. It throttles only during {@link Congestion}, so that the
+ * Redis nodes and this process have time for renewals. A process with few locks is seldom throttled. Only engine tasks
+ * use it.
  */
 final class Pacing {
 
-    /** So many steps run in each period. A step sends a request or two to each node. */
+    /** How many actions may run in each period. An action sends one or two requests to each node. */
     private static final int STEPS = 8;
 
     private final Engine engine;
     private final int period;
     private final SequencedSet<Runnable> waiting = new LinkedHashSet<>(0);
 
-    /** 0 between two periods. */
+    /** The number of actions that have run in the current period; 0 if no period is running. */
     private int taken;
 
-    /** @param period as a multiple of the delay. So the slower the nodes get, the less they get from all processes */
+    /**
+     * Creates a rate limiter.
+     *
+     * @param period the length of a period, as a multiple of the congestion delay. The slower the nodes respond, the
+     *     fewer requests all processes send
+     */
     private Pacing(Engine engine, int period) {
         this.engine = engine;
         this.period = period;
     }
 
-    /** A lock is free while these wait. */
+    /** Creates the limiter for attempts. Its period is short, because a lock stays free while its attempt waits. */
     static Pacing ofAttempts(Engine engine) {
         return new Pacing(engine, 2);
     }
@@ -34,7 +40,7 @@ final class Pacing {
         return new Pacing(engine, 12);
     }
 
-    /** Runs a step now, or in a later period. A step that waits already runs only once. */
+    /** Runs an action now, or queues it for a later period. An action that is already queued runs only once. */
     void submit(Runnable step) {
         if (admits()) {
             step.run();
@@ -43,7 +49,7 @@ final class Pacing {
         }
     }
 
-    /** Whether a step may run now. It then counts for the present period. */
+    /** Takes a permit of the current period, and returns false if none is left. Always succeeds without congestion. */
     private boolean admits() {
         long delay = engine.congestion();
         if (delay == 0) {
@@ -58,7 +64,10 @@ final class Pacing {
         return true;
     }
 
-    /** The period also ends with the congestion, so that the end of an outage is not followed by a long pause. */
+    /**
+     * Schedules the end of the current period. The period ends early if the congestion does, so that no long delay
+     * follows an outage.
+     */
     private void endPeriodAfter(long nanos) {
         long next = Math.min(nanos, 2 * Congestion.LEAST);
         engine.after(next, () -> {

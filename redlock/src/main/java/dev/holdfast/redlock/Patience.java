@@ -2,31 +2,34 @@ package dev.holdfast.redlock;
 
 import java.time.Duration;
 
-/** How long a contender waits for a lock that it cannot acquire at once. */
+/**
+ * The wait mode that a caller has requested: how long a contender waits for a lock that it cannot acquire at once. The
+ * public API encodes the mode as a {@link Duration}, with three sentinel values.
+ */
 sealed interface Patience {
 
-    /** The duration by which callers ask for {@link Forever}. */
+    /** The sentinel duration that selects {@link Forever}. */
     Duration FOREVER = Duration.ofNanos(Long.MAX_VALUE);
 
-    /** The duration by which callers ask for {@link WhileVanished}. */
+    /** The sentinel duration that selects {@link WhileVanished}. */
     Duration WHILE_VANISHED = FOREVER.minusNanos(1);
 
-    /** The duration by which callers ask for {@link WhileVanished} of only an overdue holder. */
+    /** The sentinel duration that selects {@link WhileVanished} with {@code onlyIfOverdue} set. */
     Duration WHILE_OVERDUE = FOREVER.minusNanos(2);
 
-    /** It makes one attempt, and does not wait. */
+    /** The contender makes one attempt, and does not wait. */
     record Once() implements Patience {}
 
-    /** It waits for this many nanoseconds. */
+    /** The contender waits for at most this many nanoseconds. */
     record For(long nanos) implements Patience {}
 
-    /** It waits until it withdraws. */
+    /** The contender waits until it acquires the lock or withdraws. */
     record Forever() implements Patience {}
 
     /**
-     * It waits only while the holder seems to have vanished.
+     * A try-lock: the contender waits only while the holder seems to have crashed, which it shows by not renewing.
      *
-     * @param onlyIfOverdue whether it does not wait for a holder whose lease, by the wall clocks, still runs
+     * @param onlyIfOverdue whether the contender gives up at once if the holder's lease is unexpired by the wall clock
      */
     record WhileVanished(boolean onlyIfOverdue) implements Patience {}
 
@@ -40,7 +43,7 @@ sealed interface Patience {
         return wait.isPositive() ? new For(wait.toNanos()) : new Once();
     }
 
-    /** The longest wait in nanoseconds, as far as it is known before the first attempt. */
+    /** The timeout in nanoseconds; {@code Long.MAX_VALUE} if there is none, or if it depends on the first attempt. */
     default long longest() {
         return switch (this) {
             case Once() -> 0;

@@ -5,9 +5,12 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** When this process expects to be killed. See {@link Redlock#expireAfter}. Only tasks of the engine use it. */
+/**
+ * The time at which this process expects to be killed, and the leases to notify when it is set. See
+ * {@link Redlock#expireAfter}. Only engine tasks use it.
+ */
 final class ProcessEnd {
-    /** One for each lease. */
+    /** One listener for each active lease. */
     private final Set<Runnable> observers = new LinkedHashSet<>();
 
     private @Nullable Tick moment;
@@ -17,7 +20,7 @@ final class ProcessEnd {
         List.copyOf(observers).forEach(Runnable::run);
     }
 
-    /** Null until it is announced. */
+    /** The earliest announced exit time; null if none has been announced. */
     @Nullable
     Tick moment() {
         return moment;

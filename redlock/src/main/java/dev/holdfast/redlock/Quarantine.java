@@ -16,31 +16,50 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides which nodes may vote. A node that may have forgotten what it acknowledged has no vote until every lease that
- * it may have forgotten has expired. Every process decides this independently, all the time. Each step on a node is a
- * compare-and-set, so one of many processes wins, and a late request changes nothing.
+ * Polls the status of each Redis node, and readmits a node that has restarted or lost its data, once it can safely vote
+ * again.
+ *
+ * <p><b>Problem.</b> A node that has lost its data could grant a lock that is still held, or issue a fencing token that
+ * was already used. So a node votes only while its marker key names the running Redis process. After a restart or a
+ * wipe it has no vote until some process <i>admits</i> it by writing that marker.
+ *
+ * <p><b>States.</b> For this process, a node is {@code VOTING}, {@code QUARANTINED} or {@code UNREACHABLE}, according
+ * to its last status reply. Each data loss has a nonce, and a new loss restarts the quarantine.
+ *
+ * <p><b>Admission.</b> One of three rules admits a node:
  *
  * <ul>
- *   <li>(a) A durable node that restarted with all its data is admitted at once.
- *   <li>(b) Any other node is watched for longer than the longest lease. Only then the process reads the largest
- *       numbers of the other nodes. It admits the node with a floor, so that its new numbers are above all of them.
- *   <li>(c) If too few other nodes can be read, the process admits the node anyway. Exclusion holds, but the order of
- *       tokens then depends on the wall clocks. While another node is unreachable, the quarantine lasts twice as long,
- *       so that the unreachable node can come back and be read.
+ *   <li>(a) A durable node that restarted with all its data is readmitted at once.
+ *   <li>(b) Any other node waits for longer than {@code maxLeaseDuration}, counted from when this process first saw the
+ *       loss. The process then reads the greatest tokens of the other nodes, and admits the node with a token
+ *       <i>floor</i>, so that its new tokens exceed all of them.
+ *   <li>(c) If too few other nodes can be read, the process admits the node anyway. While another node is unreachable,
+ *       the quarantine lasts twice as long, so that this other node can return and be read.
  * </ul>
  *
- * <p>The operator may know that the leases are shorter than the node set allows; see {@link EarlyAdmission}.
+ * <p>The operator may know that the leases in use are shorter, and then shortens the wait; see {@link EarlyAdmission}.
+ * On external nodes, {@link Membership} replaces (b) and (c). During its quarantine, an empty node stores renewals,
+ * which {@linkplain SafetyRules#mayExtend extend} its earlier votes but create none.
  *
- * <p>Meanwhile an empty node stores renewals, which {@linkplain SafetyRules#mayExtend extend} the votes that it gave before.
+ * <p><b>Invariants.</b> Mutual exclusion holds, because every lease that the node has forgotten expires before it votes
+ * again. Under (b), tokens keep increasing, because the floor is read after the quarantine, from enough nodes to
+ * intersect every quorum. Each admission is a compare-and-set on the observed loss, so all processes can run this class
+ * independently: one wins, and a late request changes nothing.
  *
- * <p>On external nodes, {@link Membership} takes the place of (b) and (c).
+ * <p><b>Threading.</b> All state changes run in engine tasks. Other threads read immutable snapshots.
+ *
+ * <p><b>Not guaranteed.</b> Under (c), the order of fencing tokens depends on wall clocks.
+ * {@link NodeStatus#recoveredByClock} counts these admissions.
  */
 final class Quarantine {
 
-    /** In nanoseconds. How often this process requests the status of a node that does not vote. */
+    /** The interval between status requests to a node that does not vote. */
     private static final long EVERY = Duration.ofSeconds(1).toNanos();
 
-    /** The same for a node that votes. If it loses its vote, the next reply about a lock triggers a request. */
+    /**
+     * The interval between status requests to a voting node. It can be longer, because any reply without a vote
+     * triggers a status request at once.
+     */
     private static final long EVERY_WHILE_VOTING = Duration.ofSeconds(4).toNanos();
 
     private final Engine engine;
@@ -52,21 +71,26 @@ final class Quarantine {
     private final List<Consumer<List<NodeStatus>>> observers = new ArrayList<>(1);
     private final Serial notices;
 
-    /** The same for all nodes, so that they need one wake-up. Different in each process, to spread the load. */
+    /**
+     * A random factor for the poll intervals. It is the same for all nodes, so that their polls need one wake-up, and
+     * differs between processes, to spread the load.
+     */
     private final double jitter;
 
     private boolean started;
     private @Nullable EarlyAdmission early;
     private volatile Optional<Instant> quorumAt = Optional.empty();
 
-    /** Replaced with each change, for readers outside of tasks. */
+    /** A snapshot of all nodes' status for readers outside of engine tasks. It is replaced with each change. */
     private volatile List<NodeStatus> status;
 
     private volatile List<FailureCause> failureCauses = List.of();
 
     /**
-     * @param clusters those that share external nodes, beginning with that of this process
-     * @param onVoting runs when a node begins to vote
+     * Creates a monitor, which does not poll periodically until {@link #start}.
+     *
+     * @param clusters the clusters that share external nodes, beginning with that of this process
+     * @param onVoting receives the index of a node that begins to vote
      */
     Quarantine(Engine engine, List<String> clusters, IntConsumer onVoting) {
         this.engine = engine;
@@ -86,12 +110,12 @@ final class Quarantine {
         return status;
     }
 
-    /** See {@link Redlock#failureCauses}. */
+    /** The known failure causes of the unreachable nodes. See {@link Redlock#failureCauses}. */
     List<FailureCause> failureCauses() {
         return failureCauses;
     }
 
-    /** See {@link Redlock#quorumExpectedAt}. */
+    /** When a quorum will probably vote again. See {@link Redlock#quorumExpectedAt}. */
     Optional<Instant> quorumExpectedAt() {
         return quorumAt;
     }
@@ -109,7 +133,7 @@ final class Quarantine {
         });
     }
 
-    /** See {@link Redlock#observeNodes}. */
+    /** Adds an observer of the nodes' status. See {@link Redlock#observeNodes}. */
     void observe(Consumer<List<NodeStatus>> observer) {
         engine.run(() -> {
             observers.add(observer);
@@ -117,14 +141,14 @@ final class Quarantine {
         });
     }
 
-    // Everything below runs in tasks of the engine.
+    // The methods below run in engine tasks.
 
-    /** See {@link Redlock#shareWith}. */
+    /** Updates the clusters that share external nodes. See {@link Redlock#shareWith}. */
     void shareWith(List<String> clusters) {
         membership.ifPresent(members -> members.shareWith(clusters));
     }
 
-    /** See {@link Redlock#admitEarly}. */
+    /** Enables shortened quarantines. See {@link Redlock#admitEarly}. */
     void admitEarly(EarlyAdmission knowledge) {
         early = knowledge;
     }
@@ -136,10 +160,10 @@ final class Quarantine {
         engine.callBack(notices::drain);
     }
 
-    /** A node gave no vote or did not answer. If it voted before, request its status now. */
+    /** Handles a node that did not vote or did not respond: if it was voting until now, requests its status at once. */
     void recheck(int index) {
         if (!started && membership.isPresent()) {
-            ask(nodes.get(index)); // No vote of an external node counts before a look.
+            ask(nodes.get(index)); // An external node's votes count only after its first probe.
         } else if (nodes.get(index).state == State.VOTING) {
             askAgain(index);
         }
@@ -204,6 +228,7 @@ final class Quarantine {
         }
     }
 
+    /** Takes the next step towards admitting a node that has reported a restart or a data loss. */
     private void recover(Node node, Reply.Forgotten loss) {
         if (rules.mayReadmit(node.remembered, loss)) {
             node.state(State.QUARANTINED, "restarted with its data; votes again soon");
@@ -235,6 +260,10 @@ final class Quarantine {
         }
     }
 
+    /**
+     * Requests the greatest fencing token of every other node, from which the recovering node's token floor is
+     * computed.
+     */
     private void readFloor(Node node, Watch watch) {
         watch.floorRead = true;
         watch.largest.clear();
@@ -263,7 +292,10 @@ final class Quarantine {
         }
     }
 
-    /** Admits the node if enough others were read, or if the wait for them is over. Otherwise tries again later. */
+    /**
+     * Admits the node if enough other nodes were read, or if the wait for them has timed out. Otherwise a later status
+     * poll tries again.
+     */
     private void admitIfEnoughRead(Node node, Watch watch) {
         int size = nodes.size();
         int responding = 1 + watch.largest.size() + watch.forgotten;
@@ -290,7 +322,10 @@ final class Quarantine {
                 reply -> onAdmitted(node, reply));
     }
 
-    /** Without a quorum, too few nodes can be read, so the nodes that make it up are admitted by the clock. */
+    /**
+     * Estimates when enough quarantines will have ended for a quorum to vote. Without a quorum, too few nodes can be
+     * read, so the estimate assumes rule (c), admission by the wall clock.
+     */
     private Optional<Instant> expectQuorum() {
         long missing = engine.quorum
                 - nodes.stream().filter(node -> node.state == State.VOTING).count();
@@ -306,7 +341,10 @@ final class Quarantine {
                         .findFirst();
     }
 
-    /** Requests the status now instead of a second later, because waiters wake up when the node votes. */
+    /**
+     * Requests the node's status right after its admission instead of at the next poll, because waiters wake up when
+     * the node is seen to vote.
+     */
     private void onAdmitted(Node node, Reply reply) {
         if (reply instanceof Reply.Done) {
             askAgain(node.index);
@@ -319,7 +357,7 @@ final class Quarantine {
         return Base64.getUrlEncoder().withoutPadding().encodeToString(bits);
     }
 
-    /** What this process knows of one node. */
+    /** This process's view of one Redis node. */
     private static final class Node {
         private final int index;
         private State state = State.UNREACHABLE;
@@ -348,7 +386,7 @@ final class Quarantine {
         }
     }
 
-    /** One loss of memory, and what this process has read of the other nodes since. */
+    /** The recovery from one data loss of a node: its quarantine timer, and the tokens read from the other nodes. */
     private static final class Watch {
         private final Reply.Forgotten loss;
         private final QuarantineTimer timer;

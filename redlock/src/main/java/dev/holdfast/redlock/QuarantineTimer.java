@@ -9,8 +9,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How long this process must watch one loss of memory. That is the node set's longest lease, unless an
- * {@link EarlyAdmission} allows less. Only tasks of the engine use it.
+ * Times the quarantine after one data loss of a Redis node. The quarantine lasts for the node set's
+ * {@code maxLeaseDuration}, unless {@link EarlyAdmission} allows less. Only engine tasks use it.
  */
 final class QuarantineTimer {
 
@@ -21,21 +21,26 @@ final class QuarantineTimer {
     private final Instant sinceWall;
     private final long longest;
 
-    /** In nanoseconds. No lease that the node has forgotten is longer. */
+    /** The lease bound, which is the length of the quarantine. No lease that the node has forgotten is longer. */
     private long bound;
 
     private boolean hasBound;
     private boolean isAsking;
     private Clock clock = Clock.REFUSED;
 
-    /** Whether the node may be admitted early by the clock. */
+    /** Whether the node may be admitted early with a token floor from the wall clock. */
     private enum Clock {
+        /** The operator may allow it, but has not answered {@link EarlyAdmission#mayUseClock} yet. */
         POSSIBLE,
         ALLOWED,
         REFUSED
     }
 
-    /** @param check runs when the quarantine may be over */
+    /**
+     * Starts the quarantine now.
+     *
+     * @param check runs when the quarantine may have ended
+     */
     QuarantineTimer(Engine engine, @Nullable EarlyAdmission early, Runnable check) {
         this.engine = engine;
         this.early = early;
@@ -46,7 +51,10 @@ final class QuarantineTimer {
         limit(longest);
     }
 
-    /** The bound is read after the loss was seen, so it covers every lease that the node has forgotten. */
+    /**
+     * Requests the lease bound from the operator, unless it is already known. It is read after the data loss was seen,
+     * so it covers every lease that the node has forgotten.
+     */
     void readBound() {
         if (early != null && !hasBound) {
             ask(early::readBound, read -> {
@@ -82,10 +90,10 @@ final class QuarantineTimer {
     }
 
     /**
-     * Whether to admit the node although too few others can be read.
+     * Whether to admit the node with a token floor from the wall clock, because too few other nodes can be read.
      *
-     * @param times how many quarantines that takes
-     * @param givesQuorum whether a quorum responds. Otherwise nothing is gained by an early admission
+     * @param times how many quarantine periods must have passed
+     * @param givesQuorum whether a quorum of nodes responds. Otherwise an early admission gains nothing
      */
     boolean mayAdmitByClock(int times, boolean givesQuorum) {
         if (hasLasted(times * longest)) {
@@ -104,12 +112,12 @@ final class QuarantineTimer {
         return clock == Clock.ALLOWED;
     }
 
-    /** By how much the floor of an admission by the clock is ahead of the wall clock. */
+    /** How far the token floor is set ahead of the wall clock, to make up for a shortened quarantine. */
     long clockLeadMicros() {
         return engine.rules.clockLeadMicros(watchedFor(), longest);
     }
 
-    /** When {@link #mayAdmitByClock} will probably be true, for people. */
+    /** Estimates the wall time at which {@link #mayAdmitByClock} becomes true. For display only. */
     Instant expectedEnd(int times) {
         return sinceWall.plusNanos(withDrift(times * (clock == Clock.REFUSED ? longest : bound)));
     }

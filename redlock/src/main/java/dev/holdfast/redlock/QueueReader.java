@@ -11,17 +11,26 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
-/** Shows a holder who waits for its slot. A waiter may be gone, so no lease depends on the results. Thread-safe. */
+/**
+ * Lets a holder find out who is waiting for its slot. A listed waiter may already be gone, so safety does not depend on
+ * the results. Thread-safe.
+ */
 final class QueueReader {
 
-    /** The list of a much longer queue would exceed the limit of a response, which closes the connection. */
+    /**
+     * A queue with this many waiters or more is not listed. A much longer list would exceed the size limit of a
+     * response, which closes the connection.
+     */
     private static final int MOST_LISTED = 1000;
 
     private final Engine engine;
     private final Claims claims;
     private final Pacing pacing;
 
-    /** Requests that leave together share one response and its limit, so each list waits for the one before it. */
+    /**
+     * The most recent listing of a queue. Listings run one after another, because requests that are batched into one
+     * call share one response and its size limit.
+     */
     private final AtomicReference<CompletableFuture<?>> lastList = new AtomicReference<>(completedFuture(null));
 
     QueueReader(Engine engine, Claims claims, Pacing pacing) {
@@ -30,12 +39,15 @@ final class QueueReader {
         this.claims = claims;
     }
 
-    /** See {@link Redlock#isBetterWaiting}. */
+    /** Whether a waiter with a higher priority is queued. See {@link Redlock#isBetterWaiting}. */
     CompletableFuture<Boolean> isBetterWaiting(String slot, Standing than) {
         return hasWaitersAhead(slot, claims.countingId(than.front(engine.environment.wallMicros())), 1);
     }
 
-    /** See {@link Redlock#askingWaiter}. While all waiters are idle, it costs one short request to each node. */
+    /**
+     * Finds the first waiter whose application is requesting the lock; see {@link Redlock#askingWaiter}. While all
+     * waiters are idle, this costs one short request to each node.
+     */
     CompletableFuture<Optional<String>> askingWaiter(String slot) {
         return isBetterWaiting(slot, Standing.IDLE)
                 .thenCompose(isWaiting -> isWaiting ? findAskingWaiter(slot) : completedFuture(Optional.empty()));
@@ -55,7 +67,10 @@ final class QueueReader {
                 .thenApply(Optional::isPresent);
     }
 
-    /** A queue is stored like a roster, so the scripts of released versions can list it too. */
+    /**
+     * Lists the queue, and returns the name of the first waiter whose application is requesting the lock. It uses the
+     * roster request, because a queue is stored like a roster, so the scripts of earlier versions can list it too.
+     */
     private CompletableFuture<Optional<String>> list(String slot) {
         CompletableFuture<Optional<String>> result = new CompletableFuture<>();
         lastList.getAndSet(result)
@@ -73,7 +88,7 @@ final class QueueReader {
                 : Stream.empty();
     }
 
-    /** Sends the request to all nodes, and returns the first name that the responses of a quorum show. */
+    /** Sends the request to all nodes, and returns the first name that appears in the responses of a quorum. */
     private CompletableFuture<Optional<String>> firstOfQuorum(Request request, Function<Reply, Stream<String>> names) {
         CompletableFuture<Optional<String>> result = new CompletableFuture<>();
         engine.run(() -> pacing.submit(() -> {

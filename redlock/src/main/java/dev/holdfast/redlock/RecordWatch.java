@@ -7,11 +7,11 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Each node's record of one lock, and how long this process has seen it unchanged. A contender may take the lock of a
- * crashed holder only if it has watched the record, unchanged, for the whole lease.
+ * Tracks the record of one lock on each Redis node, and how long this process has seen it unchanged. A contender may
+ * take over the lock of a crashed holder only after it has seen the record unchanged for the whole lease.
  *
- * <p>Successive contenders of a lock share it. Otherwise an application that only polls would restart the watch on
- * every try, and never take over from a crashed holder.
+ * <p>Successive contenders for a lock share one instance. Otherwise an application that only makes single attempts
+ * would restart the timing with each one, and never take over from a crashed holder.
  */
 final class RecordWatch {
 
@@ -20,10 +20,10 @@ final class RecordWatch {
     private final @Nullable Observation[] seen;
     private final long[] numbers;
 
-    /** When each node showed its record last; null if it gave no vote since then. */
+    /** When each node last reported its record; null if it has failed to vote since then. */
     private final @Nullable Tick[] shownAt;
 
-    /** The last renewal that this process saw happened after this moment. */
+    /** A lower bound for the time of the last renewal that this process observed; null if it observed none. */
     private @Nullable Tick renewedAfter;
 
     RecordWatch(SafetyRules rules, int nodes) {
@@ -34,7 +34,11 @@ final class RecordWatch {
         this.shownAt = new @Nullable Tick[nodes];
     }
 
-    /** @param number the lock's number on that node */
+    /**
+     * Stores the record that a node has reported.
+     *
+     * @param number the lock's greatest fencing token on that node
+     */
     void saw(int node, LockRecord record, long number, Tick now) {
         Observation before = seen[node];
         Tick shownBefore = shownAt[node];
@@ -49,7 +53,10 @@ final class RecordWatch {
         shownAt[node] = now;
     }
 
-    /** The node counts as unavailable until it shows its record again. The watch of that record continues. */
+    /**
+     * Marks the node as unavailable until it reports its record again. The time for which that record has been
+     * unchanged keeps running.
+     */
     void gaveNoVote(int node) {
         shownAt[node] = null;
     }
@@ -59,7 +66,10 @@ final class RecordWatch {
         return Arrays.stream(seen).anyMatch(at -> at != null && !at.record().isFree());
     }
 
-    /** The record that this process has watched on this node, for a request. */
+    /**
+     * Returns the evidence that a request needs to replace an expired holder: the node's record, and how long it has
+     * been unchanged.
+     */
     Request.Witness proof(int node, Tick now) {
         Observation at = seen[node];
         return at == null || at.record().isFree()
@@ -69,10 +79,10 @@ final class RecordWatch {
     }
 
     /**
-     * Nanoseconds until a contender can acquire a quorum of nodes if nothing changes; {@code Long.MAX_VALUE} if too few
-     * are known.
+     * Returns the nanoseconds until a contender can acquire a quorum of nodes if no record changes, or
+     * {@code Long.MAX_VALUE} if too few nodes have reported.
      *
-     * @param from older observations do not count
+     * @param from older observations are ignored
      */
     long untilTakeable(String waiter, Tick from, Tick now) {
         long[] left = new long[seen.length];
@@ -88,7 +98,7 @@ final class RecordWatch {
         return left[quorum - 1];
     }
 
-    /** Whether a node is reserved for this waiter. */
+    /** Whether any node has reserved the lock for this waiter. */
     boolean isReservedFor(String waiter) {
         return Arrays.stream(seen).anyMatch(at -> at != null && at.record().isReservedFor(waiter));
     }
@@ -98,7 +108,7 @@ final class RecordWatch {
         return renewedAfter != null && renewedAfter.leastSince(from) >= 0;
     }
 
-    /** The attempt that a quorum of nodes has shown since {@code from}. */
+    /** The id of the attempt that holds the lock on a quorum of nodes, by the observations since {@code from}. */
     Optional<String> holdingAttempt(Tick from) {
         for (int node = 0; node < seen.length; node++) {
             Observation at = shownSince(node, from);
@@ -109,7 +119,7 @@ final class RecordWatch {
         return Optional.empty();
     }
 
-    /** The holder of {@link #holdingAttempt}. Its token is the number that a quorum shows with it. */
+    /** The holder that made {@link #holdingAttempt}. Its fencing token is 0 unless a quorum reports the same token. */
     Optional<Holder> holder(Tick from) {
         return holdingAttempt(from).map(attempt -> {
             long token = 0;
@@ -121,8 +131,8 @@ final class RecordWatch {
     }
 
     /**
-     * Whether a quorum shows a holder whose lease still runs, by the wall clocks. A renewal that seems to lie in the future
-     * shows that they differ, so it does not count.
+     * Whether a quorum shows a holder whose lease is unexpired by the wall clock. A renewal time that is half a lease
+     * or more in the future indicates clock skew, and is ignored.
      */
     boolean isInTime(Tick from, long wallMicros) {
         Optional<String> holding = holdingAttempt(from);
@@ -139,12 +149,15 @@ final class RecordWatch {
         return false;
     }
 
-    /** Milliseconds for which the nodes still refuse the lock, if one has shown that since {@code from}; else 0. */
+    /**
+     * Returns the remaining milliseconds of {@code keepFor} if a node has reported a kept record since {@code from};
+     * otherwise 0.
+     */
     long keptMillis(Tick from, long wallMillis) {
         for (int node = 0; node < seen.length; node++) {
             Observation at = shownSince(node, from);
             if (at != null && at.record().isKept()) {
-                // The clocks of two hosts may differ.
+                // Clamped, because the former holder's wall clock may differ from ours.
                 long longest = Math.max(1, at.record().leaseMillis());
                 return Math.clamp(at.record().operation() - wallMillis, 1, longest);
             }
@@ -152,7 +165,7 @@ final class RecordWatch {
         return 0;
     }
 
-    /** How many nodes show this attempt with this number. The number 0 stands for any number. */
+    /** Counts the nodes that show this attempt with this fencing token. The token 0 matches any token. */
     private int count(String attempt, Tick from, long number) {
         int nodes = 0;
         for (int node = 0; node < seen.length; node++) {

@@ -18,17 +18,17 @@ import java.util.function.Consumer;
 import java.util.regex.Pattern;
 
 /**
- * Acquires leases on the locks of one node set. {@code NodeSet.open} creates it. Use one object per process and node set.
- * Thread-safe.
+ * Acquires leases on the locks of one set of Redis nodes. {@code NodeSet.open} creates it. Use one instance for each
+ * process and node set. Thread-safe.
  *
- * <p>The algorithm is Redlock (redis.io, "Distributed Locks with Redis") with two changes. Contenders witness the
- * expiry of a lease, as in client-go's leader election, instead of relying on the nodes' clocks. And each acquisition
- * commits a fencing token on a quorum.
+ * <p>The algorithm is Redlock (redis.io, "Distributed Locks with Redis") with two changes. Contenders time the expiry
+ * of a lease on their own clocks, as in client-go's leader election, instead of relying on the nodes' clocks. And each
+ * acquisition commits a fencing token on a quorum.
  */
 public final class Redlock implements AutoCloseable {
-    // This class has only the public calls. Attempt is the algorithm, and Engine runs it.
+    // This class is only the public facade. Attempt implements the algorithm, and Engine runs it.
 
-    /** Room for the name of a pod, a dot, and the name of its cluster. */
+    /** A valid holder name. The length allows for a pod name, a dot and a cluster name. */
     private static final Pattern HOLDER = Pattern.compile("[\\x21-\\x7e&&[^@]]{1,317}");
 
     private static final Pattern CLUSTER = Pattern.compile("[a-z0-9][-a-z0-9]{0,62}");
@@ -41,11 +41,11 @@ public final class Redlock implements AutoCloseable {
     private final Quarantine quarantine;
 
     /**
-     * An engine that does not admit nodes before {@link #start}.
+     * Creates an engine. It does not admit nodes until {@link #start}.
      *
      * @param nodes in order; 1, 3, 5, 7 or 9. The rules for external nodes apply if each is an {@link ExternalNode}
-     * @param holder this process's name, as others see it
-     * @param longestLease the longest lease that the node set allows
+     * @param holder this process's holder name, which other processes see
+     * @param longestLease the node set's {@code maxLeaseDuration}
      * @throws IllegalArgumentException for another number of nodes, or a name that cannot be stored
      * @hidden
      */
@@ -59,11 +59,11 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
-     * An engine on external nodes that several clusters share. Its name on the nodes is {@code <holder>.<cluster>}. A
-     * successor named {@code .<cluster>} is the first waiter of that cluster.
+     * Creates an engine on external nodes that several clusters share. Its holder name on the nodes is
+     * {@code <holder>.<cluster>}. A successor named {@code .<cluster>} means the first waiter of that cluster.
      *
-     * @param clusters names without dots and commas, beginning with that of this process. A new set starts only when each
-     *     of them has reached the same servers
+     * @param clusters names without dots and commas, beginning with that of this process. A new set starts only when
+     *     each of them has reached the same servers
      * @throws IllegalArgumentException also if there is no cluster
      * @hidden
      */
@@ -89,7 +89,11 @@ public final class Redlock implements AutoCloseable {
         return List.copyOf(clusters);
     }
 
-    /** @param clusters those that share external nodes, beginning with that of this process */
+    /**
+     * Creates an engine with these safety rules, which tests can replace.
+     *
+     * @param clusters the clusters that share external nodes, beginning with that of this process
+     */
     Redlock(
             List<LockNode> nodes,
             String holder,
@@ -119,7 +123,7 @@ public final class Redlock implements AutoCloseable {
         });
     }
 
-    /** Begins to poll the nodes' status, and to admit nodes again after a loss of memory. Call once. */
+    /** Starts polling the nodes' status, and readmitting nodes after a data loss. Call it once. */
     public Redlock start() {
         quarantine.start();
         claims.engineLeases()
@@ -129,10 +133,11 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
-     * Keeps the leases that callers {@linkplain Lease#save save}, and takes over what an earlier process left. Call it
-     * once, before {@link #start}. Leases of another node set, another list of nodes or another holder are not resumed.
+     * Enables persistence: stores the leases that callers {@linkplain Lease#save save}, and loads those of an earlier
+     * process. Call it once, before {@link #start}. Leases of another node set, another list of nodes or another holder
+     * are not resumed.
      *
-     * @param saved may serve the engines of several node sets
+     * @param saved the store, which the engines of several node sets may share
      * @param nodeSet the set's uid
      * @hidden
      */
@@ -142,7 +147,8 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
-     * Ends quarantines as early as the operator's knowledge allows. Call it before {@link #start}. It has no effect on external nodes.
+     * Lets the operator shorten quarantines to the leases that are really in use. Call it before {@link #start}. It has
+     * no effect on external nodes.
      *
      * @hidden
      */
@@ -152,7 +158,7 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
-     * The leases that an earlier process left for this node set, until they are resumed or dropped.
+     * Lists the leases that an earlier process saved for this node set, and that have not been resumed or dropped yet.
      *
      * @hidden
      */
@@ -161,14 +167,16 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
-     * A contender that resumes a {@linkplain #saved saved} lease when it is started. It waits for no node, and works
-     * before {@link #start}. Its result is {@link Acquisition.Cancelled} if there is no such lease, or if it has lapsed.
+     * Creates a contender that resumes a {@linkplain #saved saved} lease when it is started. It waits for no node, and
+     * works before {@link #start}. Its result is {@link Acquisition.Cancelled} if there is no such lease, or if it has
+     * expired.
      *
-     * <p>Otherwise the lease goes on with its token, its length and its promises, and stays saved with its note. The
-     * {@code maxHold} of {@code lock} counts from the first acquisition. If {@link Lease#isPromising} is false, a
-     * hand-over had begun. Then call {@link Lease#stopPromising} again, and release the lease as usual.
+     * <p>Otherwise the lease continues with its fencing token, its duration and its granted validity, and stays saved
+     * with its note. The {@code maxHold} of {@code lock} counts from the original acquisition. If
+     * {@link Lease#isPromising} is false, a hand-over had begun. In that case, call {@link Lease#stopPromising} again,
+     * and release the lease as usual.
      *
-     * @param slot it may be one that {@code lock} does not have any more
+     * @param slot the saved lease's slot, which {@code lock} may no longer have
      * @throws IllegalArgumentException if the lock's lease duration does not fit the node set
      * @hidden
      */
@@ -178,7 +186,7 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
-     * Forgets the saved leases that no contender has begun to resume. They expire on the nodes.
+     * Erases the saved leases that no contender has begun to resume. They expire on the nodes.
      *
      * @hidden
      */
@@ -199,10 +207,10 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
-     * Acquires a lock. If another process holds it, waits, and wakes up when the holder releases it.
+     * Acquires a lock. If another process holds it, blocks until the lock becomes available or the wait times out.
      *
      * @param wait how long to wait. Zero tries once. {@link Contender#WHILE_VANISHED} waits only while the holder seems
-     *     to have vanished
+     *     to have crashed
      * @return {@link Acquisition.Acquired} with the lease, or the reason for the refusal
      * @throws IllegalArgumentException if the lock's lease duration does not fit the node set
      * @throws InterruptedException if the thread is interrupted while it waits. The engine then releases what it
@@ -210,7 +218,7 @@ public final class Redlock implements AutoCloseable {
      */
     public Acquisition acquire(Lock lock, Duration wait) throws InterruptedException {
         BlockingQueue<Acquisition> result = new ArrayBlockingQueue<>(1);
-        // Uses no other thread for the listener, because it only wakes up this one.
+        // The listener runs inline, because it only wakes up this thread.
         Contender contender = contend(lock, wait, result::add, Runnable::run);
         contender.start();
         try {
@@ -222,7 +230,7 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
-     * A contender that has not started, for callers that must not block.
+     * Creates a contender, the non-blocking alternative to {@link #acquire}. It does nothing until it is started.
      *
      * @throws IllegalArgumentException if the lock's lease duration does not fit the node set
      */
@@ -236,8 +244,8 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
-     * Whether a quorum of nodes shows a waiter for this slot whose standing is better than the given one. That waiter may
-     * be gone, or stand down. Completes within about half a second, unless the nodes are overloaded.
+     * Checks whether a quorum of nodes shows a waiter for this slot with a higher priority than the given one. That
+     * waiter may be gone, or be backing off. Completes within about half a second, unless the nodes are overloaded.
      *
      * @hidden
      */
@@ -246,8 +254,9 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
-     * The name of the first waiter for this slot that says that its application asks for the lock, if a quorum of nodes
-     * shows one. In a queue of a thousand, any waiter that is better than idle counts, and the name is an empty text.
+     * Finds the holder name of the first waiter for this slot whose application is requesting the lock, if a quorum of
+     * nodes shows one. A queue of a thousand waiters or more is not listed: any waiter with a priority above idle then
+     * counts, and the name is the empty string.
      *
      * @hidden
      */
@@ -265,8 +274,8 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
-     * The names of the locks that this process should leave to others, because Kubernetes cannot reach it. Only the
-     * operator writes this roster.
+     * Returns the roster of the locks that this process should hand over, because Kubernetes cannot reach its pod. Only
+     * the operator writes this roster.
      *
      * @hidden
      */
@@ -275,8 +284,8 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
-     * No lease promises a moment later than this time from now, because the application will have ended by then. Earlier
-     * promises stay, renewals go on, and a later call can only bring the moment nearer.
+     * Caps all future grants of validity at this time from now, because the application will have exited by then.
+     * Earlier grants stay valid, and renewals continue. A later call can only move the cap earlier.
      *
      * @hidden
      */
@@ -285,9 +294,10 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
-     * Tells the nodes that this process may be killed after this time. Each lease then expires half a second after that time or
-     * after its last promise so far, whichever is later, so the next holder does not wait for a whole lease. Release it before, or it
-     * counts as lost. Each call writes the remaining time to the nodes again, and can only bring the moment nearer. Never blocks.
+     * Announces that this process may be killed after this time, so that the next holder need not wait for a whole
+     * lease. Each lease then expires half a second after that time or after the validity that it has granted so far,
+     * whichever is later. Release it before then, or it counts as lost. Each call writes the remaining time to the
+     * nodes again, and can only move the expiry earlier. Never blocks.
      *
      * @hidden
      */
@@ -297,15 +307,16 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
-     * Starts to watch the holder of a lock with one holder, without contending. A later contender of this process counts
-     * the lease of a crashed holder from now, instead of from its own first attempt. Does not block.
+     * Starts observing the holder of a single-holder lock, without contending. A later contender of this process then
+     * times a crashed holder's lease from now, instead of from its own first attempt. Does not block.
      */
     public void watch(Lock lock) {
         engine.run(() -> contenders.watch(lock.nameOf(0)));
     }
 
     /**
-     * Reads the holder of a lock's slot from all nodes, once. This takes about half a second if a node does not answer.
+     * Reads the holder of a lock's slot from all nodes, once. This takes about half a second if a node does not
+     * respond.
      *
      * @param slot 0 if the lock has one holder
      */
@@ -325,7 +336,7 @@ public final class Redlock implements AutoCloseable {
                         case Reply.Unreachable(var reason) -> faults.add(new NodeFault(engine.address(at), reason));
                         default -> throw new IllegalStateException("not an answer to an observation: " + reply);
                     }
-                    // Waits for all answers, or a lock whose nodes answer late would look free.
+                    // Wait for all replies, or a lock whose nodes respond slowly would look free.
                     if (--awaited[0] == 0) {
                         Inspection seen = inspection(watch, startedAt, faults);
                         engine.callBack(() -> result.complete(seen));
@@ -355,18 +366,18 @@ public final class Redlock implements AutoCloseable {
         /** A quorum of nodes shows the same holder. */
         record HeldBy(Holder holder) implements Inspection {}
 
-        /** A quorum of nodes answered, but no quorum shows the same holder. */
+        /** A quorum of nodes responded, but no quorum shows the same holder. */
         record Free() implements Inspection {}
 
         /** No process holds the lock, but the nodes refuse it for {@code left} after {@link Lease#releaseAndKeep}. */
         record Kept(Duration left) implements Inspection {}
 
-        /** Too few nodes answered. */
+        /** Too few nodes responded to determine the holder. */
         record Unknown(Acquisition.NoQuorum why) implements Inspection {}
     }
 
     /**
-     * The timing of a lock's leases.
+     * Validates the lock's lease duration against the node set, and returns the timing of its leases.
      *
      * @throws IllegalArgumentException if the lock's lease duration does not fit the node set. The message says what to
      *     change
@@ -382,7 +393,7 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
-     * One entry for each unreachable node whose failure has a known cause.
+     * Returns the failure cause of each unreachable node for which one is known.
      *
      * @hidden
      */
@@ -390,7 +401,10 @@ public final class Redlock implements AutoCloseable {
         return quarantine.failureCauses();
     }
 
-    /** When the quarantines will probably leave a quorum, for people. Empty while one votes, if too few nodes respond, and on external nodes. */
+    /**
+     * Estimates, for display, when enough quarantines will have ended for a quorum to vote. Empty while a quorum votes,
+     * if too few nodes respond, and on external nodes.
+     */
     public Optional<Instant> quorumExpectedAt() {
         return quarantine.quorumExpectedAt();
     }
@@ -405,7 +419,7 @@ public final class Redlock implements AutoCloseable {
         return engine.quorum;
     }
 
-    /** This process's name, as others see it. */
+    /** This process's holder name, which other processes see. */
     public String holder() {
         return claims.holder;
     }
@@ -416,7 +430,8 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
-     * Changes the clusters that share the nodes. If one is added, a set that is about to start begins its quarantine again.
+     * Changes the list of clusters that share the nodes. If one is added, a new node set that is still in its initial
+     * quarantine restarts that quarantine.
      *
      * @throws IllegalArgumentException unless the first one is this process's {@link #cluster}
      */
@@ -430,7 +445,7 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
-     * Wall time, for people.
+     * The current wall time, for display only.
      *
      * @hidden
      */
@@ -439,7 +454,7 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
-     * This process's clocks for elapsed time.
+     * Reads this process's monotonic clocks.
      *
      * @hidden
      */
@@ -448,8 +463,8 @@ public final class Redlock implements AutoCloseable {
     }
 
     /**
-     * Stops acquiring leases. The result completes when every attempt and every lease of this process has been released
-     * on each node that answers. It never completes while a lease is held.
+     * Stops acquiring leases. The future completes when every attempt and every lease of this process has been released
+     * on each node that responds. It never completes while a lease is held.
      */
     public CompletableFuture<Void> drain() {
         return claims.drain();
@@ -460,11 +475,11 @@ public final class Redlock implements AutoCloseable {
      */
     @Override
     public void close() {
-        // No later process resumes saved leases, unless SavedLeases.close came first.
+        // Closing also erases the saved state of the held leases, unless SavedLeases.close was called first.
         engine.close();
     }
 
-    /** For the simulation, which runs its checks as tasks. */
+    /** Exposes the engine's internals to the simulation, which runs its checks as engine tasks. */
     Contenders contenders() {
         return contenders;
     }

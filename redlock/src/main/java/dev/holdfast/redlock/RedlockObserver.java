@@ -8,7 +8,7 @@ package dev.holdfast.redlock;
  */
 public interface RedlockObserver {
 
-    /** Counts nothing. */
+    /** An observer that ignores all events. */
     RedlockObserver NONE = new RedlockObserver() {};
 
     /** A contender of this process has joined the lock's queue. */
@@ -17,7 +17,7 @@ public interface RedlockObserver {
     /** A contender of this process has left the lock's queue. */
     default void leftQueue(String lock) {}
 
-    /** A contender has its result. {@code took} includes the time for which it waited. */
+    /** Called when a contender has its result. {@code took} includes the time for which it waited. */
     default void contended(String lock, Acquisition result, long took) {}
 
     /**
@@ -28,15 +28,16 @@ public interface RedlockObserver {
     default void handedOver(String lock, long took) {}
 
     /**
-     * A round of renewal that asked a quorum of nodes or more is decided. {@code took} counts from its first request.
+     * Called when a renewal that was sent to at least a quorum of nodes has succeeded or failed. {@code took} counts
+     * from its first request.
      */
     default void renewed(String lock, Lease.Renewal outcome, long took) {}
 
-    /** A lease is over. {@code held} does not include the time after its validity. */
+    /** Called when a lease has ended. {@code held} excludes any time after its validity expired. */
     default void ended(String lock, LeaseEvent.Ending ending, long held) {}
 
     /**
-     * A request has its reply, which is {@link Reply.Unreachable} if the node did not answer in time.
+     * Called with each reply to a request. The reply is {@link Reply.Unreachable} if the node did not respond in time.
      *
      * @hidden
      */

@@ -10,31 +10,36 @@ import java.util.SequencedSet;
 import java.util.function.Supplier;
 
 /**
- * Repeats the releases that one node has missed, until it responds. Otherwise their entries would stay for an hour, and
- * each other process would have to watch them for a lease. Only tasks of the engine use it.
+ * Retries the releases that one Redis node has missed, until it responds. Otherwise their records would stay for an
+ * hour, and every other process would have to wait a whole lease for each of them. Only engine tasks use it.
  *
- * <p>While the node fails, one release at a time probes it. So the cost of an outage does not grow with its length.
+ * <p>While the node is failing, only one release at a time is in flight, so the load does not grow with the length of
+ * the outage.
  */
 final class ReleaseRetries {
 
-    /** Several times the keys of a sidecar. Beyond it, the oldest release is dropped, and its entry expires. */
+    /**
+     * The limit of pending releases, several times the number of keys in a sidecar. Beyond it, the oldest release is
+     * dropped, and its record is left to expire.
+     */
     static final int MOST = 4096;
 
-    /** One call to a Redis node. */
+    /** As many releases as fit into one call to a Redis node. */
     private static final int MOST_IN_FLIGHT = 64;
 
     private static final long LONGEST_PAUSE = Duration.ofMillis(250).toNanos();
 
     /**
-     * A node that has stalled, or a proxy, may deliver the requests of a closed connection after those of the next one.
-     * An acquisition or a renewal then creates the entry again. So a confirmed release is repeated after these times.
+     * The delays after which a confirmed release is repeated if another request of its attempt got no response. A
+     * stalled node or a proxy may deliver the requests of a closed connection after those of the next one. A late
+     * acquisition or renewal would then recreate the record.
      */
     private static final List<Duration> AFTER_CONFIRMATION = List.of(Duration.ofMillis(300), Duration.ofSeconds(5));
 
     private final Engine engine;
     private final int node;
 
-    /** By attempt, the oldest first. */
+    /** The pending releases by attempt id, the oldest first. */
     private final SequencedMap<String, Retry> all = new LinkedHashMap<>(0);
 
     private final SequencedSet<Retry> due = new LinkedHashSet<>(0);
@@ -48,9 +53,10 @@ final class ReleaseRetries {
     }
 
     /**
-     * Takes the response to the first release of an attempt that the node may have.
+     * Handles the reply to an attempt's first release, and schedules retries if the node may still have or get its
+     * record.
      *
-     * @param isInDoubt whether another request of the attempt has left this process and got no response
+     * @param isInDoubt whether another request of the attempt was sent and got no response
      */
     void add(String attempt, LeaseTiming timing, Supplier<Request> release, Reply first, boolean isInDoubt) {
         if (hasFailed(first) || isInDoubt) {
@@ -67,12 +73,15 @@ final class ReleaseRetries {
         }
     }
 
-    /** The release of this attempt, if it is still repeated. */
+    /** Returns the release request of this attempt if it is still being retried. */
     Optional<Request> of(String attempt) {
         return Optional.ofNullable(all.get(attempt)).map(retry -> retry.release.get());
     }
 
-    /** A node that has restarted with its data gives no vote at first, and keeps the entry. */
+    /**
+     * Whether the release must be retried. That includes a reply without a vote, because a node that restarted with its
+     * data does not vote at first, but keeps the record.
+     */
     private static boolean hasFailed(Reply reply) {
         return reply instanceof Reply.Unreachable || reply instanceof Reply.NoVote;
     }

@@ -1,23 +1,30 @@
 package dev.holdfast.redlock;
 
 /**
- * When a holder last renewed its lease, by its own wall clock. Records have no field for that, but a token is about the
- * time of its acquisition, and operation numbers only have to rise. So a renewal skips to a number that counts the time
- * since the token. This decides only who waits, and never who holds.
+ * Encodes the wall time of a holder's last renewal in the sequence number of its record, which has no field for that
+ * time. A fencing token is roughly the wall time of the acquisition, and sequence numbers only need to increase. So
+ * each renewal skips to a sequence number that encodes the time since the token. This only affects who waits, never who
+ * holds the lock.
  */
 final class RenewalTime {
 
     private static final long UNIT_MICROS = 10_000;
 
-    /** Smaller numbers count requests. Sidecars up to eaf571bc write no others. */
+    /**
+     * Sequence numbers from this value on encode a time. Smaller ones count requests, and sidecars up to version 0.0.5
+     * write only those.
+     */
     private static final long FIRST = SafetyRules.SKIPPED_OPERATIONS / 4;
 
-    /** About two months. A quarter of the numbers remains, so those of a resumed lease still exceed all earlier ones. */
+    /**
+     * The longest time that can be encoded, about two months. A quarter of the range stays unused, so that the sequence
+     * numbers of a resumed lease still exceed all earlier ones.
+     */
     private static final long MOST_UNITS = SafetyRules.SKIPPED_OPERATIONS / 2;
 
     private RenewalTime() {}
 
-    /** Returns the number of a renewal that follows the operation {@code last}. */
+    /** Returns the sequence number for a renewal that follows the request with the sequence number {@code last}. */
     static long nextOperation(long last, long token, long wallMicros) {
         long units = Math.clamp((wallMicros - token) / UNIT_MICROS, 0, MOST_UNITS);
         return Math.max(last + 1, last - last % SafetyRules.SKIPPED_OPERATIONS + FIRST + units);
@@ -29,7 +36,8 @@ final class RenewalTime {
         if (sent >= FIRST) {
             return token + (sent - FIRST) * UNIT_MICROS;
         }
-        // Each third of a lease adds a request for each node. Additional renewals make this estimate too late.
+        // The number counts requests: one for each node in each third of a lease. Extra renewals make this estimate too
+        // late.
         return token + Math.floorDiv(sent - 1, nodes) * record.leaseMillis() * 1000 / 3;
     }
 }

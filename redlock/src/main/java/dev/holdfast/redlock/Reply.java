@@ -3,63 +3,64 @@ package dev.holdfast.redlock;
 import java.util.Map;
 
 /**
- * A node's answer to a request. Every request gets exactly one, which is {@link Unreachable} without an answer.
+ * A Redis node's reply to a {@link Request}. Every request gets exactly one, which is {@link Unreachable} if the node
+ * did not respond.
  *
  * @hidden
  */
 public sealed interface Reply {
 
     /**
-     * The attempt has the lock on this node.
+     * The node has granted the lock to the attempt.
      *
-     * @param number the number that the node assigned to the attempt
-     * @param dirty whether the last holder vanished
+     * @param number the fencing token that the node assigned to the attempt
+     * @param dirty whether the previous holder failed to release the lock gracefully
      * @hidden
      */
     record Granted(long number, boolean dirty) implements Reply {}
 
     /**
-     * The node carried out the request.
+     * The node executed the request.
      *
      * @hidden
      */
     record Done() implements Reply {}
 
     /**
-     * The attempt does not get the lock on this node, because another attempt has it, or because it is reserved or
-     * kept.
+     * The node refused the lock, because another attempt holds it, or because it is reserved or kept.
      *
-     * @param number the lock's number on this node
+     * @param number the lock's greatest fencing token on this node
      * @hidden
      */
     record Held(LockRecord record, long number) implements Reply {}
 
     /**
-     * The answer to {@link Request.Observe}.
+     * The lock's current record, in reply to {@link Request.Observe}.
      *
-     * @param number the lock's number on this node, which is usually the holder's token
+     * @param number the lock's greatest fencing token on this node, which is usually the holder's
      * @param rank how many waiters are ahead of the sender in the queue; 0 if the sender does not wait
      * @hidden
      */
     record Observed(LockRecord record, long number, int rank) implements Reply {}
 
     /**
-     * The answer to {@link Request.Enlist}.
+     * The entries of a roster, in reply to {@link Request.Enlist}.
      *
-     * @param entries for each entry, how many more milliseconds it stays, by the node's clock
+     * @param entries the remaining TTL of each entry in milliseconds, by the node's clock
      * @hidden
      */
     record Listed(Map<String, Long> entries) implements Reply {}
 
     /**
-     * The node already has a later operation of this attempt. The request changed nothing.
+     * The node has already executed a later request of this attempt. This request changed nothing.
      *
      * @hidden
      */
     record Stale() implements Reply {}
 
     /**
-     * Another attempt has this number or a larger one on this node. The request changed nothing.
+     * A commit failed, because the node has given this fencing token or a greater one to another attempt. The request
+     * changed nothing.
      *
      * @hidden
      */
@@ -73,38 +74,43 @@ public sealed interface Reply {
     record Gone() implements Reply {}
 
     /**
-     * The node votes. {@code max} is its largest number in this {@code generation}.
+     * The status of a node that has been admitted and votes.
      *
+     * @param run the Redis {@code run_id} of the server process
+     * @param generation identifies the node's data since its last data loss
+     * @param max the greatest fencing token that the node has stored in this generation
      * @hidden
      */
     record Admitted(String run, String generation, long max) implements Reply {}
 
     /**
-     * The node may have forgotten what it acknowledged, and has no vote.
+     * The status of a node that may have lost data that it acknowledged, and therefore has no vote.
      *
-     * @param nonce identifies this loss of memory
-     * @param generation the generation in the marker, or empty if the marker is lost
+     * @param run the Redis {@code run_id} of the server process
+     * @param nonce identifies this data loss
+     * @param generation the generation in the node's marker key, or empty if the marker is lost
+     * @param max the greatest fencing token that the node still has
      * @hidden
      */
     record Forgotten(String run, String nonce, String generation, long max, boolean durable) implements Reply {}
 
     /**
-     * The node gave no vote, for example because it is not admitted or is a replica. The reason is for people.
+     * The node did not vote, for example because it is not admitted or is a replica. The reason is human-readable.
      *
      * @hidden
      */
     record NoVote(String reason) implements Reply {
 
         /**
-         * An empty node has stored a renewal or a roster entry in its quarantine. That can extend a vote of this node,
-         * but never creates one.
+         * The reply of an empty node that has stored a renewal or a roster entry during its quarantine. It can extend
+         * an existing vote of this node, but never creates one.
          */
         public static final NoVote STORED =
                 new NoVote("it is in quarantine, and only extends a vote that is still valid");
     }
 
     /**
-     * No answer. The reason is for people. The node may have carried out the request, or may still do so.
+     * The node did not respond. It may have executed the request, or may still do so. The reason is human-readable.
      *
      * @hidden
      */

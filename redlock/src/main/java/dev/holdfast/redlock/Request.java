@@ -4,13 +4,13 @@ import dev.holdfast.redlock.Lease.Departure;
 import java.time.Duration;
 
 /**
- * A request to one node, which carries it out in one atomic step. A script call on Redis may carry out several.
+ * A request to one Redis node, which executes it atomically. One script call may execute several requests.
  *
  * @hidden
  */
 public sealed interface Request {
 
-    /** How long the node may take to answer. The timeout is shorter for short leases. */
+    /** How long the node may take to respond. The timeout is shorter for short leases. */
     default Duration timeout() {
         long lease = switch (this) {
             case Acquire acquire -> acquire.leaseMillis();
@@ -22,19 +22,24 @@ public sealed interface Request {
     }
 
     /**
-     * Requests about one lock.
+     * A request that concerns one lock or roster, as opposed to the node's status.
      *
      * @hidden
      */
     sealed interface OnLock extends Request {
         String lock();
 
-        /** Whether an empty node carries it out in its quarantine, so that it knows the holders when it votes again. */
+        /**
+         * Whether an empty node executes this request during its quarantine, so that it knows the holders when it votes
+         * again.
+         */
         default boolean isStoredInQuarantine() {
             return this instanceof Renew || this instanceof Release || this instanceof Keep || this instanceof Enlist;
         }
 
-        /** The reply of a node in quarantine that has carried out this request with the given result. */
+        /**
+         * Converts the result of this request into the reply of a quarantined node, which never counts as a new vote.
+         */
         default Reply inQuarantine(Reply result) {
             boolean isStored = this instanceof Renew ? result instanceof Reply.Done : result instanceof Reply.Listed;
             return isStored ? Reply.NoVote.STORED : new Reply.NoVote("it is in quarantine");
@@ -42,11 +47,13 @@ public sealed interface Request {
     }
 
     /**
-     * Acquires the lock on this node if the lock is free or reserved for the waiter, or if the sender has watched the
-     * present record, unchanged, for that record's whole lease. The node assigns a new number to the attempt.
+     * Acquires the lock on this node if the lock is free or reserved for the waiter, or if the sender has seen the
+     * current record unchanged for that record's whole lease. The node assigns a new fencing token to the attempt.
      *
-     * @param hint the new number. If the lock's number on the node is not smaller, the node assigns that number plus
-     *     one
+     * @param operation the request's sequence number within the attempt
+     * @param keepMillis the TTL of the lock's entry; 0 for none
+     * @param hint the proposed fencing token. If the node's token for the lock is not smaller, the node assigns its own
+     *     token plus one
      * @hidden
      */
     record Acquire(
@@ -70,7 +77,7 @@ public sealed interface Request {
             implements OnLock {}
 
     /**
-     * Assigns a larger number to an attempt that has the lock on this node.
+     * Stores a greater fencing token for an attempt that holds the lock on this node.
      *
      * @hidden
      */
@@ -78,14 +85,14 @@ public sealed interface Request {
             implements OnLock {}
 
     /**
-     * Releases the lock on this node if the attempt has it.
+     * Releases the lock on this node if the attempt holds it.
      *
      * @param departure whether the next holder waits for {@code lockDelay}
      * @param successor the holder for whose waiter the node reserves the lock, if there is such a waiter; empty for
      *     none
      * @param reserveMillis how long other clients must watch the reservation before they may take the lock
-     * @param token the lease's fencing token, or 0 if the sender knows none. An orderly release clears the mark of a
-     *     vanished holder only if that holder's token is not greater
+     * @param token the lease's fencing token, or 0 if the sender knows none. A graceful release clears the dirty flag
+     *     of a crashed holder only if that holder's token is not greater
      * @hidden
      */
     record Release(
@@ -99,7 +106,7 @@ public sealed interface Request {
             long token)
             implements OnLock {
 
-        /** A release without a token. */
+        /** Creates a release without a fencing token. */
         public Release(
                 String lock,
                 String attempt,
@@ -111,15 +118,16 @@ public sealed interface Request {
             this(lock, attempt, operation, keepMillis, departure, successor, reserveMillis, 0);
         }
 
-        /** The same release, which reserves the lock for nobody. */
+        /** Returns a copy that does not reserve the lock for a successor. */
         public Release withoutSuccessor() {
             return new Release(lock, attempt, operation, keepMillis, departure, "", 0, token);
         }
     }
 
     /**
-     * Releases the lock on this node if the attempt has it, and leaves a record that makes the node refuse the lock.
-     * That record ends after {@code millis} by the node's own clock, or when a client has watched it for that long.
+     * Implements {@code keepFor}: releases the lock on this node if the attempt holds it, and leaves a record that
+     * makes the node refuse the lock. That record expires after {@code millis} by the node's own clock, or when a
+     * client has seen it unchanged for that long.
      *
      * @param until the wall time at which the record ends, in milliseconds. Clients use it to report the remaining time
      * @param token as in a {@link Release}
@@ -127,17 +135,17 @@ public sealed interface Request {
      */
     record Keep(String lock, String attempt, long until, long millis, long token) implements OnLock {
 
-        /** A release without a token. */
+        /** Creates a release without a fencing token. */
         public Keep(String lock, String attempt, long until, long millis) {
             this(lock, attempt, until, millis, 0);
         }
     }
 
     /**
-     * Reads the lock's record.
+     * Reads the lock's record, and optionally joins its queue.
      *
-     * @param waiter joins the lock's queue, and the reply contains its rank; empty for a sender that does not wait
-     * @param waiterMillis how long the waiter stays in the queue without another request
+     * @param waiter the id under which the sender joins the queue, and gets its rank in the reply; empty to read only
+     * @param waiterMillis the TTL of the waiter's queue entry
      * @hidden
      */
     record Observe(String lock, String waiter, long waiterMillis) implements OnLock {}
@@ -150,18 +158,19 @@ public sealed interface Request {
     record Withdraw(String lock, String waiter) implements OnLock {}
 
     /**
-     * Writes an entry into a roster, and reads the roster. The entry replaces all with the same first word. The node
-     * notifies subscribers if it is new.
+     * Writes an entry into a roster, and reads the roster. The entry replaces all entries with the same first word. If
+     * the entry is new, the node notifies subscribers.
      *
      * @param lock the roster's name
      * @param entry at least two words; empty to read only
-     * @param millis how long the entry stays without another request; at most half an hour
+     * @param millis the entry's TTL; at most half an hour
      * @hidden
      */
     record Enlist(String lock, String entry, long millis) implements OnLock {}
 
     /**
-     * Reads whether the node may vote. A node that is not admitted and has no nonce makes one from this nonce.
+     * Reads whether the node may vote. A node that is not admitted derives the id of its data loss from this nonce,
+     * unless it already has one.
      *
      * @hidden
      */
@@ -175,17 +184,18 @@ public sealed interface Request {
     record Readmit(String generation, long max) implements Request {}
 
     /**
-     * Admits a node after a loss of memory. This is a compare-and-set on the loss that the sender has watched.
+     * Admits a node after a data loss. This is a compare-and-set on the loss that the sender has observed.
      *
+     * @param floor the node's new fencing tokens will be greater than this
      * @hidden
      */
     record Admit(String run, String nonce, long floor, long longestLeaseMillis, boolean durable) implements Request {}
 
     /**
-     * The record that the sender has watched, and how long it has been unchanged. The sender's clock measures that
-     * time.
+     * The evidence that a holder's lease has expired: the record that the sender has observed, and for how many
+     * milliseconds it has been unchanged by the sender's clock.
      *
-     * @param attempt empty if the sender has watched nothing
+     * @param attempt the record's attempt id; empty if the sender has observed no record
      * @hidden
      */
     record Witness(String attempt, long operation, long millis) {

@@ -9,10 +9,11 @@ import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Goes on with a lease that an earlier process saved. It asks no node. For the nodes, that process has only paused: the
- * attempt is the same, and its acknowledgements count from the same moments, by clocks that belong to the kernel.
+ * Resumes a lease that an earlier process saved, without waiting for any Redis node. To the nodes, that process has
+ * only paused: the attempt id is the same, and its acknowledgements keep their timestamps, because the clocks belong to
+ * the kernel. Thread-safe.
  *
- * <p>That needs a file that is never behind what others know. {@link LeaseState} keeps it so. Thread-safe.
+ * <p>This is safe only if the saved state never lags behind what others have seen, which {@link LeaseState} ensures.
  */
 final class Resumption {
 
@@ -25,7 +26,7 @@ final class Resumption {
     private final Executor callbacks;
     private final Runnable end = this::end;
 
-    // Only tasks of the engine use these fields.
+    // Only engine tasks use the fields below.
     private boolean hasResult;
     private @Nullable Lease lease;
 
@@ -54,7 +55,7 @@ final class Resumption {
         });
     }
 
-    /** A lease that was resumed is released. */
+    /** Cancels the resumption, or releases the lease if it has already been resumed. */
     void withdraw() {
         engine.run(() -> {
             if (lease != null) {
@@ -65,9 +66,12 @@ final class Resumption {
         });
     }
 
-    // Everything below runs in tasks of the engine.
+    // The methods below run in engine tasks.
 
-    /** Empty if the lease has lapsed, or if this process is about to end. */
+    /**
+     * Restores a saved lease. Returns empty if it has expired, or if this process has closed its lease file because it
+     * is about to exit.
+     */
     private Optional<Lease> resume(Leftover leftover) {
         SavedLease saved = leftover.lease();
         Claim claim = new Claim(engine, contenders.claims, lock, saved);
@@ -79,7 +83,7 @@ final class Resumption {
         }
         state.restore(leftover, now);
         Lease resumed = new Lease(engine, contenders.observer, state, new RecordWatch(engine.rules, engine.nodes()));
-        resumed.save(saved.note()); // With the new number of operations, in case this process dies too.
+        resumed.save(saved.note()); // Saves the new sequence number, in case this process dies too.
         if (state.isLeftBehind()) {
             return Optional.empty();
         }
@@ -116,7 +120,10 @@ final class Resumption {
         engine.outside(() -> callbacks.execute(notices::drain));
     }
 
-    /** Sends a {@link Lease#releaseAndKeep} again. That changes no node that has had it, or has another holder. */
+    /**
+     * Repeats a {@link Lease#releaseAndKeep} that an earlier process may not have finished. It has no effect on a node
+     * that has already executed it, or that has another holder.
+     */
     static void finishRelease(Engine engine, Claims claims, Leftover leftover) {
         SavedLease saved = leftover.lease();
         Lock lock = new Lock(

@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * The leases that a node has not renewed. They retry as soon as a node returns, because an empty one extends only a vote
- * that is still valid. Only tasks of the engine use it.
+ * The retry callbacks of the leases whose renewal some Redis node has missed. They run as soon as a node comes back in
+ * quarantine, because an empty node extends only a vote that is still valid. Only engine tasks use it.
  */
 final class Retries {
     private final Set<Runnable> waiting = new LinkedHashSet<>();

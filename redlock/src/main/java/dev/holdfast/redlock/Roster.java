@@ -10,8 +10,9 @@ import java.util.TreeMap;
 import java.util.function.Consumer;
 
 /**
- * A list on all nodes in which processes say that they are there. Of two processes that write at the same time, at least
- * one reads the other's entry. No lease depends on a roster. Thread-safe, and never blocks.
+ * A presence list that is stored on all Redis nodes, in which processes register entries with a TTL. If two processes
+ * write at the same time, at least one reads the other's entry. No lease depends on a roster. Thread-safe, and never
+ * blocks.
  *
  * @hidden
  */
@@ -20,7 +21,7 @@ public final class Roster implements AutoCloseable {
     private final Engine engine;
     private final String name;
 
-    /** Only tasks of the engine use it. */
+    /** The subscriptions of {@link #watch}. Only engine tasks use this list. */
     private final List<Subscription> subscriptions = new ArrayList<>();
 
     Roster(Engine engine, String name) {
@@ -28,7 +29,7 @@ public final class Roster implements AutoCloseable {
         this.name = name;
     }
 
-    /** The name of the roster of {@link Redlock#unreachable}, for a holder's name on the nodes. */
+    /** Returns the name of the {@link Redlock#unreachable} roster for this holder name. */
     public static String nameOfUnreachable(String holder) {
         return "#unreachable@" + holder;
     }
@@ -37,17 +38,18 @@ public final class Roster implements AutoCloseable {
      * Writes this process's entry, and reads all entries from a quorum of nodes. Nodes may differ, so the result may have
      * several entries of one process.
      *
-     * @param entry its first word names the process; empty to read only
-     * @param stays how long nodes keep the entry; at most half an hour
-     * @param onRead receives for each entry how many more milliseconds it stays, or nothing if too few nodes answered.
-     *     It runs once, as a callback of the {@link Environment}, within about half a second
+     * @param entry the entry, whose first word names the process; empty to read only
+     * @param stays the entry's TTL; at most half an hour
+     * @param onRead receives the remaining TTL of each entry in milliseconds, or empty if too few nodes responded. It
+     *     runs once, on the {@link Environment}'s callback executor, within about half a second
      */
     public void enlist(String entry, Duration stays, Consumer<Optional<Map<String, Long>>> onRead) {
         enlist(entry, stays, onRead, () -> onRead.accept(Optional.empty()));
     }
 
     /**
-     * Like {@link #enlist(String, Duration, Consumer)}, also for nodes in quarantine.
+     * Writes and reads like {@link #enlist(String, Duration, Consumer)}, and also reports a write that quarantined
+     * nodes have stored.
      *
      * @param onStored runs instead of {@code onRead} if a quorum has stored the entry, but too few of these nodes vote.
      *     A later read of a quorum finds this entry, but the entries of other pods may be lost
@@ -62,7 +64,10 @@ public final class Roster implements AutoCloseable {
         });
     }
 
-    /** Calls back whenever an entry may be new, until {@link #close}. Entries that lapse cause no call. */
+    /**
+     * Runs the callback whenever an entry may have been added, until {@link #close}. The expiry of an entry triggers no
+     * call.
+     */
     public void watch(Runnable onChange) {
         Runnable notify = () -> engine.callBack(onChange);
         engine.run(() -> {
@@ -72,7 +77,7 @@ public final class Roster implements AutoCloseable {
         });
     }
 
-    /** Stops watching. This process's entry stays until it lapses. */
+    /** Stops watching the roster. This process's entry stays until it expires. */
     @Override
     public void close() {
         engine.run(() -> {
@@ -81,7 +86,7 @@ public final class Roster implements AutoCloseable {
         });
     }
 
-    /** Collects answers until a quorum has given one, or cannot any more. */
+    /** Merges the nodes' replies until a quorum has responded, or no longer can. */
     private final class Reading {
         private final Consumer<Optional<Map<String, Long>>> onRead;
         private final Runnable onStored;

@@ -16,13 +16,15 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the next process needs to go on with a lease. A change of its bytes needs a new {@link LeaseFile#VERSION}.
+ * The persisted state of a lease, from which the next process can resume it. Any change of its encoding needs a new
+ * {@link LeaseFile#VERSION}.
  *
- * @param nodes identifies the node set, its nodes and the holder's name
- * @param lease in nanoseconds, the length that the next request would have had
- * @param renewedLease in nanoseconds, the length that a quorum has acknowledged
- * @param acknowledged for each node, in order
- * @param keptUntil present if the lease is over, and the nodes must refuse the lock until then
+ * @param nodes a hash that identifies the node set, its nodes and the holder name
+ * @param lease the lease duration that the next request would have used
+ * @param renewedLease the lease duration that a quorum has acknowledged
+ * @param acknowledged the last acknowledgement of each node, in node order
+ * @param keptUntil present if the lease was released with {@code keepFor}: the time until which the nodes must refuse
+ *     the lock
  */
 record SavedLease(
         String nodes,
@@ -68,7 +70,7 @@ record SavedLease(
             }
             out.writeUTF(note);
         } catch (IOException e) {
-            throw new UncheckedIOException(e); // No text is too long, and an array does not fail.
+            throw new UncheckedIOException(e); // Cannot happen: no string is too long, and the stream is in memory.
         }
         return bytes.toByteArray();
     }
@@ -95,7 +97,7 @@ record SavedLease(
         out.writeLong(tick.raw());
     }
 
-    /** Empty if the bytes have another form. */
+    /** Parses the output of {@link #toBytes}; empty if the bytes are malformed. */
     static Optional<SavedLease> of(byte[] bytes) {
         try (DataInputStream in = new DataInputStream(new ByteArrayInputStream(bytes))) {
             SavedLease read = new SavedLease(
@@ -144,12 +146,14 @@ record SavedLease(
         return new Tick(in.readLong(), in.readLong(), in.readLong());
     }
 
-    /** False if the clocks cannot be those that measured it. */
+    /** Whether no acknowledgement lies in the future. If one does, it was measured by other clocks. */
     boolean isBefore(Tick now) {
         return acknowledged.stream().allMatch(each -> each == null || now.leastSince(each.since()) >= 0);
     }
 
-    /** Whether no process can have a use for it any more. */
+    /**
+     * Whether all acknowledgements and any {@code keepFor} have expired, so that no process needs this state any more.
+     */
     boolean isOutdated(Tick now) {
         return keptUntil.map(until -> now.leastSince(until) >= 0).orElse(true)
                 && acknowledged.stream()

@@ -29,18 +29,18 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 
 /**
- * The leases that a process saves in a directory, so that the next process on this machine can resume them. See {@link
- * Redlock#keepIn}. Only for Linux, and for engines with a {@link SystemEnvironment}. Thread-safe.
+ * A file-backed store of leases, from which the next process on the same host can resume them. See
+ * {@link Redlock#keepIn}. It works only on Linux, and for engines with a {@link SystemEnvironment}. Thread-safe.
  *
- * <p>The directory should be in memory, because the engine must not wait for a disk. A lease needs about 0.5 KiB and its
- * note. A lease that finds no room is held as usual, but is not resumed.
+ * <p>The directory should be on a memory file system, because the engine must not wait for a disk. A lease needs about
+ * 0.5 KiB plus its note. A lease that does not fit is held as usual, but cannot be resumed.
  *
  * @hidden
  */
 public final class SavedLeases implements AutoCloseable {
 
     /**
-     * In characters.
+     * The maximum length, in characters, of the note that {@link Lease#save} stores with a lease.
      *
      * @hidden
      */
@@ -49,19 +49,19 @@ public final class SavedLeases implements AutoCloseable {
     private final LeaseFile file;
     private final Closeable directoryLock;
 
-    /** What earlier processes left, and no engine has taken yet. */
+    /** The leases of earlier processes that no engine has taken yet. */
     private final List<Leftover> leftovers = new ArrayList<>();
 
     /**
-     * A lease that an earlier process left. It may have lapsed since then.
+     * Describes a lease that an earlier process saved. It may have expired since then.
      *
-     * @param leaseDuration its length, which a renewal may have raised
+     * @param leaseDuration the lease's duration, which a renewal may have increased
      * @param note the text of the last {@link Lease#save}
      * @hidden
      */
     public record Entry(String lock, int slot, Duration leaseDuration, String note) {}
 
-    /** A record of an earlier process, and its place in this process's file. */
+    /** A lease that was loaded from an earlier process's file, and its entry in this process's file. */
     record Leftover(SavedLease lease, LeaseFile.Place place) {}
 
     /** Copies the records of an earlier file into a new one, so that they also outlive this process. */
@@ -77,20 +77,20 @@ public final class SavedLeases implements AutoCloseable {
         }
     }
 
-    /** {@link #open(Path, Consumer)} without the reasons. */
+    /** Opens the store like {@link #open(Path, Consumer)}, and discards the log messages. */
     public static Optional<SavedLeases> open(Path directory) {
         return open(directory, _ -> {});
     }
 
     /**
      * Locks an existing directory, and reads what the last process saved there. Ignores state that is damaged, has an
-     * unknown format, or was measured by other clocks. A process must not open a directory that it has open already.
-     * No other program may change the directory. Its file grows from 4 KiB to 6 MiB at most.
+     * unknown format, or was measured by other clocks. A process must not open a directory that it already has open. No
+     * other program may change the directory. The file grows from 4 KiB to at most 6 MiB.
      *
-     * @param problems receives sentences for the log: why the result is empty, why saved state is ignored, and later,
-     *     once and on any thread, that the directory is full
-     * @return empty if another process has the directory, if it cannot be used, or if the clocks may not outlive a
-     *     process
+     * @param problems receives log messages: why the result is empty, why saved state is ignored, and later, once and
+     *     on any thread, that the directory is full
+     * @return empty if another process has locked the directory, if it is unusable, or if the clock readings may not be
+     *     comparable across processes
      */
     public static Optional<SavedLeases> open(Path directory, Consumer<String> problems) {
         return open(directory, Path.of("/proc"), problems);
@@ -104,7 +104,7 @@ public final class SavedLeases implements AutoCloseable {
         try {
             FileChannel lock = FileChannel.open(directory.resolve("lock"), CREATE, WRITE);
             try {
-                if (lock.tryLock() == null) { // The kernel frees it when the process dies.
+                if (lock.tryLock() == null) { // The kernel releases the file lock when the process dies.
                     throw new IOException("another process uses it");
                 }
                 return Optional.of(takeOver(directory, clocks, lock, problems));
@@ -119,9 +119,9 @@ public final class SavedLeases implements AutoCloseable {
     }
 
     /**
-     * As {@link #open(Path, Consumer)}, but with one file in a directory that other programs use too, such as {@code
-     * /dev/shm}. The file takes all its room at once. If another program deletes, truncates or replaces it, this process
-     * goes on, and the next one resumes nothing.
+     * Opens the store like {@link #open(Path, Consumer)}, but as one file in a directory that other programs use too,
+     * such as {@code /dev/shm}. The file's whole size is allocated at once. If another program deletes, truncates or
+     * replaces the file, this process continues, and the next one resumes nothing.
      *
      * @param size of the file in bytes, from 8 KiB to 6 MiB
      * @throws IllegalArgumentException if the size is out of range
@@ -151,7 +151,10 @@ public final class SavedLeases implements AutoCloseable {
         });
     }
 
-    /** The clocks begin anew with each boot, and a time namespace shifts them. */
+    /**
+     * Returns a hash of the boot id and the time namespace's offsets, or empty if they cannot be read. Clock readings
+     * are comparable only if it matches, because the clocks restart with each boot, and a time namespace shifts them.
+     */
     private static Optional<byte[]> clocks(Path proc, Consumer<String> problems) {
         Path offsets = proc.resolve("self/timens_offsets");
         try {
@@ -176,7 +179,10 @@ public final class SavedLeases implements AutoCloseable {
         }
     }
 
-    /** The new file replaces the old one in one step, before any lease is resumed. */
+    /**
+     * Copies the earlier process's records into a new file, which atomically replaces the old one before any lease is
+     * resumed.
+     */
     private static SavedLeases takeOver(Path directory, byte[] clocks, Closeable lock, Consumer<String> problems)
             throws IOException {
         Path path = directory.resolve("leases");
@@ -197,7 +203,7 @@ public final class SavedLeases implements AutoCloseable {
         }
     }
 
-    /** Removes and returns some of what earlier processes left. It stays in the file. */
+    /** Removes and returns the matching leases of earlier processes. They stay in the file. */
     synchronized List<Leftover> take(Predicate<SavedLease> which) {
         List<Leftover> taken = new ArrayList<>();
         leftovers.removeIf(leftover -> which.test(leftover.lease) && taken.add(leftover));
@@ -209,8 +215,8 @@ public final class SavedLeases implements AutoCloseable {
     }
 
     /**
-     * Writes a {@linkplain #openShared shared file} again if another program has changed it. Call it before a planned
-     * restart. It blocks the engines for some milliseconds at most.
+     * Rewrites a {@linkplain #openShared shared file} if another program has changed it. Call it before a planned
+     * restart. It blocks the engines for a few milliseconds at most.
      *
      * @return false if the next process would resume nothing, because the file cannot be written or this is closed
      */
@@ -219,9 +225,9 @@ public final class SavedLeases implements AutoCloseable {
     }
 
     /**
-     * Frees the directory, and deletes nothing. The saved leases now belong to the next process. In this one they are
-     * lost, and are neither renewed nor released. To leave them to the next process, call this before {@link
-     * Redlock#close}, or close neither.
+     * Unlocks the directory without deleting anything. The saved leases now belong to the next process. In this process
+     * they count as lost, and are neither renewed nor released. To leave them to the next process, call this before
+     * {@link Redlock#close}, or close neither.
      */
     @Override
     public void close() {
@@ -233,7 +239,7 @@ public final class SavedLeases implements AutoCloseable {
         }
     }
 
-    /** A new file, mapped into memory. The kernel keeps each store into it when the process dies. */
+    /** A new memory-mapped file. The kernel preserves every write to the mapping when the process dies. */
     private static final class MappedFile implements LeaseFile.Memory {
         private volatile Path path;
         private int size;
@@ -243,11 +249,15 @@ public final class SavedLeases implements AutoCloseable {
             SharedFile.createPrivately(path);
         }
 
-        /** Opens the file each time, because an interrupt of the calling thread closes a channel. */
+        /**
+         * Grows and remaps the file. It reopens the file each time, because an interrupt of the calling thread closes a
+         * channel.
+         */
         @Override
         public ByteBuffer growTo(int larger) throws IOException {
             try (RandomAccessFile open = new RandomAccessFile(path.toFile(), "rw")) {
-                // A full volume fails this write. A store into a hole would raise SIGBUS instead.
+                // Write zeros, which fails cleanly on a full volume. Writing to a mapped hole would raise SIGBUS
+                // instead.
                 open.seek(size);
                 open.write(new byte[larger - size]);
                 ByteBuffer mapped = open.getChannel().map(MapMode.READ_WRITE, 0, larger);

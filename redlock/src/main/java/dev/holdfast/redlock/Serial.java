@@ -6,17 +6,18 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs tasks one at a time, in the order in which they were added. No thread waits for another. While a thread runs
- * tasks, it also runs the tasks that other threads add. Strictly for use by the engine and its nodes. Thread-safe.
+ * A serial executor without a thread of its own. It runs tasks one at a time in FIFO order, and no thread waits for
+ * another: the thread that is running tasks also runs those that other threads add. Strictly for use by the engine and
+ * its nodes. Thread-safe.
  *
- * <p>State that only tasks touch therefore needs no lock. Tasks of the engine never block. Code that might block goes
- * to {@link #afterwards}. An exception in a task is reported as a bug, and the next task runs.
+ * <p>State that only tasks touch therefore needs no lock. Engine tasks never block, and pass code that might block to
+ * {@link #afterwards(Runnable)}. An exception in a task is reported as a bug, and the next task runs.
  *
  * @hidden
  */
 public final class Serial {
 
-    /** In nanoseconds. No thread runs tasks of other threads for longer, because it may run an event loop. */
+    /** The default limit on how long a thread keeps running queued tasks, because that thread may be an event loop. */
     private static final long LONGEST_TURN = 1_000_000;
 
     private final Environment environment;
@@ -24,20 +25,28 @@ public final class Serial {
     private final Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
     private final Queue<Runnable> afterwards = new ConcurrentLinkedQueue<>();
 
-    /** 0 while no thread runs tasks. Each {@link #drain} adds one, so that the running thread notices new tasks. */
+    /**
+     * The number of {@link #drain} calls since the queue was last idle; 0 while no thread runs tasks. A change tells
+     * the running thread that there may be new tasks.
+     */
     private final AtomicInteger calls = new AtomicInteger();
 
-    /** The thread that runs a task now. Not volatile, because a thread only compares it with itself. */
+    /** The thread that is running a task now. Not volatile, because a thread only compares it with itself. */
     private @Nullable Thread running;
 
-    /** For tasks that never block. After a millisecond, the remaining tasks run on the environment's timer thread. */
+    /**
+     * Creates an executor for tasks that never block. After a millisecond, the remaining tasks move to the
+     * environment's timer thread.
+     */
     public Serial(Environment environment) {
         this(environment, LONGEST_TURN);
     }
 
     /**
-     * @param longestTurn in nanoseconds; {@code Long.MAX_VALUE} for callers' code, which must never run on the timer
-     * thread
+     * Creates an executor with its own time slice.
+     *
+     * @param longestTurn how long a thread runs tasks before the rest move to the timer thread. Use
+     *     {@code Long.MAX_VALUE} for callers' code, which must never run on that thread
      */
     Serial(Environment environment, long longestTurn) {
         this.environment = environment;
@@ -62,7 +71,10 @@ public final class Serial {
         }
     }
 
-    /** Runs code outside of the queue, after the present task. Several threads may run such code at the same time. */
+    /**
+     * Runs code after the current task, outside of the serial order. Several threads may run such code at the same
+     * time.
+     */
     public void afterwards(Runnable next) {
         afterwards.add(next);
     }

@@ -10,8 +10,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which server this process counts at the address of each external node. An open connection stays on its server when
- * the address moves to another one. So a server counts only while new connections reach it too. Only tasks use it.
+ * Tracks, for the address of each external node, the server whose votes this process counts. An open connection stays
+ * with its server when the address moves to another one, so a server counts only while new connections reach it too.
+ * Only engine tasks use it.
  */
 final class Servers {
 
@@ -23,7 +24,11 @@ final class Servers {
     private final List<Address> addresses;
     private Sights sights;
 
-    /** @param longestLease in nanoseconds */
+    /**
+     * Creates a tracker for which no node has been probed yet.
+     *
+     * @param longestLease the node set's {@code maxLeaseDuration}, in nanoseconds
+     */
     Servers(SafetyRules rules, int nodes, long longestLease) {
         this.rules = rules;
         this.longestLease = longestLease;
@@ -35,12 +40,15 @@ final class Servers {
         return new Sights(rules, addresses.stream().map(at -> at.sight).toList());
     }
 
-    /** The last look at each node. */
+    /** The latest probe result of each node. */
     Sights sights() {
         return sights;
     }
 
-    /** Whether the next look needs a new connection. It comes early enough for several more tries. */
+    /**
+     * Whether the next probe must open a new connection. That is due early enough to allow several retries before the
+     * server's votes stop counting.
+     */
     boolean needsNewConnection(int node, Tick now) {
         Address address = addresses.get(node);
         return address.reachedAt == null
@@ -48,7 +56,7 @@ final class Servers {
                 || now.mostSince(address.reachedAt) >= longestLease / 5;
     }
 
-    /** A look that began at {@code sent} has its answer. */
+    /** Records the result of a probe that was sent at {@code sent}. */
     void saw(int node, boolean afresh, Tick sent, Sight sight) {
         Address address = addresses.get(node);
         if (afresh && !sight.run().isEmpty()) {
@@ -58,7 +66,7 @@ final class Servers {
         address.sight = leadsToSeveral ? Sight.without(new Reply.NoVote(Sights.SEVERAL_SERVERS)) : sight;
         sights = collect();
         for (int each = 0; each < addresses.size(); each++) {
-            // One failed look ends no vote, because the open connection may still work.
+            // One failed probe does not revoke a vote, because the open connection may still work.
             if (!(sights.at(each).status() instanceof Reply.Unreachable)) {
                 addresses.get(each).counted =
                         sights.counted(each).map(Voter::generation).orElse("");
@@ -66,7 +74,7 @@ final class Servers {
         }
     }
 
-    /** Why this process must not ask the node for a vote now; empty if it may. */
+    /** Returns why this process must not request a vote from the node now; empty if it may. */
     String objection(int node, Tick now) {
         Address address = addresses.get(node);
         if (address.counted.isEmpty() || address.reachedAt == null) {
@@ -75,25 +83,28 @@ final class Servers {
         return rules.isLookRecent(address.reachedAt, now, longestLease) ? "" : NOT_CONFIRMED;
     }
 
-    /** Notes the server of a reply. Returns whether it is the one that this process counts. */
+    /** Records which server sent a reply, and returns whether it is the one whose votes this process counts. */
     boolean voted(Voter voter) {
         Address address = addresses.get(voter.place());
         address.voter = Optional.of(voter);
         return rules.isSameServer(address.counted, voter.generation());
     }
 
-    /** The server of the node's last vote. */
+    /** The server that sent the node's last vote. */
     Optional<Voter> voter(int node) {
         return addresses.get(node).voter;
     }
 
-    /** Keeps a request until the first look at its node is over. False if that is over already. */
+    /**
+     * Defers a request until the node's first probe has completed. Returns false, and defers nothing, if it already
+     * has.
+     */
     boolean holdBack(int node, Runnable request) {
         List<Runnable> waiting = addresses.get(node).waiting;
         return waiting != null && waiting.add(request);
     }
 
-    /** Runs the requests that were held back, and holds back no more. */
+    /** Runs the node's deferred requests, and stops deferring new ones. */
     void letGo(int node) {
         List<Runnable> waiting = addresses.get(node).waiting;
         addresses.get(node).waiting = null;
@@ -102,7 +113,7 @@ final class Servers {
         }
     }
 
-    /** What this process knows of one address. */
+    /** This process's view of the server behind one address. */
     private static final class Address {
         private Sight sight = Sight.without(new Reply.Unreachable("status not known yet"));
         /** The generation whose votes count; empty for none. */
@@ -111,12 +122,16 @@ final class Servers {
         private Optional<Voter> voter = Optional.empty();
         private @Nullable List<Runnable> waiting = new ArrayList<>();
 
-        /** The server process that a new connection reached last, and when that connection began. */
+        /** The Redis {@code run_id} of the server process that a new connection last reached. */
         private String run = "";
 
+        /** When the last probe was sent that reached a server on a new connection. */
         private @Nullable Tick reachedAt;
         private final Map<String, Boolean> earlierRuns = new LruMap<>(16);
-        /** When an earlier process answered again. Then it has not ended, as it would in a restart. */
+        /**
+         * When an earlier server process last responded again. It is then still running, so the address leads to
+         * several servers, and not to one that has restarted.
+         */
         private @Nullable Tick returnedAt;
 
         void reached(String now, Tick at) {

@@ -20,25 +20,28 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /**
- * A file of a fixed size in a directory that other programs use too. They may fill the directory, and delete, truncate
- * or replace the file. The next process then reads nothing, because an outdated state could bring back a released
- * lease. This guards against accidents, and not against forgery. Not thread-safe.
+ * Fixed-size storage for a {@link LeaseFile} in a directory that other programs use too, such as {@code /dev/shm}. They
+ * may fill the directory, and delete, truncate or replace the file. The next process then reads nothing, because an
+ * outdated state could revive a released lease. This guards against accidents, not against forgery. Not thread-safe.
  *
  * <pre>
  * header: inode (8) latest ctime (8) file size (4) content length (4) hash before (8) and after (8) the last write
  * </pre>
  *
- * <p>The hash shows that the content is what the writer had at one moment. The inode and the ctime, which no program can
- * set, show that this moment was the last one: a copy has another inode, or was written back later.
+ * <p>The hash proves that the content is a state that the writer once had. The inode and the ctime, which no program
+ * can set, prove that it is the latest state: a copy either has another inode, or was written back later.
  *
- * <p>The content is on the heap, and each change is written through. With a mapped file, a truncation would raise SIGBUS.
- * A {@link RandomAccessFile} is used because an interrupt of the calling thread closes a channel.
+ * <p>The content is kept on the heap, and each change is written through. With a memory-mapped file, a truncation would
+ * raise SIGBUS. The class uses {@link RandomAccessFile}, because an interrupt of the calling thread closes a channel.
  */
 final class SharedFile implements LeaseFile.Memory, Closeable {
 
     private static final int BLOCK = 128;
 
-    /** In microseconds. The time that a write usually gets. A longer one would let an old copy return unnoticed. */
+    /**
+     * How long a write is expected to take. The header accepts a ctime up to this much later, so a longer allowance
+     * would let an old copy be written back unnoticed.
+     */
     private static final long WRITE_TIME = 1000;
 
     private final Path path;
@@ -52,19 +55,21 @@ final class SharedFile implements LeaseFile.Memory, Closeable {
     private boolean hasFailed;
     private ByteBuffer content = ByteBuffer.allocate(0);
 
-    /** The hash of the content is the sum of these, so that a change costs only its own blocks. */
+    /**
+     * The hash of each block. The content's hash is their sum, so a change rehashes only the blocks that it touches.
+     */
     private long[] blockHashes = {};
 
     private long hash;
 
     /**
-     * Locks and empties the file of an earlier process, or creates one. An intact file is used again, because the
-     * directory may have no room for another.
+     * Locks and empties the file of an earlier process, or creates a new file. An intact file is reused, because the
+     * directory may have no space for another.
      *
      * @param size in bytes
-     * @param wallClock the one from which the kernel takes a file's times
-     * @param earlier receives what the earlier process wrote last, if that is certain
-     * @param problems learns why an earlier file is ignored, and of a failed write
+     * @param wallClock the clock from which the kernel takes file timestamps
+     * @param earlier receives the earlier process's last content, if the file is intact
+     * @param problems receives the reason why an earlier file is ignored, and reports of failed writes
      */
     SharedFile(Path path, int size, Clock wallClock, Consumer<ByteBuffer> earlier, Consumer<String> problems)
             throws IOException {
@@ -101,7 +106,7 @@ final class SharedFile implements LeaseFile.Memory, Closeable {
     private RandomAccessFile lock() throws IOException {
         RandomAccessFile opened = new RandomAccessFile(path.toFile(), "rw");
         try {
-            if (opened.getChannel().tryLock() == null) { // The kernel frees it when the process dies.
+            if (opened.getChannel().tryLock() == null) { // The kernel releases the file lock when the process dies.
                 throw new IOException("another process uses it");
             }
             inode = inodeAtPath();
@@ -116,7 +121,7 @@ final class SharedFile implements LeaseFile.Memory, Closeable {
         return (Long) Files.getAttribute(path, "unix:ino", NOFOLLOW_LINKS);
     }
 
-    /** Writes all of the file, so that no later write needs more room. */
+    /** Preallocates the whole file and writes the current content, so that no later write needs more space. */
     private void reserve() throws IOException {
         try {
             byte[] zeros = new byte[8 << 10];
@@ -128,12 +133,12 @@ final class SharedFile implements LeaseFile.Memory, Closeable {
             write(0, content.capacity(), hash);
         } catch (IOException e) {
             file.close();
-            Files.deleteIfExists(path); // The other programs may need that room.
+            Files.deleteIfExists(path); // Free the space, which the other programs may need.
             throw e;
         }
     }
 
-    /** Empty unless the file at the path is this one, and no other program has changed it. */
+    /** Reads the content. Returns empty unless the path still names this file, and no other program has changed it. */
     private Optional<ByteBuffer> read() {
         try {
             file.seek(0);
@@ -164,8 +169,8 @@ final class SharedFile implements LeaseFile.Memory, Closeable {
     }
 
     /**
-     * Zero for a block of zeros. A CRC would not do, because it is linear and the records contain their own. The steps are
-     * those of SplitMix64.
+     * Hashes one block with the mixing steps of SplitMix64. A block of zeros hashes to zero. A CRC is unsuitable,
+     * because it is linear and the records contain their own CRCs.
      */
     private static long hash(ByteBuffer bytes, int block) {
         long sum = 0;
@@ -213,7 +218,10 @@ final class SharedFile implements LeaseFile.Memory, Closeable {
         }
     }
 
-    /** The header comes first, so the file is whole whenever this process dies. */
+    /**
+     * Writes a range of the content. The header goes first, with the hashes from before and after the change, so the
+     * file is consistent whenever this process dies.
+     */
     private void write(int at, int length, long hashBefore) throws IOException {
         long latestChange = writeHeader(WRITE_TIME, hashBefore);
         file.seek(BLOCK + at);

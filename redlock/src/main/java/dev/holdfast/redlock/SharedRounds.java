@@ -12,35 +12,41 @@ import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lets the renewals and polls of one engine share a task, and so one call to each node. A call costs a node several
- * times as much as a request in it.
+ * Batches the renewals and polls of one engine into one task, and thereby into one call to each Redis node. A call
+ * costs a node several times as much as a request within it.
  *
- * <p>Each lease and each waiter keeps its own timer, and has a {@link Seat}. The one whose timer is due leads a round,
- * and takes along those that are nearly due. They are then due together the next time. So this class only ever makes
- * work earlier, sets no timer, and changes nothing for a single seat. Safety does not depend on it, because each lease
- * still has its own requests and acknowledgements.
+ * <p>Each lease and each waiter keeps its own timer, and has its own {@link Seat}. When a timer fires, its owner starts
+ * a batch, which also includes the renewals and polls that are nearly due. They are then due together the next time.
+ * This class only moves work earlier, sets no timer, and changes nothing for a single participant. Safety does not
+ * depend on it, because each lease still has its own requests and acknowledgements.
  *
- * <p>Only tasks call its methods.
+ * <p>Only engine tasks call its methods.
  */
 final class SharedRounds {
 
-    /** One call to a Redis node carries so many requests. The limit also keeps a task short, and rounds spread out. */
+    /**
+     * The number of requests that fit into one call to a Redis node. The limit also keeps tasks short, and batches
+     * spread over time.
+     */
     static final int MOST = 64;
 
     /**
-     * A renewal or a poll is early by this part of its period at most. It must be less than a third. Otherwise a node
-     * that misses an early renewal would still seem up to date at the first retry.
+     * A renewal or a poll runs early by at most its period divided by this number. That must be less than a third of
+     * the period. Otherwise a node that misses an early renewal would still seem up to date at the first retry.
      */
     private static final int EARLY_PART = 4;
 
-    /** The period of a poll, which has no steady one. Also the key of the lane from which every round takes seats. */
+    /**
+     * The period of a poll, which has no fixed one. It is also the key of the group from which every batch may take
+     * participants.
+     */
     private static final long ANY = 0;
 
     private final Environment environment;
     private final Serial tasks;
     private final Tick origin;
 
-    /** By the period of the rounds that may take their seats. No lane is empty. */
+    /** The scheduled participants, grouped by the period of the batches that may include them. No group is empty. */
     private final Map<Long, Lane> lanes = new HashMap<>();
 
     private LongConsumer onJoined = _ -> {};
@@ -52,28 +58,33 @@ final class SharedRounds {
         this.origin = environment.now();
     }
 
-    /** For the simulation. Receives the period of each renewal that joins another's round, and 0 for each poll. */
+    /**
+     * Sets a hook for the simulation. It receives the period of each renewal that joins another participant's batch,
+     * and 0 for each poll.
+     */
     void onJoined(LongConsumer observer) {
         onJoined = observer;
     }
 
     /**
-     * A seat that is not booked. Any thread may call this.
+     * Creates a participant that is not scheduled yet. Any thread may call this.
      *
-     * @param work renews or polls, and books the seat again
+     * @param work renews or polls, and then schedules the participant again
      */
     Seat seat(Consumer<Gathering> work) {
         return new Seat(work);
     }
 
-    /** A round that takes nobody along. */
+    /** Creates a batch for the caller alone, which no participant joins. */
     Gathering alone() {
         return new Gathering(environment.now(), List.of());
     }
 
-    /** One round. */
+    /** One batch of renewals and polls that run in the same task. */
     final class Gathering {
-        /** The same for all seats, so that they stay together. */
+        /**
+         * When the batch started. All participants schedule their next run from this time, so that they stay together.
+         */
         final Tick began;
 
         private final Map<Long, Integer> seatsByPeriod = new HashMap<>();
@@ -84,7 +95,10 @@ final class SharedRounds {
             seats.forEach(seat -> seatsByPeriod.merge(seat.period, 1, Integer::sum));
         }
 
-        /** A random number from 0 to below 1. It is the same for all seats, so that jitter does not part them. */
+        /**
+         * Returns a random number from 0 to below 1. It is the same for all participants, so that jitter does not split
+         * the batch.
+         */
         double chance() {
             if (chance < 0) {
                 chance = environment.random().nextDouble();
@@ -93,16 +107,16 @@ final class SharedRounds {
         }
     }
 
-    /** The next renewal of one lease, or the next poll of one waiter. */
+    /** A lease or a waiter that takes part in batching, with the schedule of its next renewal or poll. */
     final class Seat {
         private final Consumer<Gathering> work;
         private @Nullable Lane lane;
         private long period = ANY;
 
-        /** Whether its last round had no other seat of its period. */
+        /** Whether its last batch had no other participant with the same period. */
         private boolean wasAlone;
 
-        // These sort the seats of a lane, so they change only while the seat is in none.
+        // The sort keys within a group. They change only while the participant is in no group.
         private long opensAt;
         private long dueAt;
         private long booking;
@@ -111,20 +125,25 @@ final class SharedRounds {
             this.work = work;
         }
 
-        /** Lets any round take the poll shortly before it is due. */
+        /**
+         * Schedules a poll for {@code after} nanoseconds after {@code last}. Any batch may include it shortly before it
+         * is due.
+         */
         void bookPoll(Tick last, long after) {
             book(ANY, last, after, after / EARLY_PART);
         }
 
         /**
-         * Lets a round take the renewal shortly before it is due.
+         * Schedules the next renewal, which a batch may include shortly before it is due.
          *
-         * <p>Contenders, also those of released versions, tell a holder's age from the number of its renewals ({@code
-         * RecordWatch.isInTime}). So the limit holds for all early renewals of a lease together. Only a round of the
-         * same period may use it up, because that gain lasts. Other rounds would break up a group, lease by lease. A
-         * lease that was renewed alone has no group to lose, and joins any round.
+         * <p>Contenders, including those of earlier versions, estimate a holder's age from its number of renewals
+         * ({@code RecordWatch.isInTime}). The limit on running early therefore applies to the sum over all renewals of
+         * a lease. Only a batch with the same period may use up that budget, because the leases then stay aligned.
+         * Other batches would break up an aligned set, lease by lease. A lease that was last renewed alone has no
+         * alignment to lose, and joins any batch.
          *
-         * @param ahead by how much its renewals so far were early, less how much they were late
+         * @param ahead the total nanoseconds by which the lease's renewals were early, minus those by which they were
+         *     late
          */
         void bookRenewal(Tick last, long every, long ahead) {
             period = every;
@@ -142,7 +161,7 @@ final class SharedRounds {
             lane = in;
         }
 
-        /** No round takes this seat until it is booked again. */
+        /** Unschedules this participant, so that no batch includes it until it is scheduled again. */
         void cancel() {
             assert tasks.inTask();
             Lane in = lane;
@@ -158,7 +177,10 @@ final class SharedRounds {
             }
         }
 
-        /** This seat is due. Does its work, and that of the seats that may join it. */
+        /**
+         * Runs a batch because this participant is due: first its own work, and then that of the participants that are
+         * nearly due.
+         */
         void lead(Tick now) {
             cancel();
             List<Seat> seats = new ArrayList<>();
@@ -170,7 +192,7 @@ final class SharedRounds {
             Gathering round = new Gathering(now, seats);
             workIn(round);
             for (Seat other : seats.subList(1, seats.size())) {
-                if (other.lane != null) { // The loss of a lease in this round may have ended a wait.
+                if (other.lane != null) { // A lease lost earlier in this batch may have cancelled this participant.
                     other.cancel();
                     onJoined.accept(other.period);
                     other.workIn(round);
@@ -184,7 +206,10 @@ final class SharedRounds {
         }
     }
 
-    /** Adds the seats that are due soonest. So a group stays together, and no seat is earlier than it needs to be. */
+    /**
+     * Fills the batch with the eligible participants that are due soonest. Aligned participants thus stay together, and
+     * none runs earlier than necessary.
+     */
     private void fill(List<Seat> seats, long key, Tick now) {
         Lane lane = lanes.get(key);
         if (lane == null) {
@@ -199,6 +224,7 @@ final class SharedRounds {
         }
     }
 
+    /** The scheduled participants that batches with one period may include, split by whether they may already run. */
     private static final class Lane {
         private static final Comparator<Seat> BY_OPENING =
                 Comparator.<Seat>comparingLong(seat -> seat.opensAt).thenComparingLong(seat -> seat.booking);

@@ -10,15 +10,15 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * One look at each external node, and what follows from them together. Strictly for use by the engine and its nodes.
- * Immutable.
+ * The latest probe result of each external Redis node, and the conclusions from all of them about whose votes count.
+ * Strictly for use by the engine and its nodes. Immutable.
  *
  * @hidden
  */
 public final class Sights {
 
     /**
-     * Why a node has no vote if new connections reach different servers.
+     * The reason that is reported for a node if new connections to its address reach different servers.
      *
      * @hidden
      */
@@ -38,7 +38,11 @@ public final class Sights {
     private final List<Optional<Voter>> counted;
     private final String signature;
 
-    /** @param sights in the order of the nodes */
+    /**
+     * Evaluates one probe result for each node.
+     *
+     * @param sights the probe results, in node order
+     */
     public Sights(List<Sight> sights) {
         this(SafetyRules.ALL, sights);
     }
@@ -53,7 +57,7 @@ public final class Sights {
                 .toList();
     }
 
-    /** Why the server at this place has no vote, for people; empty if it votes. */
+    /** Returns a human-readable reason why the server at this node index has no vote; empty if it votes. */
     public String objection(int place) {
         return switch (at(place).status()) {
             case Reply.Admitted _ when counted(place).isPresent() -> "";
@@ -69,7 +73,10 @@ public final class Sights {
         };
     }
 
-    /** Why the server at this place has no vote, if the cause is another server in its place. */
+    /**
+     * Returns the failure cause if the server at this node index has no vote because of another server with the same
+     * index.
+     */
     public Optional<FailureCause> cause(int place) {
         return at(place).status() instanceof Reply.Forgotten && isTaken(place)
                 ? Optional.of(FailureCause.IN_USE)
@@ -99,7 +106,7 @@ public final class Sights {
         return places().filter(place -> place != than.place()).boxed().flatMap(place -> voter(place).stream());
     }
 
-    /** Whether another voter records a later member in its place. */
+    /** Whether another voter records a newer member for this server's node index. */
     private boolean isReplaced(Voter server) {
         return otherVoters(server)
                 .anyMatch(other ->
@@ -107,8 +114,9 @@ public final class Sights {
     }
 
     /**
-     * Whether a voter that is not replaced records an earlier member in its place. If the set must start again, every
-     * server must record it. No process tells the new ones, because it cannot know whether they would count another.
+     * Whether a voter that has not been replaced still records an older member for this server's node index. If the set
+     * must bootstrap again, the server is also unconfirmed unless every server records it. No process writes that
+     * record to the new servers, because it cannot know whether they would have counted a different server.
      */
     private boolean isUnconfirmed(Voter server) {
         int place = server.place();
@@ -123,12 +131,12 @@ public final class Sights {
                                 && !isReplaced(other));
     }
 
-    /** The server at this place, if it has a marker but its votes do not count. */
+    /** Returns the server at this node index if it has been admitted, but its votes do not count. */
     Optional<Voter> disputed(int place) {
         return voter(place).filter(_ -> counted(place).isEmpty());
     }
 
-    /** Whether so many voters record this server that the others have only missed its admission. */
+    /** Whether enough voters record this server to conclude that the others have only missed its admission. */
     boolean isConfirmed(Voter server) {
         long records = otherVoters(server)
                 .filter(other -> other.members().at(server.place()).equals(server.member()) && !isReplaced(other))
@@ -136,23 +144,26 @@ public final class Sights {
         return records >= rules.recordsNeeded(sights.size()) && !isReplaced(server);
     }
 
-    /** Whether no node that did not answer could still confirm this server. */
+    /**
+     * Whether this server can no longer be confirmed: it has been replaced, or all nodes responded and too few record
+     * it.
+     */
     boolean isRefuted(Voter server) {
         return isReplaced(server) || (!signature.isEmpty() && !isConfirmed(server));
     }
 
-    /** The server at this place, if its votes count. */
+    /** Returns the server at this node index if its votes count. */
     Optional<Voter> counted(int place) {
         return counted.get(place);
     }
 
-    /** Whether so many servers vote that they alone can admit another one. */
+    /** Whether enough servers vote to admit a new one without bootstrapping the set again. */
     boolean haveEnoughVoters() {
         long voters = places().filter(place -> counted(place).isPresent()).count();
         return voters >= rules.recordsNeeded(sights.size());
     }
 
-    /** Whether some process uses another server in this place. */
+    /** Whether some process has recently used a different server for this node index. */
     boolean isTaken(int place) {
         String generation = at(place).generation();
         return answered()
@@ -160,19 +171,22 @@ public final class Sights {
                         && !sight.members().at(place).generation().equals(generation));
     }
 
-    /** For each place, the latest member that any server records. */
+    /** For each node index, the newest member that any server records. */
     Members latest() {
         return answered().map(Sight::members).reduce(Members.unrecorded(sights.size()), Members::merge);
     }
 
-    /** Whether no server records another member with this turn. */
+    /** Whether no server records a different member with the same epoch for this node index. */
     boolean isOnlyOfItsTurn(int place, Member member) {
         return answered()
                 .map(sight -> sight.members().at(place))
                 .allMatch(recorded -> recorded.turn() != member.turn() || recorded.equals(member));
     }
 
-    /** For each place, the latest member that a server records whose votes count. */
+    /**
+     * For each node index, the newest member recorded by a server whose votes count. A newly admitted server inherits
+     * these.
+     */
     Members inherited() {
         return counted.stream()
                 .flatMap(Optional::stream)
@@ -180,7 +194,7 @@ public final class Sights {
                 .reduce(Members.unrecorded(sights.size()), Members::merge);
     }
 
-    /** See {@link Look#reached}. */
+    /** For each node index, the generation of the member that this process reaches. See {@link Look#reached}. */
     List<String> reached() {
         return places().mapToObj(place -> at(place).status() instanceof Reply.Forgotten loss && !isTaken(place)
                         ? loss.nonce()
@@ -190,12 +204,12 @@ public final class Sights {
                 .toList();
     }
 
-    /** The generations of all servers; empty if one did not answer. */
+    /** The generations of all servers, joined by commas; empty if one did not respond. */
     String signature() {
         return signature;
     }
 
-    /** Whether all servers answered, and each records exactly these servers. */
+    /** Whether all servers responded, and each records exactly these servers as the members. */
     boolean areUnanimous() {
         Members latest = latest();
         List<String> recorded = latest.places().stream().map(Member::generation).toList();

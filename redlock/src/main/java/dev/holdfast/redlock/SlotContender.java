@@ -12,19 +12,51 @@ import java.util.concurrent.Executor;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Contends for one slot of a lock until it acquires the slot, has waited long enough, or withdraws. Thread-safe.
+ * Acquires one slot of a lock for one caller, by making {@link Attempt}s until one succeeds, the wait times out, or the
+ * caller withdraws. Thread-safe.
  *
- * <p>The first attempt starts at once, so a free lock costs one round trip. If it is refused, the contender joins the
- * lock's queue. It subscribes to the lock's changes on every node, and tries again as soon as it can acquire a quorum
- * of nodes, and it is its turn in the {@link WaitQueue}.
+ * <p><b>Problem.</b> Many processes may wait for one lock. A release should wake about one of them, and a crashed
+ * holder must be replaced although no Redis clock expires its lease. This class decides when to try. The attempt and
+ * the Redis nodes decide who wins.
+ *
+ * <p><b>Steps.</b> The {@link State} goes from {@code NEW} through these steps:
+ *
+ * <ol>
+ *   <li>{@code ATTEMPTING}. The first attempt normally starts at once, so a free lock costs one round trip. A contender
+ *       with a lower priority or an initial backoff skips it, and waits first.
+ *   <li>{@code WAITING}. After a refusal, the contender joins the lock's queue through its {@link WaitQueue}, whose
+ *       polls and notifications update the {@link RecordWatch}. Each update calls {@link #evaluate}. The lock is
+ *       available when a quorum of nodes shows a record that is free, reserved for this waiter, or unchanged for a
+ *       whole lease. The next attempt follows after the longest of three delays: for the waiters ahead, for the
+ *       backoff, and for preferred waiters to reconnect after an outage.
+ *   <li>{@code DELAYING}. If the previous holder did not release the lock gracefully, the new lease is renewed but
+ *       withheld from the caller for {@code lockDelay}. If it is lost meanwhile, the contender waits again.
+ *   <li>{@code ACQUIRED} or {@code OVER}. The listener receives the result. After a timeout, a refusal that may stem
+ *       only from other processes' failed attempts is first retried, at most five times.
+ * </ol>
+ *
+ * <p><b>Modes.</b> The {@link WaitPolicy} supplies the rules that differ between an ordinary wait and the try-locks,
+ * which wait only for a holder that seems to have crashed.
+ *
+ * <p><b>Invariants.</b> At most one attempt is undecided at a time, because an attempt starts only at the beginning,
+ * from {@code WAITING}, or as the retry of a decided one. The listener receives exactly one result, from
+ * {@link #finish}. A lease that the caller will never receive is released, even if it is acquired after a withdrawal.
+ *
+ * <p><b>Threading.</b> The non-private methods only submit an engine task or read volatile fields. All state changes
+ * run in engine tasks, one at a time. The listener runs outside of them, in order, on the callback executor.
+ *
+ * <p><b>Not guaranteed.</b> The order of waiters is best effort. The result may come after the timeout, because an
+ * attempt in flight, the retries and {@code lockDelay} are not cut short.
  */
 final class SlotContender {
 
+    /** Caps the exponent of the randomized backoff after consecutive split votes. */
     private static final int MOST_SPLITS = 5;
 
-    /** How often an uncertain refusal is retried, and the first pause in nanoseconds, which then doubles. */
+    /** How often a refusal that may be spurious is retried after the timeout. See {@link #isUncertain}. */
     private static final int MOST_RETRIES = 5;
 
+    /** The delay before the first retry of an uncertain refusal, without jitter. It doubles with each retry. */
     private static final long FIRST_RETRY = Duration.ofMillis(50).toNanos();
 
     private final Contenders contenders;
@@ -35,50 +67,71 @@ final class SlotContender {
     private final String name;
     private final LeaseTiming timing;
     private final Listener listener;
+
+    /** Delivers events to the listener in order. */
     private final Serial notices;
     private final Executor callbacks;
     private final Tick startedAt;
+
+    /** Runs when the engine closes. It is a field so that the same instance can be unregistered. */
     private final Runnable end = this::end;
     private volatile Optional<Holder> holder = Optional.empty();
 
-    // Only tasks of the engine use these fields.
+    // Only engine tasks write the fields below.
     private final WaitPolicy policy;
+
+    /** Whether the contender waits without a timeout. Its attempts are then throttled during congestion. */
     private final boolean isStandby;
     private final long arrivedAt;
     private final WaitQueue queue;
     private RecordWatch watch;
     private State state = State.NEW;
+
+    /** The timeout, counted from {@link #startedAt}. It is 0 for no wait, and {@code Long.MAX_VALUE} for no timeout. */
     private long wait;
     private @Nullable Lease lease;
     private Acquisition lastRefusal = new Acquisition.Cancelled();
+
+    /** The timer of the next evaluation or retry. */
     private Environment.@Nullable Timer next;
     private Environment.@Nullable Timer waitEnd;
+
+    /** Since when the waiting contender could acquire a quorum of nodes; null while it cannot. */
     private volatile @Nullable Tick takeableSince;
     private Tick backOffSince;
     private long backOff;
+
+    /** Whether the current backoff is the initial one that the caller passed to {@link #start}. */
     private boolean standingDown;
     private int splits;
     private int retries;
 
-    /** Whether another process held the lock, and since when a quorum of nodes is free. The two measure hand-overs. */
+    /**
+     * Whether an attempt was refused because of another holder, or a holder was seen. Used only for the hand-over
+     * metric.
+     */
     private boolean sawHolder;
 
+    /** When the lock became available after its last holder, which is where the hand-over metric starts. */
     private @Nullable Tick freeSince;
 
     private enum State {
         NEW,
         ATTEMPTING,
         WAITING,
-        /** Acquired from a holder that vanished. The caller receives the lease after {@code lockDelay}. */
+        /**
+         * The previous holder did not release the lock gracefully. The caller receives the lease after
+         * {@code lockDelay}.
+         */
         DELAYING,
         ACQUIRED,
         OVER
     }
 
     /**
-     * A contender that has not started.
+     * Creates a contender, which does nothing until {@link #start}.
      *
-     * @param notices passes the events to the listener in order
+     * @param notices delivers events to the listener in order
      * @param callbacks runs the listener
      */
     SlotContender(
@@ -115,13 +168,13 @@ final class SlotContender {
         this.queue = new WaitQueue(contenders, lock, name, timing, waiterId, patience, this::onObserved);
     }
 
-    /** See {@link Contender#start(Duration)}. */
+    /** Starts contending after this initial backoff. See {@link Contender#start(Duration)}. */
     void start(Duration standDown) {
         long nanos = NANOSECONDS.convert(standDown);
         engine.run(() -> begin(nanos));
     }
 
-    /** See {@link Contender#stand}. */
+    /** Moves the waiter to the queue position of this priority and preference. See {@link Contender#stand}. */
     void stand(Standing standing, int preference, boolean isAsking) {
         engine.run(() -> {
             if (wait > 0 && policy.usesPriority()) {
@@ -143,17 +196,17 @@ final class SlotContender {
         });
     }
 
-    /** See {@link Contender#isTakeable}. */
+    /** Whether the waiting contender could acquire the slot now. See {@link Contender#isTakeable}. */
     boolean isTakeable() {
         return takeableSince != null;
     }
 
-    /** The lock's holder, as a quorum of nodes showed it last. */
+    /** The slot's holder, as last reported by a quorum of nodes. */
     Optional<Holder> holder() {
         return queue.holderOr(holder);
     }
 
-    // Everything below runs in tasks of the engine.
+    // The methods below run in engine tasks.
 
     /** Stops contending, because the engine is closed. A lease that was acquired is lost. */
     private void end() {
@@ -182,14 +235,17 @@ final class SlotContender {
             standingDown = true;
             waitOn();
         } else if (queue.staysBehind()) {
-            waitOn(); // Looks first who else waits.
+            waitOn(); // Polls the queue first, so that waiters with a higher priority go first.
             engine.after(timing.operationTimeout(), this::attemptIfUnanswered);
         } else {
             attempt();
         }
     }
 
-    /** Too few nodes may have answered the first look. Only an attempt tells the listener why. */
+    /**
+     * Makes an attempt if too few nodes have responded to the first poll, because only an attempt reports the cause to
+     * the listener.
+     */
     private void attemptIfUnanswered() {
         if (state == State.WAITING
                 && watch.untilTakeable(queue.waiterId(), startedAt, engine.now()) == Long.MAX_VALUE) {
@@ -210,6 +266,7 @@ final class SlotContender {
         }
     }
 
+    /** Starts an attempt once {@link AttemptLimit} admits it. Returns false if the contender was cancelled instead. */
     private boolean startAttempt() {
         if (state == State.OVER || !claims.mayAcquire()) {
             finish(new Acquisition.Cancelled());
@@ -270,7 +327,8 @@ final class SlotContender {
             return;
         }
         lastRefusal = why;
-        // If the nodes voted in vain, the lock still looks free, and the next attempt would follow at once.
+        // If a quorum voted but the attempt still failed, the lock looks free. Without a backoff, the next attempt
+        // would follow at once.
         boolean looksFree = watch.untilTakeable(queue.waiterId(), startedAt, engine.now()) == 0;
         if (why instanceof Acquisition.Contended || (why instanceof Acquisition.NoQuorum && looksFree)) {
             backOff(roundTrip);
@@ -288,6 +346,7 @@ final class SlotContender {
         waitOn();
     }
 
+    /** Enters the {@code WAITING} state and joins the queue, or gives up if the timeout has passed. */
     private void waitOn() {
         Tick now = engine.now();
         if (wait == Long.MAX_VALUE) {
@@ -316,7 +375,7 @@ final class SlotContender {
         }
     }
 
-    /** Tries to acquire the lock, or sets the time of the next evaluation. */
+    /** Decides whether a waiting contender makes an attempt now, stops, or schedules another evaluation. */
     private void evaluate() {
         if (state != State.WAITING) {
             return;
@@ -334,7 +393,7 @@ final class SlotContender {
             return;
         }
         if (!queue.isJoined()) {
-            return; // The answers to its first poll follow when it reaches the front of its line.
+            return; // Its first poll, at the front of the local queue, triggers the next evaluation.
         }
         if (until > 0) {
             takeableSince = null;
@@ -348,7 +407,7 @@ final class SlotContender {
         }
         if (queue.onlyPolls() && !watch.isReservedFor(queue.waiterId())) {
             takeableSince = null;
-            return; // It polls again when it has subscribed.
+            return; // The observation may be stale. The waiter polls again when it resubscribes.
         }
         if (takeableSince == null) {
             queue.onTakeable();
@@ -373,7 +432,9 @@ final class SlotContender {
         freeSince = null;
     }
 
-    /** After split or missing votes, contenders try again at different times. */
+    /**
+     * Sets a randomized exponential backoff after split or missing votes, so that contenders retry at different times.
+     */
     private void backOff(long roundTrip) {
         splits = Math.min(splits + 1, MOST_SPLITS);
         long step = Math.max(roundTrip, WaitQueue.STEP / 4);
@@ -393,7 +454,10 @@ final class SlotContender {
         evaluate();
     }
 
-    /** Ends the wait, but not during {@code lockDelay}. Otherwise the next holder would have to wait for it again. */
+    /**
+     * Handles the timeout of a waiting contender. A contender in {@code lockDelay} continues, because otherwise the
+     * next holder would have to wait for that delay again.
+     */
     private void onWaitedLongEnough() {
         if (state == State.WAITING) {
             Tick now = engine.now();
@@ -405,7 +469,10 @@ final class SlotContender {
         }
     }
 
-    /** Callers skip their work after a refusal. So if it may come from attempts that have all failed, this one tries again. */
+    /**
+     * Finishes with this refusal, or schedules a retry if the refusal may be spurious. Callers skip their work after a
+     * refusal, so if all of them were refused because of failed attempts, nobody would do the work.
+     */
     private void giveUp(Acquisition why) {
         if (retries < MOST_RETRIES && policy.retriesUncertainRefusals() && isUncertain(why)) {
             state = State.ATTEMPTING;
@@ -417,7 +484,10 @@ final class SlotContender {
         }
     }
 
-    /** With one node down, two contenders can split the votes. After an outage, even a quorum can show a failed attempt. */
+    /**
+     * Whether the refusal may be caused by failed attempts instead of a real holder. With one node down, two contenders
+     * can split the votes. After an outage, even a quorum can still show a failed attempt.
+     */
     private boolean isUncertain(Acquisition why) {
         return switch (why) {
             case Acquisition.Contended _ -> engine.failedLately() > 0;
@@ -443,13 +513,14 @@ final class SlotContender {
         Lease delayed = state == State.DELAYING && !isAcquired ? lease : null;
         state = isAcquired ? State.ACQUIRED : State.OVER;
         cancelNext();
-        if (waitEnd != null) { // Otherwise the timer would keep a finished contender in memory until the wait ends.
+        if (waitEnd != null) { // Cancel the timer, or it would keep a finished contender in memory until the timeout.
             waitEnd.cancel();
             waitEnd = null;
         }
         if (!isAcquired) {
             contenders.unregister(end);
-            if (hasLooked) { // Otherwise an empty watch would replace what earlier contenders saw.
+            // A contender that never started must not replace cached observations with its empty watch.
+            if (hasLooked) {
                 contenders.remember(name, watch);
             }
         }

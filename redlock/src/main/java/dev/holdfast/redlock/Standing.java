@@ -3,49 +3,67 @@ package dev.holdfast.redlock;
 import java.time.Duration;
 
 /**
- * How well a waiter could use a lock, the best first. A waiter lets those of a better standing go first, and takes the
- * lock if none of them does. So a standing excludes no waiter, and safety does not depend on it.
+ * A waiter's priority: how well it could use the lock, with the highest priority first. A waiter lets those with a
+ * higher priority go first, and takes the lock if none of them does. A priority therefore excludes no waiter, and
+ * safety does not depend on it.
  *
- * <p>Within a standing, waiters of a lower preference, from 0 to {@link #LAST_PREFERENCE}, go first in the same way.
+ * <p>Within one priority, waiters go in the order of their preference rank, from 0 to {@link #LAST_PREFERENCE}, in the
+ * same way.
  *
  * @hidden
  */
 public enum Standing {
-    /** Its application works. Waiters of versions without standings count as this. */
+    /** The waiter's application is working. Waiters of versions without priorities count as this. */
     WORKS(0, 24),
-    /** Its application works, but lacks CPU or has crashed again and again. Older versions rank it correctly too. */
+    /**
+     * The waiter's application is working, but lacks CPU or has crashed repeatedly. Older versions also rank this
+     * priority correctly.
+     */
     DEGRADED(104, 1),
     /**
-     * Its application runs, but has not shown that it would work under this lock. Older versions rank it correctly too.
-     * They leave little room, so a waiter that came 80 days earlier goes before one of the next better preference.
+     * The waiter's application is running, but has not shown that it would do work under this lock. Older versions also
+     * rank this priority correctly. Their encoding leaves it only a narrow range of queue positions, so a waiter that
+     * arrived 80 days earlier goes ahead of one with the next better preference.
      *
      * @hidden
      */
     IDLE(110.0625, 0.22),
-    /** Its application has given no sign of life yet. */
+    /** The waiter's application has not shown any sign of life yet. */
     STARTING(128, 8),
-    /** Its application cannot start, or does not run. */
+    /** The waiter's application cannot start, or is not running. */
     FAILING(192, 0),
-    /** It ends soon, or only watches the lock. */
+    /** The waiter is about to exit, or only observes the lock. */
     LEAVING(224, 0);
 
     /**
-     * The preference of the waiters that come last within their standing.
+     * The worst preference rank, whose waiters come last within their priority.
      *
      * @hidden
      */
     public static final int LAST_PREFERENCE = 4;
 
-    /** In microseconds, about a year. A waiter that is one step behind stands in the queue as if it came this much later. */
+    /**
+     * The unit of queue position offsets, about a year. A waiter with an offset of one step is queued as if it had
+     * arrived this much later.
+     */
     private static final long STEP = 1_000_000_000_000_000L / 32;
 
-    /** For each step, in nanoseconds. A rank of a waiter that works gets more than a notification and a busy machine take. */
+    /**
+     * The head start that a waiter gives to others, for each step of its offset. For one preference rank of
+     * {@link #WORKS}, that adds up to more than a notification takes on a busy host.
+     */
     private static final long HEAD_START = Duration.ofMillis(250).toNanos() / 32;
 
-    /** Other versions read it from the queue, so it never changes. Their fronts are 16 steps ahead of a standing. */
+    /**
+     * This priority's offset of the queue position, in steps. Other versions read it from the queue, so it must never
+     * change. They put the boundary of a priority 16 steps ahead of this offset.
+     */
     private final double steps;
 
-    /** From one preference to the next. The last one stays ahead of the next standing's front. */
+    /**
+     * The additional offset for each preference rank, in steps. The last rank stays ahead of the next priority's
+     * boundary.
+     */
     private final double stepsApart;
 
     Standing(double steps, double stepsApart) {
@@ -53,12 +71,15 @@ public enum Standing {
         this.stepsApart = stepsApart;
     }
 
-    /** The place in the queue of a waiter that arrived at this wall time, in microseconds. */
+    /** Returns the queue position of a waiter that arrived at this wall time, in microseconds. */
     long place(long arrivedAt, int preference) {
         return arrivedAt + (long) (steps(preference) * STEP);
     }
 
-    /** A place behind all better waiters, and ahead of all others. */
+    /**
+     * Returns this priority's boundary: a queue position behind all waiters with a higher priority, and ahead of all
+     * others.
+     */
     long front(long wallMicros) {
         long ahead = switch (this) {
             case DEGRADED -> 4 * STEP;
@@ -68,12 +89,15 @@ public enum Standing {
         return place(wallMicros, 0) - ahead;
     }
 
-    /** Whether the waiter at this place of a queue is neither failing nor leaving. Both numbers are in microseconds. */
+    /**
+     * Whether the waiter at this queue position has a higher priority than {@link #FAILING}. Both arguments are in
+     * microseconds.
+     */
     public static boolean couldWork(long place, long wallMicros) {
         return place < FAILING.front(wallMicros);
     }
 
-    /** In nanoseconds. How long it leaves a free lock to those ahead of it, who may be gone. */
+    /** Returns the nanoseconds for which a waiter leaves a free lock to the waiters ahead of it, which may be gone. */
     long headStart(int preference) {
         return (long) (steps(preference) * HEAD_START);
     }

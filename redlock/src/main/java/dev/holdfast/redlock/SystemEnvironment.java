@@ -14,7 +14,10 @@ import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.random.RandomGenerator;
 
-/** The environment of a real process. Bugs go to the thread's handler of uncaught exceptions. Thread-safe. */
+/**
+ * The production {@link Environment}, with the system's clocks and one timer thread. It reports bugs to the current
+ * thread's uncaught exception handler. Thread-safe.
+ */
 public final class SystemEnvironment implements Environment {
 
     private static final double DRIFT_OF_THREE_CLOCKS = 0.05;
@@ -29,23 +32,25 @@ public final class SystemEnvironment implements Environment {
         return thread;
     });
 
-    /** Callers' code runs on virtual threads, and may block. */
+    /** Creates an environment that runs callbacks on virtual threads, where they may block. */
     public SystemEnvironment() {
         this(task -> Thread.ofVirtual().name("holdfast-callback").start(task));
     }
 
     /**
+     * Creates an environment that runs callbacks on the given executor.
+     *
      * @param callbacks runs callers' code. If it uses the calling thread, as {@code Runnable::run} does, that code must
      *     not block
      */
     public SystemEnvironment(Executor callbacks) {
         this.callbacks = callbacks;
         timers.setRemoveOnCancelPolicy(true);
-        // The thread ends after ten seconds without a timer, so this object needs no close method.
+        // The timer thread exits after ten idle seconds, so this object needs no close method.
         timers.setKeepAliveTime(10, TimeUnit.SECONDS);
         timers.allowCoreThreadTimeOut(true);
         if (hasThreeClocks) {
-            // Linking is a noticeable part of the startup time, so it begins now, in parallel with the rest.
+            // Linking clock_gettime takes a noticeable part of the startup time, so start it now in the background.
             Thread.ofPlatform().daemon().name("holdfast-clock").start(this::now);
         }
     }
@@ -97,7 +102,10 @@ public final class SystemEnvironment implements Environment {
         thread.getUncaughtExceptionHandler().uncaughtException(thread, bug);
     }
 
-    /** Linked on first use. The handle is constant, so the compiler turns it into a plain call. */
+    /**
+     * Calls {@code clock_gettime} through a method handle that is linked on first use. The handle is a constant, so the
+     * JIT compiler turns it into a direct call.
+     */
     private static final class LinuxClocks {
         private static final int MONOTONIC = 1;
         private static final int MONOTONIC_RAW = 4;

@@ -3,24 +3,24 @@ package dev.holdfast.redlock;
 import java.util.Optional;
 
 /**
- * One reading of a process's elapsed-time clocks, in nanoseconds from arbitrary origins. Only differences mean
- * anything.
+ * One reading of a process's three monotonic clocks, in nanoseconds from arbitrary origins. Only differences between
+ * readings are meaningful.
  *
  * <p>There are three clocks, because each fails in its own way. A time daemon may slew the monotonic clock (chrony by
  * up to 8.3 %). The raw clock is not slewed, but stops during suspend. The boot-time clock counts suspend. A holder
- * uses the largest difference, so that it never holds too long. A contender uses the smallest, so that it never acts
- * too early.
+ * uses the largest difference, so that it never holds a lock too long. A contender uses the smallest, so that it never
+ * acts too early.
  */
 public record Tick(long boottime, long monotonic, long raw) {
 
-    /** A reading on a system with only one clock. */
+    /** Creates a reading for a system that has only one clock. */
     public static Tick of(long nanos) {
         return new Tick(nanos, nanos, nanos);
     }
 
     /**
-     * Three numbers with commas and without spaces, for {@link #parse}. They mean something in another process only if
-     * it has the same clocks. That is so for the notes of {@link SavedLeases}.
+     * Formats this reading as three comma-separated numbers without spaces, for {@link #parse}. Another process can use
+     * them only if it has the same clocks, which is guaranteed for the notes of {@link SavedLeases}.
      *
      * @hidden
      */
@@ -29,7 +29,7 @@ public record Tick(long boottime, long monotonic, long raw) {
     }
 
     /**
-     * Reads {@link #toText}. Empty for any other text.
+     * Parses the output of {@link #toText}; empty for any other text.
      *
      * @hidden
      */
@@ -46,29 +46,33 @@ public record Tick(long boottime, long monotonic, long raw) {
     }
 
     /**
-     * Nanoseconds since {@code earlier} by the fastest clock. For a holder, and for everything that must end in time.
+     * Returns the maximum elapsed nanoseconds since {@code earlier}, by the fastest clock. Use it for anything that
+     * must end in time, such as a holder's validity.
      */
     public long mostSince(Tick earlier) {
         return Math.max(boottime - earlier.boottime, Math.max(monotonic - earlier.monotonic, raw - earlier.raw));
     }
 
-    /** Nanoseconds since {@code earlier} by the slowest clock. For everything that must wait long enough. */
+    /**
+     * Returns the minimum elapsed nanoseconds since {@code earlier}, by the slowest clock. Use it for anything that
+     * must wait long enough.
+     */
     public long leastSince(Tick earlier) {
         return Math.min(boottime - earlier.boottime, Math.min(monotonic - earlier.monotonic, raw - earlier.raw));
     }
 
-    /** This moment plus a number of nanoseconds on each clock. */
+    /** Returns this reading with the nanoseconds added to each clock. */
     Tick plus(long nanos) {
         return new Tick(boottime + nanos, monotonic + nanos, raw + nanos);
     }
 
-    /** The later of two moments on each clock. */
+    /** Returns the later of the two readings, separately for each clock. */
     Tick orLater(Tick other) {
         return new Tick(
                 Math.max(boottime, other.boottime), Math.max(monotonic, other.monotonic), Math.max(raw, other.raw));
     }
 
-    /** The earlier of two moments on each clock. */
+    /** Returns the earlier of the two readings, separately for each clock. */
     Tick orEarlier(Tick other) {
         return new Tick(
                 Math.min(boottime, other.boottime), Math.min(monotonic, other.monotonic), Math.min(raw, other.raw));

@@ -12,45 +12,59 @@ import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A waiter's place in the queue for a lock. Every node notifies the waiter of changes. The waiter also polls every node
- * from time to time, in case a notification was lost, and learns its rank. Waiters try in the order of their rank, a
- * little apart, so that a release causes one attempt and not a hundred. All of this only decides when the waiter tries,
- * so safety does not depend on it. Waiters of a better {@link Standing} rank first, and get a head start.
+ * One waiter's membership in a lock's queue on the Redis nodes. It subscribes to the lock's changes on every node. It
+ * also polls every node periodically, in case a notification was lost, and learns its rank from the responses.
  *
- * <p>Either of the two costs less where the other is enough. A waiter polls less often while the holder's renewals show
- * that notifications arrive. Far back in a queue that moves fast, it only polls, so that a release wakes few processes.
+ * <p>Waiters make their attempts in rank order, slightly staggered, so that a release causes one attempt instead of a
+ * thundering herd. Waiters with a higher priority ({@link Standing}) rank first and get a head start. This class only
+ * decides when the waiter tries, so safety does not depend on it.
  *
- * <p>A waiter first stands in the {@link Line} of its process. Its id keeps its place among those of other processes.
+ * <p>Two optimizations reduce the load. A waiter polls less often while it is notified of the holder's renewals, which
+ * proves that notifications arrive. Far back in a fast-moving queue, it unsubscribes and only polls, so that a release
+ * wakes few processes.
+ *
+ * <p>A waiter first enters its process's {@link Line}. Its id preserves its position relative to the waiters of other
+ * processes.
  */
 final class WaitQueue implements Line.Waiter {
 
-    /** In nanoseconds. Each waiter tries this much later than the one ahead of it, which is a few round trips. */
+    /** How much later each waiter tries than the one ahead of it. This is a few round trips. */
     static final long STEP = 2_000_000;
 
-    /** In nanoseconds. Nodes do not say when other waiters give up, so those ahead may be gone. */
+    /**
+     * Caps the delay for the waiters ahead. They may be gone, because the nodes send no notification when a waiter
+     * leaves.
+     */
     private static final long LONGEST_TURN = 64 * STEP;
 
-    /** A waiter that has counted down to this rank polls, because earlier waiters may have come out of their lines. */
+    /**
+     * A waiter polls when its locally estimated rank drops to this value, because waiters that arrived earlier may have
+     * moved from their local queues into the shared one.
+     */
     static final int NEARLY_FIRST = 1;
 
-    /** In nanoseconds. Usually enough for the answers to a poll. */
+    /**
+     * How long a lower-priority waiter that is first in the queue delays its attempt. This is usually enough for the
+     * responses to a poll.
+     */
     private static final long LAST_LOOK = 12 * STEP;
 
     /** Nodes remove a waiter from the queue after it has missed this many polls. */
     private static final int POLLS_TO_STAY = 3;
 
-    /** The time between polls grows by one step for so many waiters ahead. */
+    /** The poll interval grows by one base interval for each group of this many waiters ahead. */
     private static final int WAITERS_PER_STEP = 32;
 
+    /** How many base intervals may be added to the poll interval, for a high rank or for congestion. */
     private static final int MOST_STEPS = 7;
 
-    /** In nanoseconds. A process connects again and sees a node vote within this time. */
+    /** The time that a process needs after an outage to reconnect and to see that a node votes. */
     private static final long RETURN_AFTER_OUTAGE = 1_500_000_000;
 
-    /** In nanoseconds. A waiter that polls less often still does so this long before it would lose its place. */
+    /** With the reduced poll rate, a waiter still polls this long before its queue entry would expire. */
     private static final long EXPIRY_MARGIN = 2 * LeaseTiming.SLOWEST_OPERATION.toNanos();
 
-    /** Waiters of a lower rank are always subscribed. A waiter unsubscribes only at twice this rank or more. */
+    /** Waiters with a rank below this are always subscribed. A waiter unsubscribes only at twice this rank or more. */
     private static final int NEAR_FRONT = 6;
 
     private final Contenders contenders;
@@ -58,16 +72,21 @@ final class WaitQueue implements Line.Waiter {
     private final Lock lock;
     private final String name;
     private final LeaseTiming timing;
-    /** Whether the waiter lets all others go first. */
+    /** Whether the waiter is a try-lock, which lets all other waiters go first. */
     private final boolean comesLast;
 
-    /** Whether it waits without a deadline, so that its polls can wait too. */
+    /** Whether the waiter has no timeout, so that its polls may be throttled during congestion. */
     private final boolean isStandby;
 
+    /** A single instance, so that {@link Pacing} queues it only once. */
     private final Runnable catchUp = this::catchUp;
     private final Observer observer;
     private final List<Subscription> subscriptions = new ArrayList<>(0);
+
+    /** The number of waiters ahead of this one, by node index. */
     private final int[] ranks;
+
+    /** The attempt id in the last record that each node showed, by node index. */
     private final String[] attempts;
     private final SharedRounds.Seat seat;
     private Environment.@Nullable Timer nextPoll;
@@ -76,9 +95,10 @@ final class WaitQueue implements Line.Waiter {
     private long pollEvery;
     private String waiterId;
 
-    /** The id that the nodes have got last; empty before the first poll and after the withdrawal. */
+    /** The waiter id that was last sent to the nodes; empty before the first poll and after leaving the queue. */
     private String queuedId = "";
 
+    /** The head start that this waiter gives to those with a higher priority or a better preference. */
     private long headStart;
     private int preference;
     private final BitSet failedPolls = new BitSet(0);
@@ -87,7 +107,7 @@ final class WaitQueue implements Line.Waiter {
     /** The nodes that have reported the rank since {@link #refreshRank}. */
     private BitSet refreshed = new BitSet(0);
 
-    /** When each node last notified the waiter of a renewal. */
+    /** For each node, when its last notification arrived if that was a renewal; otherwise null. */
     private final @Nullable Tick[] renewedAt;
 
     /** When a notification last lowered the rank. */
@@ -123,12 +143,14 @@ final class WaitQueue implements Line.Waiter {
         return waiterId;
     }
 
-    /** Whether waiters that come later may still go first. */
+    /**
+     * Whether this waiter yields to waiters with a higher priority or a better preference, even if they arrive later.
+     */
     boolean staysBehind() {
         return headStart > 0;
     }
 
-    /** Moves the waiter to the place of another id. It keeps its subscriptions, and what it has seen. */
+    /** Changes the waiter's id, and with it its queue position. The waiter keeps its subscriptions and observations. */
     void move(String id, Standing standing, int newPreference) {
         String before = waiterId;
         headStart = standing.headStart(newPreference);
@@ -141,39 +163,51 @@ final class WaitQueue implements Line.Waiter {
         }
     }
 
-    /** In nanoseconds. After an outage of the nodes the queue is empty, and the waiters return to it at different times. */
+    /**
+     * Returns the remaining nanoseconds for which the waiter lets preferred waiters rejoin after an outage; 0 or less
+     * if none. After an outage of the nodes the queue is empty, and waiters rejoin it at different times.
+     */
     long untilPreferredWaitersReturn(Tick now) {
         return lastOutage == null ? 0 : preference * RETURN_AFTER_OUTAGE - now.leastSince(lastOutage);
     }
 
-    /** The lock can be taken. A better waiter may have joined since the last poll. */
+    /**
+     * Called when the lock becomes available. A waiter that yields to others refreshes its rank, because one with a
+     * higher priority may have joined since the last poll.
+     */
     void onTakeable() {
         if (staysBehind()) {
             refreshRank();
         }
     }
 
-    /** Responses to earlier polls may still arrive. They go to the earlier set, and do not count. */
+    /**
+     * Polls all nodes for the current rank. Late responses to earlier polls go to the previous {@link #refreshed} set,
+     * and do not count.
+     */
     private void refreshRank() {
         refreshed = new BitSet(0);
         pollAll();
     }
 
-    /** Whether the waiter stands in the queue on the nodes. */
+    /** Whether the waiter has joined the queue on the Redis nodes, and does not only wait in the local queue. */
     boolean isJoined() {
         return joined;
     }
 
-    /** The slot's holder if the waiter stands behind the front of its line, or else the given one. Thread-safe. */
+    /**
+     * Returns the holder that the local queue has cached if the waiter is not at its front yet, or else the given
+     * holder. Thread-safe.
+     */
     Optional<Holder> holderOr(Optional<Holder> observed) {
         Line in = line;
         return in == null || joined ? observed : in.holder();
     }
 
     /**
-     * Begins to wait, unless the waiter waits already.
+     * Enters this process's local queue for the slot, unless the waiter is already in it.
      *
-     * @param watch what the waiter has seen since it began to contend
+     * @param watch what the waiter has observed since it began to contend
      * @return the {@link RecordWatch} that this process's waiters share
      */
     RecordWatch enter(RecordWatch watch, Tick since) {
@@ -187,7 +221,10 @@ final class WaitQueue implements Line.Waiter {
         return in.watch;
     }
 
-    /** Polls all nodes now, and each again when its notifications begin, so that no change is missed in between. */
+    /**
+     * Joins the queue on the Redis nodes. Polls all nodes now, and each one again once its subscription is active, so
+     * that no change is missed in between.
+     */
     @Override
     public void advance(int ahead) {
         joined = true;
@@ -212,12 +249,18 @@ final class WaitQueue implements Line.Waiter {
         }
     }
 
-    /** Whether the waiter misses changes. A lock that it has seen free may then have had several holders since. */
+    /**
+     * Whether the waiter has unsubscribed and only polls. A lock that it last saw free may then have had several
+     * holders since.
+     */
     boolean onlyPolls() {
         return joined && subscriptions.isEmpty();
     }
 
-    /** Unsubscribes if one poll replaces the notifications of two hand-overs or more. A process shares its subscriptions. */
+    /**
+     * Handles a drop in rank. Switches from notifications to polling if one poll can replace the notifications of at
+     * least two hand-overs. That pays only for the process's sole waiter, because its waiters share subscriptions.
+     */
     private void onMovedUp() {
         Tick now = engine.now();
         long handover = movedAt == null ? LONGEST_TURN : now.mostSince(movedAt);
@@ -235,8 +278,8 @@ final class WaitQueue implements Line.Waiter {
     }
 
     /**
-     * Polls when about half of those ahead have had the lock. Subscribes again near the front, and when the queue has
-     * stopped, because those ahead may be gone.
+     * Schedules the next poll of an unsubscribed waiter for when about half of the waiters ahead should have had the
+     * lock. Resubscribes near the front, or when the queue has stalled, because the waiters ahead may be gone.
      *
      * @param handover the recent time from one holder to the next, in nanoseconds
      */
@@ -269,7 +312,8 @@ final class WaitQueue implements Line.Waiter {
         }
         line = null;
         engine.outside(() -> contenders.observer.leftQueue(lock.name()));
-        // First, so that the nodes' queue never lacks this process, and the subscriptions go on.
+        // Promote the next local waiter before withdrawing, so that this process stays in the nodes' queue and keeps
+        // its subscriptions.
         in.leave(this);
         if (in.isEmpty()) {
             contenders.forget(new Line.Entrance(name, comesLast));
@@ -294,27 +338,31 @@ final class WaitQueue implements Line.Waiter {
         }
     }
 
-    /** Nanoseconds from the moment when the lock can be taken until it is this waiter's turn. */
+    /**
+     * How many nanoseconds this waiter delays its attempt after the lock becomes available, so that those ahead go
+     * first.
+     */
     long untilTurn() {
-        // The rank does not include waiters that joined the queue since the last poll.
+        // A try-lock adds one, because its rank omits the waiters that have joined since its last poll.
         long ahead = rank() + (comesLast ? 1L : 0);
         long turn = Math.min(ahead * STEP, LONGEST_TURN);
         boolean isFirst = ahead == 0 && refreshed.cardinality() >= engine.quorum;
         return staysBehind() ? turn + (isFirst ? LAST_LOOK : headStart) : turn;
     }
 
-    /** How many waiters are ahead of this one, as the median of the nodes' answers. */
+    /** How many waiters are ahead of this one: the median of the ranks on all nodes. */
     private int rank() {
         int[] sorted = ranks.clone();
         Arrays.sort(sorted);
         return sorted[sorted.length / 2];
     }
 
+    /** Polls all nodes as part of this batch, and schedules the next periodic poll. */
     private void pollIn(Gathering round) {
         cancelNextPoll();
         double jitter = 0.75 + round.chance() / 2;
-        // Each poll makes the node count all waiters, and only the first ones must notice soon that a holder has
-        // vanished. Overloaded nodes get fewer polls too.
+        // Waiters far back poll less often: each poll makes the node count all waiters, and only the first ones must
+        // detect a crashed holder quickly. Overloaded nodes get fewer polls too.
         int steps =
                 (int) Math.min(Math.max(rank() / WAITERS_PER_STEP, engine.congestion() / Congestion.LEAST), MOST_STEPS);
         pollEvery = timing.pollEvery() * (1 + steps);
@@ -341,7 +389,10 @@ final class WaitQueue implements Line.Waiter {
         }
     }
 
-    /** Tells all nodes where the waiter stands now, however often that has changed since they heard of it. */
+    /**
+     * Brings the nodes' queues up to date with the waiter's current id and membership, and polls them. Several changes
+     * since the last call are coalesced.
+     */
     private void catchUp() {
         withdrawOutdatedId();
         for (int node = 0; node < ranks.length; node++) {
@@ -396,7 +447,7 @@ final class WaitQueue implements Line.Waiter {
 
     private void onChange(int node, Reply.Observed change) {
         LockRecord record = change.record();
-        // Probably the first waiter in the queue took the lock.
+        // A new holder is probably the first waiter of the queue, so estimate that our rank has dropped by one.
         if (!record.isFree() && !record.attempt().equals(attempts[node]) && ranks[node] > 0) {
             int before = rank();
             ranks[node]--;
@@ -420,7 +471,7 @@ final class WaitQueue implements Line.Waiter {
         }
     }
 
-    /** Receives what a node shows. */
+    /** Receives each record that a node reports, by poll or by notification. */
     @FunctionalInterface
     interface Observer {
         void observed(int node, Reply.Observed observed);

@@ -1,34 +1,31 @@
 /*
- * Where to read. The package depends only on java.* and JSpecify.
+ * A reading guide to this package, which depends only on java.* and JSpecify.
  *
- * Attempt is one acquisition, and SafetyRules contains every rule that safety
- * needs, one function each. Each file knows only those before it in this order:
+ * Start with Attempt, which is one acquisition, and SafetyRules, which has one method for each rule that safety needs.
+ * The files have no dependency cycles, and can be read in this order:
  *
- * 1. Values: Tick, LeaseTiming, Lock, Request, Reply, and the port
- *    LockNode.
- * 2. SharedRounds puts renewals and polls into one task. Engine runs tasks and timers, and asks the
- *    nodes. Quarantine decides which nodes may vote, and Membership which servers make up a set of
- *    external nodes.
- * 3. SavedLeases keeps each SavedLease in a LeaseFile, for the next process. EngineLeases
- *    is the part of one engine.
- * 4. A RecordWatch watches another holder's record. A Claim is one attempt's identity on the nodes, and
- *    Claims knows which of them are not released yet.
- * 5. LeaseState has the promises of a lease, and saves them. LeaseRenewal has its timer and its rounds.
- * 6. Lease, Acquisition and RedlockObserver are what callers receive. Only these three know
- *    each other.
- * 7. A SlotContender makes one Attempt after the other, when its WaitQueue gives it a turn.
- *    The waiters of a process stand in a Line for that. A Contender has one SlotContender
- *    for each slot, or else a Resumption, which goes on with a saved lease.
- * 8. A Roster lists the processes that share a lock's shards. No lease depends on it.
- * 9. Redlock has the public calls.
+ * 1. The value types Tick, LeaseTiming, Lock, Request and Reply, and LockNode, the interface to one Redis node.
+ * 2. RequestBatcher batches renewals and polls. Engine runs tasks and timers, and sends requests to the nodes.
+ *    Quarantine decides which nodes may vote, and Membership decides which servers make up a set of external nodes.
+ * 3. SavedLeases stores each SavedLease in a LeaseFile for the next process. EngineLeaseStore is one engine's view of it.
+ * 4. RecordWatch times another holder's record. Claim is one attempt's identity on the nodes, and ClaimRegistry tracks
+ *    the claims that are not released yet.
+ * 5. LeaseState has the validity that a lease has granted, and saves it. LeaseRenewer renews the lease.
+ * 6. Lease, Acquisition and RedlockObserver are what callers receive. Only these three depend on each other.
+ * 7. SlotContender makes one Attempt after another, at the times that its QueuedWaiter and its WaitPolicy allow. The
+ *    waiters of one process first queue in a LocalWaitQueue. Contender has one SlotContender for each slot, or else a
+ *    LeaseResumption, which resumes a saved lease.
+ * 8. Roster lists the processes that share a lock's shards. No lease depends on it.
+ * 9. Redlock is the public facade.
  *
- * Each new public name of this module needs the Javadoc tag @hidden; see docs/compatibility.md. A nested type or a constant
- * needs its own tag, even in a hidden type.
+ * Each new public name of this module needs the Javadoc tag @hidden; see docs/compatibility.md. A nested type or a
+ * constant needs its own tag, even in a hidden type.
  */
 
 /**
- * Redlock with witnessed expiry and fencing tokens. Open a {@link dev.holdfast.redlock.redis.NodeSet}, and ask the resulting
- * {@link dev.holdfast.redlock.Redlock} for a {@link dev.holdfast.redlock.Lease}.
+ * Distributed locks on Redis, using Redlock with fencing tokens and with lease expiry that contenders time on their own
+ * clocks. Open a {@link dev.holdfast.redlock.redis.NodeSet}, and use the resulting {@link dev.holdfast.redlock.Redlock}
+ * to acquire a {@link dev.holdfast.redlock.Lease}.
  *
  * <p><b>Guarantee.</b> A lock has a slot for each holder that it allows, usually one. At most one lease of a slot is
  * held while clocks run at about the same rate and a majority of nodes keeps what it acknowledged. Under these
