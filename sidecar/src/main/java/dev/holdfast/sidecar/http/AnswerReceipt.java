@@ -17,29 +17,32 @@ import java.nio.channels.Selector;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Detects a caller that hung up without reading its answer. Use it on the connection's event loop only.
+ * Detects a client that disconnected without reading its response. Use it on the connection's event loop only.
  *
- * <p>If a program closes a connection with unread bytes, its kernel resets the connection. Many programs end their own
- * direction first, and on a busy machine the reset follows much later. So this side keeps the connection open for a
- * while and checks for the reset. It writes nothing after the answer, because those bytes would stay unread and cause a
- * reset too.
+ * <p>When a program closes a socket with unread bytes, its kernel sends a TCP reset. Many programs first half-close the
+ * connection, and on a busy host the reset follows much later. So the sidecar keeps the connection open for a while and
+ * polls for the reset. It writes nothing after the response, because those bytes would stay unread and cause a reset
+ * too.
  */
 final class AnswerReceipt extends ChannelDuplexHandler {
 
     private static final long FIRST_PAUSE_MILLIS = 10;
 
-    /** Each pause is twice as long as the one before, so this is about five seconds in all. */
+    /**
+     * The longest delay between two checks for a reset. The delay doubles each time, so the checks last about five
+     * seconds in total.
+     */
     private static final long LONGEST_PAUSE_MILLIS = 2560;
 
     /**
-     * How long a caller that requested {@code Connection: close} has to hang up itself. Afterwards this side ends its
-     * own direction. From then on it detects a reset only if the caller ends both directions at once.
+     * How long the sidecar waits for a client that sent {@code Connection: close} to disconnect first. After that, the
+     * sidecar shuts down its output, and can detect a reset only if the client closes both directions at once.
      */
     private static final long LINGER_MILLIS = 20;
 
     private final Runnable onUnread;
 
-    /** Whether the caller expects this side to close the connection after the answer. */
+    /** Whether the client expects the sidecar to close the connection after the response. */
     private boolean closesAfterAnswer;
 
     private AnswerReceipt(boolean closesAfterAnswer, Runnable onUnread) {
@@ -48,19 +51,21 @@ final class AnswerReceipt extends ChannelDuplexHandler {
     }
 
     /**
-     * Begins to watch for an unread answer. Call it right before the answer is written.
+     * Installs a detector on the call's connection. Call it right before the response is written.
      *
-     * @param onUnread called if the caller hangs up without reading the answer, perhaps more than once
+     * @param onUnread called if the client disconnects without reading the response, possibly more than once
      */
     static void expect(Call call, Runnable onUnread) {
         assert Context.isOnEventLoopThread();
         Channel channel = NettyChannels.of(call.request().connection());
-        // Otherwise Netty would close the channel when the caller ends its own direction.
+        // Without this option, Netty would close the channel as soon as the client half-closes the connection.
         channel.config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, true);
         channel.pipeline().addFirst(new AnswerReceipt(call.endsConnection(), onUnread));
     }
 
-    /** If the caller sends another request, it has read the last answer. */
+    /**
+     * Removes this detector when another request arrives, because the client must then have read the previous response.
+     */
     @Override
     public void channelRead(ChannelHandlerContext context, Object message) {
         context.channel().config().setOption(ChannelOption.ALLOW_HALF_CLOSURE, false);
@@ -73,8 +78,8 @@ final class AnswerReceipt extends ChannelDuplexHandler {
         if (closesAfterAnswer) {
             closesAfterAnswer = false;
             context.channel().closeFuture().addListener(_ -> promise.trySuccess());
-            // In two steps, because a busy event loop may run the first timer before it notices that the caller has
-            // hung up.
+            // Uses two chained timers, because a busy event loop may fire the first one before it has noticed that the
+            // client has disconnected.
             Runnable end = () -> context.executor().schedule(() -> endAnswer(context), 1, TimeUnit.MILLISECONDS);
             context.executor().schedule(end, LINGER_MILLIS, TimeUnit.MILLISECONDS);
         } else {
@@ -82,7 +87,7 @@ final class AnswerReceipt extends ChannelDuplexHandler {
         }
     }
 
-    /** Ends this side's direction, because some callers read until the connection ends. */
+    /** Half-closes the connection on the sidecar's side, because some clients read the response until end of stream. */
     private static void endAnswer(ChannelHandlerContext context) {
         DuplexChannel channel = (DuplexChannel) context.channel();
         if (!channel.isInputShutdown()) {
@@ -91,7 +96,10 @@ final class AnswerReceipt extends ChannelDuplexHandler {
         }
     }
 
-    /** Handles a caller that has ended its own direction. */
+    /**
+     * Handles a half-close by the client: starts polling for a TCP reset, or closes the channel if the sidecar's output
+     * is already shut down.
+     */
     @Override
     public void userEventTriggered(ChannelHandlerContext context, Object event) {
         if (event instanceof ChannelInputShutdownEvent) {
@@ -119,8 +127,8 @@ final class AnswerReceipt extends ChannelDuplexHandler {
     }
 
     /**
-     * After the caller has ended its direction, reads do not show a reset. A selector still reports it, as "can
-     * connect".
+     * Whether the client has sent a TCP reset. After the client's half-close, reads no longer reveal a reset, but a
+     * selector still reports it as {@code OP_CONNECT} readiness.
      */
     private static boolean isReset(Channel channel) {
         try (Selector selector = Selector.open()) {
@@ -131,7 +139,7 @@ final class AnswerReceipt extends ChannelDuplexHandler {
         }
     }
 
-    /** Handles a reset of the connection. */
+    /** Reports the response as unread, because a TCP reset reaches the pipeline as an exception. */
     @Override
     @SuppressWarnings("deprecation") // Deprecated in ChannelHandler, but not in ChannelInboundHandler.
     public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {

@@ -24,19 +24,25 @@ import java.util.function.BiConsumer;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 
-/** The API for the application, in a pod on loopback only. */
+/** The HTTP server for the application's lock API. In a pod, it listens on the loopback address only. */
 public final class ApiServer {
 
-    /** How many calls may wait or stream at once. One pod needs far fewer. */
+    /** The maximum number of concurrent long polls and event streams. A typical pod needs far fewer. */
     static final int MOST_WAITING = 1000;
 
-    /** For unfinished requests and unread answers. A usual request on each connection at once fits. */
+    /**
+     * The memory limit for incomplete requests and unread responses. It fits one typical request on every connection at
+     * once.
+     */
     private static final int MOST_BYTES = 3 << 20;
 
     private static final String LOOPBACK = "127.0.0.1";
     private static final String DESCRIPTION = "openapi.yaml";
 
-    /** Dapr's SDKs do not let the application start before its two paths answer. */
+    /**
+     * The paths that are served even if the pod takes no locks. They include two Dapr paths, because Dapr's SDKs block
+     * the application's startup until these respond.
+     */
     private static final Set<String> NOT_ABOUT_LOCKS =
             Set.of("/" + DESCRIPTION, DaprRoutes.METADATA, DaprRoutes.HEALTH);
 
@@ -47,12 +53,13 @@ public final class ApiServer {
     private volatile HostCheck hosts = HostCheck.POD;
 
     /**
-     * What workers need from the rest of the sidecar.
+     * The settings and callbacks that worker tracking needs from the rest of the sidecar.
      *
-     * @param ofLeaderLocks what becomes of the term of a Leader lock when its worker has gone
-     * @param histories what an earlier sidecar of this pod has saved, by the name of the lock
-     * @param whyUnhealthy the failure of {@code appHealth}, by the name of the lock
-     * @param onReport receives the name of a lock and each change, on the event loop
+     * @param ofLeaderLocks what happens to the term of a Leader lock when its worker is gone
+     * @param histories the worker history that a previous sidecar process of this pod has saved, by lock name
+     * @param lacksCpu whether the sidecar is currently starved of CPU
+     * @param whyUnhealthy returns why the {@code appHealth} check of the named lock fails; empty if it does not
+     * @param onReport called on the event loop with the lock name and each changed report
      */
     public record WorkerSettings(
             Workers.Kind ofLeaderLocks,
@@ -65,8 +72,8 @@ public final class ApiServer {
     }
 
     /**
-     * Creates a server that does not listen yet. Call it before the elections start, or the server misses events.
-     * Call it after the leases are resumed, or it does not recognize their callers. Call {@link #listen} on the same thread.
+     * Creates a server that does not listen yet. Create it before the elections start, so that it misses no events, and
+     * after saved leases are resumed, so that it recognizes their callers. Call {@link #listen} on the same thread.
      *
      * @param pod this pod's name
      */
@@ -141,8 +148,8 @@ public final class ApiServer {
     }
 
     /**
-     * Creates the server of a pod that takes no lock. It answers calls about locks with status 503 and the reason.
-     * Clients know that status from a lost quorum, so the application keeps running.
+     * Creates the server for a pod that takes no locks. It rejects lock requests with status 503 and the given reason.
+     * Clients already handle that status for a lost quorum, so the application keeps running.
      */
     public static ApiServer withoutLocks(Vertx vertx, String pod, Leases leases, String reason) {
         Optional<Problem> unavailable = Optional.of(Problem.unavailable(reason));
@@ -160,27 +167,31 @@ public final class ApiServer {
         return here;
     }
 
-    /** All routes, such as {@code GET /v1/locks/:lock}. */
+    /** Returns the method and path pattern of every route, such as {@code GET /v1/locks/:lock}. */
     List<String> calls() {
         return routes.calls();
     }
 
-    /** Runs this for each call of the application, on the event loop. Call it before {@link #listen}. */
+    /**
+     * Sets a listener that runs on the event loop for each request of the application, except those to status and list
+     * routes. Call it before {@link #listen}.
+     */
     public ApiServer onCall(Runnable observer) {
         routes.onCall(observer);
         return this;
     }
 
     /**
-     * Runs an action as soon as the application shows that it would notice the loss of a Leader lock: now if it follows the events, or else
-     * at its next request about the lock. A later action replaces one that still waits. It runs on any thread, and must not block.
+     * Runs an action once the application is known to watch a Leader lock, so that it would notice losing it. That is
+     * immediately if the application has an event stream or a long poll open, and otherwise at its next request for the
+     * lock. A new action replaces a pending one. The action may run on any thread, and must not block.
      */
     public void whenObserved(String lock, Runnable action) {
         Optional.ofNullable(locks.leaders().get(lock))
                 .ifPresent(leader -> leader.events().whenObserved(action));
     }
 
-    /** How many calls wait or stream now. Thread-safe. */
+    /** Returns the current number of long polls and event streams. Thread-safe. */
     int waiting() {
         return connections.waiting();
     }
@@ -191,9 +202,11 @@ public final class ApiServer {
     }
 
     /**
-     * Listens on 127.0.0.1, and also admits the containers of a developer's machine. Fails if the port is in use.
+     * Listens on 127.0.0.1, and optionally also serves containers on a developer's machine. Fails if the port is in
+     * use.
      *
-     * @param forContainers another address to listen on, or 127.0.0.1; empty in a pod, which admits only its own programs
+     * @param forContainers the address at which those containers reach the sidecar, which may be 127.0.0.1; empty in a
+     *     pod, where only the pod's own processes are served
      */
     public Future<HttpServer> listen(int port, Optional<InetAddress> forContainers) {
         if (forContainers.isEmpty()) {
@@ -202,13 +215,13 @@ public final class ApiServer {
         hosts = HostCheck.MACHINE;
         InetAddress address = forContainers.get();
         Future<HttpServer> first = routes.listen(address.getHostAddress(), port);
-        // The second server starts on the event loop of the first, because both use the same connections.
+        // The second server must start on the event loop of the first, because they share one connection limiter.
         return address.isAnyLocalAddress() || address.getHostAddress().equals(LOOPBACK)
                 ? first
                 : first.compose(_ -> listen(port));
     }
 
-    /** Reads the file for each call, because calls are rare and it need not stay in memory. */
+    /** Loads {@code openapi.yaml} from the classpath. It is not cached, because it is rarely requested. */
     private static Buffer description() {
         try (InputStream resource = ApiServer.class.getResourceAsStream(DESCRIPTION)) {
             if (resource == null) {

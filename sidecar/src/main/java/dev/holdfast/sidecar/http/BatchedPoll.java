@@ -5,16 +5,21 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * What one worker says in a request of its process.
+ * One worker's poll within a request that batches the polls of a client process.
  *
- * @param tokens of the terms under which it still works
- * @param hasEnded whether it has ended after all its work, which replaces the close of a dedicated connection
+ * @param tokens the fencing tokens of the terms under which the worker is still working
+ * @param hasEnded whether the worker has exited after finishing all its work. A worker with a dedicated connection
+ *     signals the same by closing it
  */
 record BatchedPoll(String lock, String worker, Set<Long> tokens, boolean hasEnded) {
 
     private static final String EXAMPLE = "{\"polls\":[{\"lock\":\"payments\",\"worker\":\"a1\"}]}";
 
-    /** @throws BadRequestException if any poll is invalid, so that none of them runs */
+    /**
+     * Parses all polls in the request body.
+     *
+     * @throws BadRequestException if any poll is invalid, so that none of them is executed
+     */
     static List<BatchedPoll> allOf(Call call) {
         return Input.ofBody(call, EXAMPLE, "polls").objects("polls", "lock", "worker", "fencingToken", "ended").stream()
                 .map(BatchedPoll::of)

@@ -26,18 +26,23 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** One HTTP call, and its answer. Use it on its event loop only, except {@link #onEventLoop}. */
+/** One HTTP request and its response. Use it on its event loop only, except for {@link #onEventLoop}. */
 final class Call {
 
     private static final int LONGEST_PID = 20;
 
-    /** In bytes. This is many times what any call needs. */
+    /** The default size limit of a request body. It is many times what a normal request needs. */
     static final int LARGEST_BODY = 4096;
 
-    /** In bytes. This fits the longest list of keys, even if each character is escaped, and the polls of all locks of a pod. */
+    /**
+     * The size limit of a body that lists keys or polls. It fits the longest allowed list of keys even if every
+     * character is escaped, and the polls for all locks of a pod.
+     */
     static final int LARGEST_BODY_WITH_KEYS = 32 * 1024;
 
-    /** JSON, and the defaults of clients that do not set a type, such as curl. */
+    /**
+     * The accepted media types of a request body: JSON, and the defaults of clients such as curl when no type is set.
+     */
     private static final Set<String> BODY_TYPES = Set.of("", "application/json", "application/x-www-form-urlencoded");
 
     private static final CharSequence JSON = HttpHeaders.createOptimized("application/json");
@@ -63,10 +68,10 @@ final class Call {
     private boolean over;
 
     /**
-     * Creates a call that has just begun.
+     * Creates a call for a request whose headers have just arrived.
      *
-     * @param path the segments of its path, as the caller sent them
-     * @param names the segments of its route; those with a colon are parameters
+     * @param path the segments of the request path, still percent-encoded
+     * @param names the segments of the matching route's pattern; those that begin with a colon are parameters
      */
     Call(Vertx vertx, HttpServerRequest request, Connections connections, List<String> path, List<String> names) {
         this.vertx = vertx;
@@ -95,57 +100,71 @@ final class Call {
         return request;
     }
 
-    /** Whether the caller expects this side to close the connection after the answer. */
+    /** Whether the client expects the sidecar to close the connection after the response. */
     boolean endsConnection() {
         return endsConnection;
     }
 
-    /** Whether the caller is holdfast-run. It says so in a header, because older sidecars refuse unknown fields. */
+    /**
+     * Whether the request comes from holdfast-run. A header signals this, because older sidecars reject unknown body
+     * fields.
+     */
     boolean isFromSupervisor() {
         return isFromSupervisor;
     }
 
-    /** Whether holdfast-run's program has ended with SIGKILL, so that its requests may still be running. */
+    /**
+     * Whether holdfast-run reports that its child process was killed with SIGKILL, so that requests of that process may
+     * still be in flight.
+     */
     boolean reportsKill() {
         return reportsKill;
     }
 
-    /** Whether the caller is a holdfast-run that ends after one term. */
+    /** Whether the request comes from {@code holdfast-run --once}, which exits after one term. */
     boolean runsOnce() {
         return runsOnce;
     }
 
-    /** Whether a client cancels its earlier request for keys. An older sidecar reads it as a request without a wait. */
+    /**
+     * Whether this request cancels the client's earlier acquire request. An older sidecar ignores the header, and
+     * treats it as an acquire request that does not wait.
+     */
     boolean cancels() {
         return cancels;
     }
 
-    /** The process of a client that requests keys. */
+    /** The process id that a client sends with its acquire requests; empty if the header is missing or too long. */
     Optional<String> pid() {
         return pid;
     }
 
-    /** Whether the program of holdfast-run has failed at its last start. */
+    /** Whether holdfast-run reports that the last start of its child process failed. */
     boolean reportsFailedStart() {
         return reportsFailedStart;
     }
 
-    /** Reads the worker's headers, which are dropped before a body arrives. Throws as {@link WorkerHeaders#of}. */
+    /**
+     * Parses and stores the worker headers. This must happen early, because all headers are cleared before the body
+     * arrives.
+     *
+     * @throws BadRequestException if a worker header is invalid
+     */
     void identify() {
         worker = WorkerHeaders.of(request);
     }
 
-    /** Empty for a request without an id. */
+    /** The worker headers of the request; empty if it has no worker id. */
     Optional<WorkerHeaders> worker() {
         return worker;
     }
 
-    /** Empty for a request without an id. */
+    /** The id of the worker that sent the request; empty if it has none. */
     Optional<String> workerId() {
         return worker.map(WorkerHeaders::id);
     }
 
-    /** For whom the request speaks, in a message. */
+    /** Names the sender for use in an error message: "this worker" or "this pod". */
     String sender() {
         return worker.isPresent() ? "this worker" : "this pod";
     }
@@ -154,22 +173,22 @@ final class Call {
         return request.response();
     }
 
-    /** The body; empty if there is none. It is dropped when the route's action returns. */
+    /** The request body, or an empty buffer if there is none. It is discarded when the route's handler returns. */
     Buffer body() {
         return body == null ? Buffer.buffer(0) : body;
     }
 
-    /** Whether it cannot run yet, because its body is not complete. */
+    /** Whether the request body is still being received, so that the handler cannot run yet. */
     boolean awaitsBody() {
         return awaitsBody;
     }
 
-    /** The parameters of the query, decoded. Netty refuses an invalid percent-encoding. */
+    /** The decoded query parameters. An invalid percent-encoding causes a {@link BadRequestException}. */
     MultiMap query() {
         return BadRequestException.ifRefused(request::params);
     }
 
-    /** A parameter of the path, decoded. */
+    /** Returns the decoded value of the named path parameter. */
     String parameter(String name) {
         for (int i = 0; i < names.size(); i++) {
             if (names.get(i).length() == name.length() + 1 && names.get(i).endsWith(name)) {
@@ -179,12 +198,15 @@ final class Call {
         throw new IllegalStateException("no parameter " + name + " in " + request.path());
     }
 
-    /** Whether it has been answered, or its caller has hung up. */
+    /** Whether the response has been sent, or the client has disconnected. */
     boolean isOver() {
         return over || response().ended();
     }
 
-    /** Runs the action when the whole answer has been sent, or the caller has hung up. */
+    /**
+     * Runs the action once the whole response has been sent or the client has disconnected, or immediately if that has
+     * already happened.
+     */
     void atEnd(Runnable action) {
         assert Context.isOnEventLoopThread();
         if (over) {
@@ -201,7 +223,10 @@ final class Call {
         }
     }
 
-    /** Runs an action. Responds with status 400 if the action refuses the request, and with 500 if it has a bug. */
+    /**
+     * Runs a handler, and maps its exceptions to responses: 400 for a {@link BadRequestException}, and 500 for any
+     * other.
+     */
     void run(Consumer<Call> action) {
         assert Context.isOnEventLoopThread();
         try {
@@ -214,8 +239,8 @@ final class Call {
     }
 
     /**
-     * Reads the body, and refuses all types but {@link #BODY_TYPES}. Otherwise this server would ignore their fields
-     * and run the call with defaults.
+     * Reads the request body, and then runs {@code next}. It rejects a body that is too large, or whose media type is
+     * not in {@link #BODY_TYPES}. The fields of such a type would be ignored, and the request would run with defaults.
      */
     void readBody(int largest, Runnable next) {
         String type = mediaType(request.getHeader(HttpHeaders.CONTENT_TYPE));
@@ -256,8 +281,8 @@ final class Call {
     }
 
     /**
-     * Counts this call as waiting or streaming until it is over. If there are too many such calls, refuses this one and
-     * returns false.
+     * Reserves capacity for this call as a long poll or event stream, until it completes. If the limit is reached,
+     * responds with status 429 and returns false.
      */
     boolean mayWait() {
         if (!connections.mayWait(this)) {
@@ -271,12 +296,16 @@ final class Call {
         return true;
     }
 
-    /** Runs an action with the result, unless this call is over by then. */
+    /** Runs the action on the event loop when the result is available, unless this call has completed by then. */
     <T> void when(CompletionStage<T> result, Consumer<T> action) {
         when(result, action, _ -> {});
     }
 
-    /** @param tooLate receives the result if this call is over by then */
+    /**
+     * Runs the action on the event loop when the result is available.
+     *
+     * @param tooLate receives the result instead if this call has already completed
+     */
     <T> void when(CompletionStage<T> result, Consumer<T> action, Consumer<T> tooLate) {
         Future.fromCompletionStage(result, context)
                 .onSuccess(known -> {
@@ -290,9 +319,9 @@ final class Call {
     }
 
     /**
-     * Runs an action on this call's event loop, unless the call is over by then. Thread-safe.
+     * Runs an action on this call's event loop, unless the call has completed by then. Thread-safe.
      *
-     * @return completes when the action has run or was skipped, or when it cannot run because the process ends
+     * @return completes when the action has run or was skipped, or when it cannot run because the process is exiting
      */
     CompletableFuture<?> onEventLoop(Runnable action) {
         CompletableFuture<?> done = new CompletableFuture<>();
@@ -312,7 +341,7 @@ final class Call {
         return done;
     }
 
-    /** Answers with JSON; the future fails if the caller has hung up. */
+    /** Sends a JSON response. The future fails if the client has disconnected. */
     Future<Void> answer(int status, JsonObject json) {
         return answer(status, json.toBuffer());
     }
@@ -335,7 +364,7 @@ final class Call {
 
     private void fail(Throwable bug) {
         if (bug instanceof CancellationException) {
-            return; // The caller has hung up, which cancelled what it waited for.
+            return; // The client has disconnected, which cancelled the pending operation.
         }
         log.atError().setCause(bug).addKeyValue("path", request.path()).log("a call failed");
         if (!isOver() && !response().headWritten()) {

@@ -7,19 +7,22 @@ import io.vertx.core.http.HttpConnection;
 import io.vertx.core.http.HttpHeaders;
 import org.jspecify.annotations.Nullable;
 
-/** A connection to the sidecar, with its present call. Use it on the server's event loop only. */
+/** A client connection to the sidecar, and the call that is in flight on it. Use it on the server's event loop only. */
 final class Connection extends LimitedConnection {
 
-    /** In bytes. This limits the request line, and also all headers together. */
+    /** The size limit of the request line, and separately of all headers together. */
     static final int LARGEST_HEAD = 4096;
 
-    /** In bytes; enough for a usual request. */
+    /** The size of the buffer for one socket read. It fits a typical request. */
     private static final int READ = 1024;
 
-    /** A line, headers and a body. The rest of a longer request is dropped. */
+    /**
+     * The most bytes of one request that stay in memory: request line, headers and body. The rest of a longer request
+     * is discarded.
+     */
     private static final int LARGEST_KEPT = 2 * LARGEST_HEAD + Call.LARGEST_BODY_WITH_KEYS;
 
-    /** The bytes in memory of the objects for one header, however short it is. */
+    /** The estimated heap overhead of one parsed header, however short it is. */
     private static final int PER_HEADER = 128;
 
     private static final DecoderLimits DECODER_LIMITS =
@@ -36,13 +39,13 @@ final class Connection extends LimitedConnection {
         call = begun;
     }
 
-    /** Call it when the call is over. */
+    /** Clears the current call once it has completed, so that the next request can be read. */
     void end() {
         call = null;
         responded();
     }
 
-    /** Whether a call runs, waits or streams. A call that lacks a part of its body does not. */
+    /** Whether a call is running, waiting or streaming. A call whose body is still incomplete does not count. */
     @Override
     public boolean isBusy() {
         return call != null && !call.awaitsBody();
@@ -58,25 +61,33 @@ final class Connection extends LimitedConnection {
         return isInRequest() && !isBusy();
     }
 
-    /** {@link AnswerReceipt} keeps such a connection open for a while. */
+    /**
+     * Whether the client has half-closed the connection. {@link AnswerReceipt} keeps such a connection open for a
+     * while.
+     */
     boolean isHalfClosed() {
         return channel() instanceof DuplexChannel duplex && duplex.isInputShutdown();
     }
 
-    /** Zero while it is busy, because the limits of calls and streams apply then. */
+    /**
+     * Estimates the bytes that this connection buffers. Returns zero while it is busy, because the limits on calls and
+     * streams apply instead.
+     */
     @Override
     public long bytes() {
         if (isBusy()) {
             return 0;
         }
-        // Twice, because buffers grow by doubling.
+        // The byte counts are doubled, because buffers grow by doubling.
         long unfinished = isInRequest()
                 ? 2 * Math.min(LARGEST_KEPT, requestBytes()) + (long) PER_HEADER * (requestHeaders() + 1)
                 : 0;
         return unreadBytes() + unfinished + 2L * actualReadableBytes();
     }
 
-    /** Closes the connection at once. A call that lacks a part of its body gets this response first. */
+    /**
+     * Closes the connection immediately. A call whose body is still incomplete first gets the problem as its response.
+     */
     void close(Problem why) {
         close(() -> {
             if (call != null && !call.isOver()) {

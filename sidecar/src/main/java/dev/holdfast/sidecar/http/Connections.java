@@ -16,9 +16,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The connections of one of the sidecar's servers, and the calls that wait or stream. At a limit it closes the oldest
- * idle or unfinished connection, so no client can lock others out. If all connections are busy, that is the new one.
- * Use it on the server's event loop only.
+ * Limits the connections of one sidecar server, and its number of long polls and event streams. At a limit it closes
+ * the oldest connection that is idle or has an incomplete request, so that no client can lock others out. If all other
+ * connections are busy, it closes the new one. Use it on the server's event loop only.
  */
 final class Connections extends ConnectionLimiter<Connection> {
 
@@ -71,9 +71,9 @@ final class Connections extends ConnectionLimiter<Connection> {
     }
 
     /**
-     * Marks the call's connection as not idle until the call is over.
+     * Marks the call's connection as in use until the call completes.
      *
-     * @return null if the connection has just been closed
+     * @return the connection, or null if it has just been closed
      */
     @Nullable
     Connection begin(Call call) {
@@ -88,7 +88,7 @@ final class Connections extends ConnectionLimiter<Connection> {
         return connection;
     }
 
-    /** Counts a call as waiting or streaming until it is over. Returns false if there are too many such calls. */
+    /** Counts a call as a long poll or event stream until it completes. Returns false if the limit is reached. */
     boolean mayWait(Call call) {
         assert Context.isOnEventLoopThread();
         if (waiting.incrementAndGet() > mostWaiting) {
@@ -103,21 +103,21 @@ final class Connections extends ConnectionLimiter<Connection> {
         return mostWaiting;
     }
 
-    /** How many calls wait or stream now. Thread-safe. */
+    /** Returns the current number of long polls and event streams. Thread-safe. */
     int waiting() {
         return waiting.get();
     }
 
     /**
-     * See {@link ConnectionLimits}.
+     * The limits of one sidecar server. {@link ConnectionLimits} describes the other components.
      *
-     * @param waiting how many calls may wait or stream
+     * @param waiting the maximum number of concurrent long polls and event streams
      */
     record Limits(int connections, int waiting, long bytes, Duration idle, Duration request) {
 
         /**
-         * Longer than most clients keep idle connections, so that few send a request just when this side closes the
-         * connection. Java 17's client keeps them for 20 minutes, and must then repeat its request.
+         * The default idle timeout. It is longer than most clients keep idle connections, so that a request rarely
+         * races with the sidecar's close. Java 17's client keeps them for 20 minutes, and has to retry in that case.
          */
         static final Duration IDLE = Duration.ofMinutes(2);
 

@@ -8,9 +8,9 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * The body of a call of Dapr's lock API. Dapr reads it as Protobuf's JSON, in which each field has two names, and a
- * whole number may have quotes, an exponent or zeros after a point. Each mistake causes a {@link
- * BadRequestException} that says what is allowed.
+ * The request body of Dapr's lock API. Dapr parses it as Protobuf JSON, where each field has a camelCase and a
+ * snake_case name, and an integer may be quoted or have an exponent or a zero fraction. Invalid input causes a
+ * {@link BadRequestException} that says what is allowed.
  */
 record DaprBody(JsonObject json) {
 
@@ -29,7 +29,10 @@ record DaprBody(JsonObject json) {
         return text("lockOwner", "lock_owner");
     }
 
-    /** Refuses more than {@code maxHold}, because the answer cannot report a shorter time. */
+    /**
+     * Parses {@code expiryInSeconds}. A value above {@code maxHold} is rejected, because Dapr's response cannot report
+     * a shortened expiry.
+     */
     Duration expiry(Optional<Duration> maxHold) {
         Object value = value("expiryInSeconds", "expiry_in_seconds");
         double seconds = switch (value) {

@@ -25,9 +25,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Dapr's lock API on Mutex locks (docs.dapr.io, "Distributed lock API reference"). A lock is a store, and a resource id
- * is a key. As in Dapr, these routes ignore unknown fields, and problems contain Dapr's error codes. Unlike in Dapr,
- * only the pod that locked a key can unlock it, because the name of an owner proves nothing.
+ * Implements Dapr's lock API on Mutex locks (docs.dapr.io, "Distributed lock API reference"). A Dapr store maps to a
+ * lock, and a resource id to a key. As in Dapr, unknown fields are ignored, and errors carry Dapr's error codes. Unlike
+ * in Dapr, only the pod that locked a key can unlock it, because an owner name is no proof of ownership.
  */
 final class DaprRoutes {
 
@@ -56,7 +56,7 @@ final class DaprRoutes {
     void addTo(Routes routes) {
         routes.post("/v1.0-alpha1/lock/:lock", onStore(this::lock))
                 .post("/v1.0-alpha1/unlock/:lock", onStore(this::unlock))
-                // Dapr's SDKs call one of these before anything else.
+                // Dapr's SDKs request one of these two paths before any other call.
                 .get(METADATA, this::metadata)
                 .get(HEALTH, call -> call.response().setStatusCode(204).end());
     }
@@ -111,7 +111,10 @@ final class DaprRoutes {
         call.answer(200, new JsonObject().put("success", isHeld)).onFailure(_ -> lease.giveBack());
     }
 
-    /** Warns once for each lock. Dapr promises one owner, and its response has no field that could name a slot. */
+    /**
+     * Warns once per lock that has several holders. Dapr's API guarantees a single owner, and its response has no field
+     * for a slot.
+     */
     private void warnOfSeveralHolders(KeyLease lease) {
         if (lease.slot().isPresent() && warnedLocks.add(lease.lock())) {
             log.atWarn()
@@ -121,7 +124,10 @@ final class DaprRoutes {
         }
     }
 
-    /** Recognizes the owner of a key that an earlier process acquired. */
+    /**
+     * Registers the Dapr owner of a lease that a previous sidecar process acquired, so that the owner can still unlock
+     * it.
+     */
     void resume(KeyLease lease) {
         if (lease.caller().kind() == Caller.Kind.OWNER) {
             remember(Digest.parse(lease.caller().digest()), lease);
@@ -184,10 +190,10 @@ final class DaprRoutes {
         return new Owned(key, Digest.of(mutex.lock(), key, body.owner()));
     }
 
-    /** A key, and the owner that holds it. */
+    /** A key, and the digest that identifies a Dapr owner of that key. */
     private record Owned(Key key, Digest owner) {}
 
-    /** Answers a call on an existing store. */
+    /** Handles a Dapr request after its lock store has been found and its body parsed. */
     @FunctionalInterface
     private interface Action {
         void on(Call call, Mutex mutex, DaprBody body);

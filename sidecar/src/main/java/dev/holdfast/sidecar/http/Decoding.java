@@ -11,21 +11,21 @@ import java.util.HexFormat;
 import java.util.Optional;
 
 /**
- * Reads the bytes of paths and bodies. It refuses those that are not UTF-8, because a lenient decoder would make one key
- * of different ones. Each mistake causes a {@link BadRequestException} that says what to send.
+ * Decodes path segments and request bodies strictly. Invalid UTF-8 is rejected, because a lenient decoder would map
+ * different keys to the same string. Invalid input causes a {@link BadRequestException} that says what to send.
  */
 final class Decoding {
 
-    /** How many characters of a wrong body the message shows. */
+    /** The maximum number of characters of an invalid body that the error message quotes. */
     private static final int SHOWN = 60;
 
     private Decoding() {}
 
     /**
-     * Decodes a segment of a path. A byte means the same with and without percent-encoding.
+     * Percent-decodes a path segment as UTF-8. Raw non-ASCII bytes are treated like their percent-encoded form.
      *
-     * @param name of the parameter, for the message
-     * @param sent one character for each byte, as Netty reads the request line
+     * @param name the name of the path parameter, for the error message
+     * @param sent the raw segment with one character per byte, as Netty reads the request line
      */
     static String segment(String name, String sent) {
         if (isPlain(sent)) {
@@ -63,10 +63,10 @@ final class Decoding {
     }
 
     /**
-     * The fields of a JSON object; none if the body is empty, blank or {@code null}. A Go client from OpenAPI Generator
-     * sends {@code null} when its caller sets no optional body.
+     * Parses a body as a JSON object. An empty, blank or {@code null} body gives an empty object, because a Go client
+     * from OpenAPI Generator sends {@code null} when an optional body is not set.
      *
-     * @param example a valid body, for the message
+     * @param example a valid body, for the error message
      */
     static JsonObject object(Buffer body, String example) {
         if (body.length() == 0) {
@@ -78,7 +78,8 @@ final class Decoding {
                     ? new JsonObject()
                     : BadRequestException.ifRefused(body::toJsonObject);
         } catch (DecodeException | ClassCastException e) {
-            // A shell may have removed the quotes, which the caller sees only here.
+            // Quote the body in the error. A shell may have stripped its quotes, and the user has no other way to see
+            // that.
             String shown = text.codePointCount(0, text.length()) > SHOWN
                     ? text.substring(0, text.offsetByCodePoints(0, SHOWN)) + "…"
                     : text;
@@ -87,7 +88,10 @@ final class Decoding {
         }
     }
 
-    /** Windows saves files as UTF-16 with a byte order mark, which the JSON parser recognizes too. */
+    /**
+     * Decodes a body as UTF-8, or as UTF-16 if it begins with a UTF-16 byte order mark. Windows saves files that way,
+     * and the JSON parser accepts them too.
+     */
     private static String text(Buffer body) {
         int mark = body.length() < 2 ? 0 : body.getUnsignedShort(0);
         if (mark == 0xFEFF || mark == 0xFFFE) {

@@ -7,15 +7,15 @@ import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 
 /**
- * 128 bits of a digest of a lock, a key and a name that the caller chose, which together may take kilobytes. Keys are
- * saved with it, and another version of the sidecar may resume them. So the computation must not change.
+ * A 128-bit hash of a lock name, a key, and a request id or Dapr owner name, which together may take kilobytes. It is
+ * stored with saved leases, which another sidecar version may resume, so the computation must not change.
  */
 record Digest(long high, long low) {
 
     private static final HexFormat HEX = HexFormat.of();
 
     static Digest of(String lock, Key key, String name) {
-        // The key and the name may contain slashes, so the length says where the name ends.
+        // The length prefix marks where the name ends, because both the name and the key may contain slashes.
         String all = lock + '/' + name.length() + '/' + name + key.text();
         try {
             return parse(
@@ -25,7 +25,7 @@ record Digest(long high, long low) {
         }
     }
 
-    /** Reads the result of {@link #text}. */
+    /** Parses the hexadecimal form that {@link #text} returns. */
     static Digest parse(String text) {
         return new Digest(HexFormat.fromHexDigitsToLong(text, 0, 16), HexFormat.fromHexDigitsToLong(text, 16, 32));
     }

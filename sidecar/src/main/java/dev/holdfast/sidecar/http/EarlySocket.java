@@ -19,13 +19,13 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The sockets that are opened before the rest of the sidecar starts. An application may start beside its sidecar, and
- * even end before it. Its first calls, and the kubelet's {@code preStop} hook, then wait in the kernel instead of being
- * refused. Thread-safe.
+ * A Vert.x transport whose server sockets are bound before the rest of the sidecar starts. An application may start at
+ * the same time as its sidecar, and may even exit before the sidecar is ready. Its first requests, and the kubelet's
+ * {@code preStop} hook, then wait in the listen backlog instead of being refused. Thread-safe.
  */
 public final class EarlySocket implements Transport {
 
-    /** The kernel lowers this to its own limit. */
+    /** The requested listen backlog. The kernel caps it at its own maximum. */
     private static final int BACKLOG = Integer.MAX_VALUE;
 
     private final AtomicReference<@Nullable ServerSocketChannel> forNextServer;
@@ -38,16 +38,17 @@ public final class EarlySocket implements Transport {
     }
 
     /**
-     * Listens on the addresses. Give the result to Vert.x, whose first server must ask for the port of the API. If a
-     * socket cannot be opened, its server tries again, and reports the reason.
+     * Binds the API socket and, if given, the health socket. Pass the result to Vert.x as its transport; the first
+     * server must then listen on the API port. If a socket cannot be bound here, its server tries again later and
+     * reports the error.
      */
     public static EarlySocket open(InetSocketAddress api, Optional<InetSocketAddress> health) {
         return new EarlySocket(listen(api), health.flatMap(EarlySocket::listen));
     }
 
     /**
-     * Call it each time that a server has begun to listen. By itself, Netty would accept before Vert.x can serve, and
-     * Vert.x would reset the calls that have waited.
+     * Starts accepting connections on the socket that a server has just taken over. Call it each time a server has
+     * started listening. If Netty accepted earlier, Vert.x would not be ready, and would reset the queued connections.
      */
     public void beginToAccept() {
         Adopted adopted = lastAdopted;
@@ -56,7 +57,10 @@ public final class EarlySocket implements Transport {
         }
     }
 
-    /** The next server must ask for the health port. Call it once, when the API listens. */
+    /**
+     * Passes the health socket to the next server, which must listen on the health port. Call it once, after the API
+     * server is listening.
+     */
     public void offerHealthSocket() {
         forNextServer.set(health.orElse(null));
     }
@@ -95,7 +99,7 @@ public final class EarlySocket implements Transport {
         return null;
     }
 
-    /** The usual transport of Vert.x, whose servers get the early sockets. */
+    /** Delegates to the default NIO transport of Vert.x, but gives servers the sockets that are already bound. */
     private final class Nio implements io.vertx.core.spi.transport.Transport {
         private final io.vertx.core.spi.transport.Transport usual = Transport.NIO.implementation();
 
@@ -117,7 +121,7 @@ public final class EarlySocket implements Transport {
         public EventLoopGroup eventLoopGroup(int type, int threads, ThreadFactory factory, int ioRatio) {
             EventLoopGroup group = usual.eventLoopGroup(type, threads, factory, ioRatio);
             if (type == ACCEPTOR_EVENT_LOOP_GROUP) {
-                // Without a scheduled task, an event loop wakes up every second to look for one.
+                // Schedules a no-op task, because an event loop without any scheduled task wakes up every second.
                 group.forEach(loop -> loop.scheduleAtFixedRate(() -> {}, 1, 1, TimeUnit.HOURS));
             }
             return group;
@@ -152,7 +156,7 @@ public final class EarlySocket implements Transport {
             config().setAutoRead(false);
         }
 
-        /** The socket is bound already. */
+        /** Only checks the port, because the socket is already bound. */
         @Override
         protected void doBind(SocketAddress address) throws IOException {
             if (((InetSocketAddress) address).getPort() != localAddress().getPort()) {

@@ -13,8 +13,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The API of the leader-elector sidecars. It shows the pod that holds the first lock, and when these routes first
- * showed that pod.
+ * Emulates the HTTP API of the leader-elector sidecars. It reports which pod holds this pod's first Leader lock, and
+ * when these routes first reported that holder.
  */
 final class ElectorRoutes {
 
@@ -23,7 +23,11 @@ final class ElectorRoutes {
     private String name = "";
     private Instant lastUpdate = clock.instant();
 
-    /** @param first this pod's first lock of mode Leader; empty if it has none */
+    /**
+     * Creates the routes.
+     *
+     * @param first this pod's first Leader lock; empty if it has none
+     */
     ElectorRoutes(Optional<LeaderLock> first) {
         this.first = first;
     }
@@ -68,14 +72,17 @@ final class ElectorRoutes {
                 .put("last_update", lastUpdate.truncatedTo(ChronoUnit.SECONDS).toString());
     }
 
-    /** Applications compare this name with their pod's, so a namesake in another cluster must have another one. */
+    /**
+     * Returns the holder's pod name, qualified with its cluster if that is a different one. Applications compare the
+     * result with their own pod name, so a pod of the same name in another cluster must not match.
+     */
     private static String nameOf(JsonObject holder, Election election) {
         String pod = holder.getString("pod");
         String cluster = holder.getString("cluster");
         return Optional.ofNullable(cluster).equals(election.cluster()) ? pod : Sharing.holder(pod, cluster);
     }
 
-    /** Sends events without a name, one at the beginning and one for each change of the holder. */
+    /** Produces unnamed server-sent events: one initially, and one whenever the holder changes. */
     private final class NameEvents implements EventStream.Source {
         private final LeaderLock lock;
 

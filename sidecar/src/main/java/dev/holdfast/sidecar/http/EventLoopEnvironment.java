@@ -9,12 +9,15 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.random.RandomGenerator;
 
 /**
- * An environment in which the event loop runs the engine's tasks only after it has read all calls that have arrived. So
- * their requests go to each node in one write, instead of waking it for each call. Thread-safe.
+ * An {@link Environment} that defers the engine's tasks until the event loop has read all pending HTTP requests. The
+ * resulting commands then go to each Redis node in one write, instead of waking it once per request. Thread-safe.
  */
 public record EventLoopEnvironment(Environment system) implements Environment {
 
-    /** Timers and replies run all queued tasks on their own threads, so no renewal waits for the event loop. */
+    /**
+     * Runs the engine's queued tasks, deferred if the caller is an event loop. Timers and Redis replies still run all
+     * queued tasks on their own threads, so no renewal waits for the event loop.
+     */
     @Override
     public void work(Runnable tasks) {
         Context context = Context.isOnEventLoopThread() ? Vertx.currentContext() : null;
@@ -25,7 +28,7 @@ public record EventLoopEnvironment(Environment system) implements Environment {
         try {
             context.runOnContext(_ -> system.work(tasks));
         } catch (RejectedExecutionException _) {
-            system.work(tasks); // The process ends.
+            system.work(tasks); // The event loop has shut down.
         }
     }
 

@@ -11,17 +11,20 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Streams a state to one reader as server-sent events, one for each change. Use it on the call's event loop only.
+ * Streams a changing state to one client as server-sent events. Use it on the call's event loop only.
  *
- * <p>It creates an event only when it can write it. So it queues nothing for a slow reader, which gets the current
+ * <p>An event is created only when it can be written. So nothing is queued for a slow client, which gets the latest
  * state when it reads again.
  */
 final class EventStream {
 
-    /** The stream ends when its reader reads nothing for this long. */
+    /** The default time after which the stream is closed if its write queue stays full. */
     static final Duration PATIENCE = Duration.ofSeconds(15);
 
-    /** The API promises a comment every five seconds. The difference leaves room for a busy machine. */
+    /**
+     * The interval of keep-alive comments. The API guarantees one every five seconds, and the margin allows for a busy
+     * host.
+     */
     private static final long COMMENT_EVERY = Duration.ofSeconds(4).toMillis();
 
     private static final int QUEUED_BYTES = 4096;
@@ -51,37 +54,46 @@ final class EventStream {
         this.ticker = source.needsComments() ? vertx.setPeriodic(COMMENT_EVERY, _ -> tick()) : -1;
     }
 
-    /** The state that a stream shows, and the names of its changes. */
+    /** Supplies the state that a stream sends, and the event name for each change. */
     interface Source {
 
         /**
-         * The current state.
+         * Returns the current state.
          *
-         * @param isSent whether the reader receives this state. Only then may it contain a promise, because a hand-over
-         *     waits for each promise
+         * @param isSent whether the state will be sent to the client. Only then may it grant validity, because a
+         *     hand-over waits until all granted validity has expired
          */
         State state(boolean isSent);
 
         /**
-         * Names the event for a change.
+         * Returns the event name for a state change.
          *
-         * @param before the state in the last event; null if there was none
-         * @return empty if the change is not worth an event
+         * @param before the state in the previous event; null if there was none
+         * @return empty if the change needs no event
          */
         Optional<String> event(@Nullable State before, State now);
 
-        /** Whether the reader takes silence for a fault, or the state may change without a call of {@link #poke}. */
+        /**
+         * Whether the stream needs a periodic keep-alive comment and state check. It does if the client treats silence
+         * as a failure, or if the state can change without a call of {@link #poke}.
+         */
         default boolean needsComments() {
             return true;
         }
 
-        /** Whether one change may need several events. */
+        /**
+         * Whether one change can produce several events, so that the stream must check for another after each write.
+         */
         default boolean mayHaveMore() {
             return false;
         }
     }
 
-    /** @param isAtRisk whether it is held, but renewals fail and less than half of the lease is left */
+    /**
+     * A snapshot of the state that one event carries.
+     *
+     * @param isAtRisk whether the lease is held, but renewals are failing and less than half of it is left
+     */
     record State(JsonObject json, boolean isAtRisk) {
 
         boolean isHeld() {
@@ -89,7 +101,7 @@ final class EventStream {
         }
     }
 
-    /** Begins to write. */
+    /** Sends the response headers and the first event. */
     void start() {
         call.atEnd(this::stop);
         response.setChunked(true)
@@ -116,7 +128,7 @@ final class EventStream {
         }
     }
 
-    /** Ends the stream. */
+    /** Ends the response, or closes the connection if the client has stopped reading. */
     void finish() {
         assert Context.isOnEventLoopThread();
         if (stalled) {

@@ -9,8 +9,8 @@ import io.netty.channel.socket.DuplexChannel;
 import java.io.IOException;
 
 /**
- * Finds out which side has ended a connection. Vert.x reports a close by either side, and each error, in the same way. Use it
- * on the event loop only.
+ * Detects which side closed a connection, because Vert.x reports a close by either side, and any error, in the same
+ * way. Use it on the event loop only.
  */
 final class HangUpWatch extends ChannelDuplexHandler {
 
@@ -23,7 +23,7 @@ final class HangUpWatch extends ChannelDuplexHandler {
         this.channel = channel;
     }
 
-    /** Watches the connection of a call that lasts as long as its connection. */
+    /** Installs a detector on the connection of a call that lasts until the connection closes. */
     static HangUpWatch of(Call call) {
         HangUpWatch watch =
                 new HangUpWatch((DuplexChannel) NettyChannels.of(call.request().connection()));
@@ -31,12 +31,15 @@ final class HangUpWatch extends ChannelDuplexHandler {
         return watch;
     }
 
-    /** How the connection has ended. A process that exits in order sends something after its request. */
+    /**
+     * Returns who closed the connection, and why. A client process that exits gracefully signals that by sending extra
+     * bytes after its request.
+     */
     Close ending() {
         return !hasCallerHungUp() ? Close.BY_SIDECAR : hasMoreInput ? Close.BY_EXIT : Close.BY_WORKER;
     }
 
-    /** Whether the caller's side has closed the connection, before this side did. */
+    /** Whether the client closed or reset the connection before the sidecar closed it. */
     private boolean hasCallerHungUp() {
         return !isClosedHere && (isReset || channel.isInputShutdown());
     }
@@ -47,14 +50,17 @@ final class HangUpWatch extends ChannelDuplexHandler {
         context.fireChannelRead(bytes);
     }
 
-    /** Netty does not come here when it has read the end of the input. */
+    /**
+     * Records a close that the sidecar initiates. Netty bypasses this method when it closes the channel at end of
+     * input.
+     */
     @Override
     public void close(ChannelHandlerContext context, ChannelPromise promise) {
         isClosedHere = !hasCallerHungUp();
         context.close(promise);
     }
 
-    /** The kernel resets the connection of a process that ends with unread events. */
+    /** Records a TCP reset, which the kernel sends when a client process exits with unread events. */
     @Override
     public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
         isReset |= cause instanceof IOException;

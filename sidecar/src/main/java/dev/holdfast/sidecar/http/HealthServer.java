@@ -12,22 +12,25 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Supplier;
 
-/** Serves probes and metrics. No call harms a good lease, because the whole network can call it. */
+/**
+ * Serves the kubelet's probes and the metrics. The whole network can reach this port, so no request to it may harm a
+ * healthy lease.
+ */
 public final class HealthServer {
 
-    /** This is many times what a kubelet and Prometheus need. */
+    /** The connection limit of the health port. It is many times what the kubelet and Prometheus need. */
     private static final int MOST_CONNECTIONS = 500;
 
     /**
-     * A kubelet sends one startup probe at a time. The limit is for other callers, because each waiting call keeps its
-     * connection.
+     * The maximum number of concurrent long polls. The kubelet sends one startup probe at a time, so this limit is for
+     * other clients: each waiting request occupies a connection.
      */
     private static final int MOST_WAITING = 10;
 
-    /** For unfinished requests and unread answers. */
+    /** The memory limit for incomplete requests and unread responses. */
     private static final int MOST_BYTES = 1 << 20;
 
-    /** Shorter than the timeout of the kubelet's startup probe. */
+    /** How long a startup probe may be held open. It is shorter than the kubelet's timeout for that probe. */
     private static final Duration LONGEST_WAIT = Duration.ofSeconds(25);
 
     private final List<LockEvents> awaited;
@@ -37,7 +40,7 @@ public final class HealthServer {
     private Optional<WorkGuard> guard = Optional.empty();
 
     /**
-     * Creates a server that does not listen yet. Call it before the elections start, or the server misses events.
+     * Creates a server that does not listen yet. Create it before the elections start, so that it misses no events.
      *
      * @param awaited the locks that this pod must hold before its application may start
      * @param metrics returns the current metrics in the Prometheus text format
@@ -46,7 +49,8 @@ public final class HealthServer {
         this.awaited = awaited.stream().map(LockEvents::new).toList();
         Connections connections =
                 new Connections(vertx, new Connections.Limits(MOST_CONNECTIONS, MOST_WAITING, MOST_BYTES));
-        // Unreachable nodes fail no probe for long, because they are no reason for a restart or to stop a rollout.
+        // Unreachable Redis nodes never fail a probe for long, because they are no reason to restart the sidecar or to
+        // block a rollout.
         this.routes = new Routes(vertx, connections, _ -> Optional.empty())
                 .oneCallEach()
                 .get(ProbePaths.LIVE, call -> answer(call, whyRestart.get()))
@@ -58,14 +62,20 @@ public final class HealthServer {
                                 .end(metrics.get()));
     }
 
-    /** Fails the liveness probe and the startup probe, each while there is a reason. Call it before {@link #listen}. */
+    /**
+     * Sets additional checks for the liveness and startup probes. A probe fails while its supplier returns a reason.
+     * Call it before {@link #listen}.
+     */
     public HealthServer failWhile(Supplier<Optional<String>> liveness, Supplier<Optional<String>> startup) {
         whyRestart = liveness;
         obstacle = startup;
         return this;
     }
 
-    /** Lets the guard decide whether the application may start and go on. Call it before {@link #listen}. */
+    /**
+     * Lets the guard decide whether the application may start and keep running, and serves the application's liveness
+     * probe from it. Call it before {@link #listen}.
+     */
     public HealthServer guard(WorkGuard work) {
         guard = Optional.of(work);
         routes.get(
@@ -80,8 +90,8 @@ public final class HealthServer {
     }
 
     /**
-     * Answers whether the application may start. With {@code ?wait}, the answer comes as soon as it may. Otherwise a
-     * kubelet that polls every second would start it up to a second late.
+     * Handles the startup probe, which passes when the application may start. With {@code ?wait}, the request is held
+     * open until then. Without that, the kubelet's polling would delay the start by up to a second.
      */
     private void start(Call call) {
         Optional<String> why = obstacle.get();
@@ -110,13 +120,16 @@ public final class HealthServer {
 
     private void answerStart(Call call) {
         boolean may = mayStart() && guard.map(WorkGuard::start).orElse(true);
-        if (may) { // The application starts after this answer, and relies on its locks.
+        if (may) { // Grant validity, because the application starts now and relies on its locks.
             awaited.forEach(lock -> lock.election().promise());
         }
         call.response().setStatusCode(may ? 200 : 503).end(may ? "ok\n" : "this pod does not hold all its locks yet\n");
     }
 
-    /** Serves the sidecar's {@code preStop} hook. The observer must not trust the call. Call it before {@link #listen}. */
+    /**
+     * Serves the sidecar's {@code preStop} hook, and runs the listener for each request to it. Anyone on the network
+     * can send that request, so the listener must not trust it. Call it before {@link #listen}.
+     */
     public HealthServer onEnding(Runnable observer) {
         routes.get(ProbePaths.ENDING, call -> {
             observer.run();
@@ -125,7 +138,10 @@ public final class HealthServer {
         return this;
     }
 
-    /** Tells load balancers whether this cluster holds a lock of that server. Call it before {@link #listen}. */
+    /**
+     * Exposes the API server's {@code /here} route on the health port, so that load balancers can check whether this
+     * cluster holds a lock. Call it before {@link #listen}.
+     */
     public HealthServer serveHere(ApiServer api) {
         api.here().addToPublic(routes);
         return this;

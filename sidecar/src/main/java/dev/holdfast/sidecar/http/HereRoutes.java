@@ -14,20 +14,23 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whether a pod of this cluster holds a lock, for cron jobs and load balancers. The answer promises nothing, so it
- * delays no hand-over.
+ * Serves {@code /v1/locks/:lock/here}, which reports whether a pod of this cluster holds a lock. It is meant for cron
+ * jobs and load balancers. The response grants no validity, so it never delays a hand-over.
  */
 final class HereRoutes {
 
     private static final String PATH = "/v1/locks/:lock/here";
 
-    /** Leaves most connections of the health port to the kubelet, and all its places for waiting calls. */
+    /**
+     * The maximum number of requests on the health port that wait for Redis. It leaves most of that port's connections
+     * to the kubelet. These requests do not count against the port's limit on long polls.
+     */
     private static final int MOST_PUBLIC = 100;
 
     private final Locks locks;
     private final Map<String, Inspections> inspections = new HashMap<>();
 
-    /** Only the health port's event loop uses it. */
+    /** The number of requests on the health port that are waiting for Redis. Only that port's event loop uses it. */
     private int waitingInPublic;
 
     HereRoutes(Locks locks) {
@@ -44,7 +47,10 @@ final class HereRoutes {
         }));
     }
 
-    /** For a port that the whole network can call. It ignores the query, to which load balancers may add their own. */
+    /**
+     * Registers the route on a port that the whole network can reach. It ignores the query string, because load
+     * balancers may add their own parameters.
+     */
     void addToPublic(Routes routes) {
         routes.get(PATH, locks.leader((call, lock) -> {
             if (!answerAsHolder(call, lock.election(), true) && mayWaitInPublic(call)) {
@@ -66,7 +72,7 @@ final class HereRoutes {
         return true;
     }
 
-    /** False if this pod does not lead. Then the call has no answer yet. */
+    /** Responds if this pod is the leader. Otherwise returns false without responding. */
     private static boolean answerAsHolder(Call call, Election election, boolean isPublic) {
         Leadership leadership = election.leadership();
         if (leadership instanceof Leadership.Leading) {
@@ -76,7 +82,10 @@ final class HereRoutes {
         return false;
     }
 
-    /** Asks the nodes, because a follower that is cut off still knows the holder that it saw last. */
+    /**
+     * Reads the holder from Redis and responds. The cached holder is not enough, because a standby that is cut off from
+     * Redis still remembers the last holder that it saw.
+     */
     private void inspect(Call call, Election election, boolean isPublic) {
         Objects.requireNonNull(inspections.get(election.lock())).await(call, found -> {
             if (answerAsHolder(call, election, isPublic)) {
@@ -92,11 +101,12 @@ final class HereRoutes {
         if (found instanceof Inspection.Unknown) {
             return Optional.empty();
         }
-        // This pod does not lead, so a record with its name is left over.
+        // This pod is not the leader, so a Redis entry with its own name is stale.
         if (found instanceof Inspection.HeldBy(var holder) && !holder.pod().equals(election.holder())) {
             return Optional.of(holder);
         }
-        // An inspection reads the first slot only. The election watches all, and has a quorum as the inspection shows.
+        // An inspection reads only the first slot. For the others, use the election's view of all slots. The successful
+        // inspection shows that there is a quorum.
         return election.holders() > 1 && election.leadership() instanceof Leadership.Following(var ofAnySlot)
                 ? ofAnySlot.filter(holder -> !holder.pod().equals(election.holder()))
                 : Optional.empty();
@@ -107,7 +117,8 @@ final class HereRoutes {
         boolean isHere = holder != null
                 && Optional.ofNullable(holder.getString("cluster")).equals(election.cluster());
         if (holder != null && isPublic) {
-            // The time of the acquisition is most of the fencing token, and no stranger needs the name of a pod.
+            // Hide the details from the network: the acquisition time reveals most of the fencing token, and outsiders
+            // do not need the pod name.
             holder.fieldNames().retainAll(Set.of("cluster"));
         }
         JsonObject json = new JsonObject().put("lock", election.lock()).put("here", isHere);

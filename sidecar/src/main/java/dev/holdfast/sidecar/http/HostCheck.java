@@ -12,19 +12,28 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Admits programs, but no foreign page in a browser. With DNS rebinding, {@code Host} contains the page's own name.
- * Otherwise {@code Origin} contains it, or {@code Sec-Fetch-Site} is {@code cross-site}.
+ * Protects the API from cross-site browser requests and DNS rebinding, while allowing ordinary programs. With DNS
+ * rebinding, the {@code Host} header contains the foreign page's host name. In other cross-site requests,
+ * {@code Origin} contains it, or {@code Sec-Fetch-Site} is {@code cross-site}.
  */
 enum HostCheck {
-    /** For the programs of a pod, which share the sidecar's loopback. */
+    /**
+     * The policy in a pod: allows only loopback host names, because the pod's containers share the sidecar's network.
+     */
     POD("localhost or 127.0.0.1"),
 
-    /** For a developer's machine, whose containers call it by another name or by an address. */
+    /**
+     * The policy on a developer's machine: also allows IP addresses, and the names by which containers reach their
+     * host.
+     */
     MACHINE("localhost, an IP address, host.docker.internal or host.containers.internal");
 
     private static final Set<String> LOCAL = Set.of("localhost", "127.0.0.1", "::1", "[::1]");
 
-    /** Docker, Podman, Lima, minikube and others have such a name. Public DNS has no names under {@code internal}. */
+    /**
+     * Matches the names by which containers reach their host in Docker, Podman, Lima, minikube and others. Allowing
+     * them is safe, because public DNS has no names under {@code internal}.
+     */
     private static final Pattern HOST_OF_CONTAINERS = Pattern.compile("(host|gateway)\\.[a-z0-9-]+\\.internal");
 
     private final String advice;
@@ -33,7 +42,7 @@ enum HostCheck {
         this.advice = advice;
     }
 
-    /** The problem to refuse the request with; empty if it is admitted. */
+    /** Returns the error response for a forbidden request; empty if the request is allowed. */
     Optional<Problem> refusal(HttpServerRequest request) {
         HostAndPort authority = request.authority();
         String host = authority == null ? "" : authority.host();

@@ -13,16 +13,18 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * The query parameters of a call, or the fields of its body. Each mistake causes a {@link BadRequestException}
- * that says what is allowed. An unknown name is a mistake too. Otherwise a call with a misspelt field would run with
- * defaults.
+ * Typed access to the query parameters or the JSON body fields of a request. Invalid input causes a
+ * {@link BadRequestException} that says what is allowed. Unknown names are rejected too, because a request with a
+ * misspelled field would otherwise run with defaults.
  */
 final class Input {
 
     static final Duration SHORTEST = Duration.ofMillis(1);
     static final Duration LONGEST_WAIT = Duration.ofMinutes(5);
 
-    /** How Python prints a {@code timedelta}, and .NET a {@code TimeSpan}. */
+    /**
+     * Matches a duration in the form {@code H:MM:SS}, as Python prints a {@code timedelta} and .NET a {@code TimeSpan}.
+     */
     private static final Pattern CLOCK_TIME = Pattern.compile("^(\\d{1,2}):([0-5]\\d):([0-5]\\d(?:\\.\\d{1,9})?)$");
 
     private final JsonObject values;
@@ -37,7 +39,11 @@ final class Input {
         }
     }
 
-    /** @param known all parameters that the call takes */
+    /**
+     * Parses the query parameters, and rejects unknown or repeated ones.
+     *
+     * @param known all parameters that the route accepts
+     */
     static Input ofQuery(Call call, String... known) {
         JsonObject values = new JsonObject();
         if (call.request().query() != null) {
@@ -53,10 +59,10 @@ final class Input {
     }
 
     /**
-     * The fields of a JSON object; none if there is no body.
+     * Parses the body as a JSON object, and rejects unknown fields. A missing body counts as an empty object.
      *
      * @param example a valid body, for the error message
-     * @param known all fields that the call takes
+     * @param known all fields that the route accepts
      */
     static Input ofBody(Call call, String example, String... known) {
         return new Input(Decoding.object(call.body(), example), "field", List.of(known));
@@ -71,7 +77,7 @@ final class Input {
         };
     }
 
-    /** A list that the call needs. */
+    /** Returns a required field that is a list of strings. */
     List<String> texts(String name) {
         if (values.getValue(name) instanceof JsonArray list && list.stream().allMatch(String.class::isInstance)) {
             return list.stream().map(String.class::cast).toList();
@@ -80,7 +86,7 @@ final class Input {
     }
 
     /**
-     * A list of objects that the call needs.
+     * Returns a required field that is a list of JSON objects.
      *
      * @param known all fields that each object may have
      */
@@ -94,7 +100,10 @@ final class Input {
         throw new BadRequestException(name + " must be a list of objects with the fields " + String.join(", ", known));
     }
 
-    /** Also {@code 7.0}, as languages without integers write it, and {@code "7"}, as protobuf and shell scripts do. */
+    /**
+     * Returns an optional integer. It also accepts {@code 7.0}, from languages without an integer type, and
+     * {@code "7"}, from Protobuf and shell scripts.
+     */
     Optional<Long> number(String name) {
         Object value = values.getValue(name);
         return switch (value) {
@@ -108,7 +117,10 @@ final class Input {
         };
     }
 
-    /** Python and C# write {@code True} into a query, R writes {@code TRUE}, and PHP and Perl write {@code 1}. */
+    /**
+     * Returns an optional boolean. It ignores case and accepts 1 and 0, because Python and C# write {@code True} in a
+     * query, R writes {@code TRUE}, and PHP and Perl write {@code 1}.
+     */
     Optional<Boolean> truth(String name) {
         return Optional.ofNullable(values.getValue(name))
                 .map(value -> switch (value.toString().toLowerCase(Locale.ROOT)) {
@@ -118,12 +130,15 @@ final class Input {
                 });
     }
 
-    /** Shows whether a value has quotes. */
+    /** Formats a value for an error message, so that a string can be told apart from a number. */
     static String shown(Object value) {
         return value instanceof String text ? "the text \"" + text + "\"" : value.toString();
     }
 
-    /** The field {@code leaseDuration}. A caller that asks for too much learns how to hold a key for that long. */
+    /**
+     * Returns the optional field {@code leaseDuration}. If it is too long, the error message explains how to hold a key
+     * for longer.
+     */
     Optional<Duration> leaseDuration(Duration most) {
         return duration(
                 "leaseDuration",
@@ -137,7 +152,11 @@ final class Input {
         return duration(name, least, most, "");
     }
 
-    /** @param ifTooLong ends the message about a duration above {@code most} */
+    /**
+     * Returns an optional duration, and checks that it is within the range.
+     *
+     * @param ifTooLong a hint that is appended to the error message if the duration exceeds the maximum
+     */
     private Optional<Duration> duration(String name, Duration least, Duration most, String ifTooLong) {
         Object value = values.getValue(name);
         if (value == null) {

@@ -8,8 +8,8 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
- * Reads the holder of one lock from the nodes for any number of calls. They share the inspection that is under way, so
- * a flood of calls does not become a flood of requests. Thread-safe.
+ * Coalesces concurrent reads of one lock's holder from Redis. All calls share the inspection that is in flight, so a
+ * flood of HTTP requests does not become a flood of Redis commands. Thread-safe.
  */
 final class Inspections {
 
@@ -21,7 +21,10 @@ final class Inspections {
         this.inspect = inspect;
     }
 
-    /** Runs the action on the call's event loop, unless the call is over by then. Call it on that event loop. */
+    /**
+     * Joins or starts an inspection, and passes its result to the action on the call's event loop, unless the call has
+     * completed by then. Call it on that event loop.
+     */
     void await(Call call, Consumer<Inspection> action) {
         boolean isFirst = join(call, action);
         call.atEnd(() -> leave(call));

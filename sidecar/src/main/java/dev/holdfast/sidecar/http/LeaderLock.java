@@ -9,19 +9,22 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
-/** What the routes need of a lock of mode Leader. */
+/** A Leader lock as the routes use it: its election, its event dispatcher, its workers and its health check. */
 record LeaderLock(Election election, LockEvents events, LockWorkers workers, Supplier<Optional<String>> whyUnhealthy) {
 
-    /** The state for a response to a request without an id. Call it on the event loop. */
+    /**
+     * Returns the leadership state for a request without a worker id, and grants validity if this pod leads. Call it on
+     * the event loop.
+     */
     Leadership promise() {
         return workers.promise(election);
     }
 
     /**
-     * Serves a worker's poll, which comes alone or in a request of its process.
+     * Handles a worker's poll, whether it was sent alone or in a batch.
      *
-     * @param tokens of the terms under which the worker still works
-     * @param runsOnce whether the worker is a holdfast-run that ends after one term
+     * @param tokens the fencing tokens of the terms under which the worker is still working
+     * @param runsOnce whether the worker is {@code holdfast-run --once}, which exits after one term
      */
     Workers.Response poll(String worker, Set<Long> tokens, boolean runsOnce) {
         events.onRequest();
@@ -29,12 +32,12 @@ record LeaderLock(Election election, LockEvents events, LockWorkers workers, Sup
     }
 
     /**
-     * Ends the term with this token, because its work has ended.
+     * Ends the term with this fencing token, because the application has stopped its work.
      *
-     * @param worker empty for a request without an id
-     * @param wasKilled whether the work has ended with SIGKILL, so that its requests may still be running
+     * @param worker the worker id; empty if the request has none
+     * @param wasKilled whether the work was killed with SIGKILL, so that its requests may still be in flight
      * @param standDown how long this pod does not campaign afterwards; empty for the election's default
-     * @return completes with false if the caller does not have that term
+     * @return completes with false if the caller does not hold that term
      */
     CompletableFuture<Boolean> resign(
             Optional<String> worker, long token, boolean wasKilled, Supplier<Optional<Duration>> standDown) {
@@ -47,7 +50,10 @@ record LeaderLock(Election election, LockEvents events, LockWorkers workers, Sup
         return election.resign(token, standDown.get());
     }
 
-    /** For a request without an id, a hand-over is over while it waits only for a worker. */
+    /**
+     * Whether the lock counts as held for a request without a worker id. During a hand-over, it does only while such a
+     * request can still get validity, and not while the hand-over merely waits for a worker.
+     */
     boolean isHeld() {
         return election.leadership() instanceof Leadership.Leading leading
                 && (!leading.handingOver() || promise() instanceof Leadership.Leading);

@@ -22,7 +22,10 @@ import java.util.function.Supplier;
 import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
-/** The state of every lock, and the calls on locks of mode Leader. */
+/**
+ * The HTTP routes that list all locks and report their state, and the routes for Leader locks. Requests for a Shards
+ * lock are forwarded to {@link ShardRoutes}.
+ */
 final class LeaderRoutes {
 
     private static final Duration DEFAULT_TIMEOUT = Duration.ofSeconds(30);
@@ -64,7 +67,10 @@ final class LeaderRoutes {
         call.answer(states);
     }
 
-    /** A lock of mode Mutex has only one state, which claims nothing. */
+    /**
+     * Wraps a Leader lock handler so that the route also serves Mutex locks. Those get their general state, which
+     * grants no validity.
+     */
     private Consumer<Call> mutexOr(BiConsumer<Call, LeaderLock> action) {
         return call -> {
             Mutex mutex = locks.mutexes().get(call.parameter("lock"));
@@ -85,7 +91,10 @@ final class LeaderRoutes {
                 200, LockState.of(lock.election(), lock.election().leadership()).put("validForMs", 0));
     }
 
-    /** A pod whose workers have gone, or whose application has never asked, has a priority below the limit. */
+    /**
+     * Reports whether a standby that could do the work is waiting, which means one with a better priority than idle. A
+     * pod whose workers are gone, or whose application has never requested the lock, does not count.
+     */
     private static void standby(Call call, LeaderLock lock) {
         Input.ofQuery(call);
         call.when(
@@ -94,8 +103,9 @@ final class LeaderRoutes {
     }
 
     /**
-     * Answers with the current state. With {@code ?until=held}, waits until this pod holds the lock or the timeout
-     * passes. A worker never waits, because it might be frozen by then.
+     * Responds with the lock's current state. With {@code ?until=held}, it first waits until this pod holds the lock or
+     * the timeout expires. A worker's request never waits, because the worker might be frozen by the time of the
+     * response.
      */
     private static void state(Call call, LeaderLock lock) {
         Election election = electionOf(call, lock);
@@ -114,13 +124,17 @@ final class LeaderRoutes {
             lock.workers().onRequest(call);
             Tick asked = election.now();
             LockEvents.await(call, List.of(lock.events()), lock::isHeld, timeout.orElse(DEFAULT_TIMEOUT), () -> {
-                // Read before the promise. The caller adds both, so a freeze between them must not count.
+                // Measure the wait before granting validity. The client adds the two, so a process pause between the
+                // two readings must not be counted.
                 long waited = election.now().leastSince(asked);
                 call.answer(200, LockState.promise(lock).put("waitedMs", waited / 1_000_000));
             });
         }
     }
 
+    /**
+     * Returns the lock's election, after recording that holdfast-run supervises the application if the request says so.
+     */
     private static Election electionOf(Call call, LeaderLock lock) {
         if (call.isFromSupervisor()) {
             lock.election().supervise();
@@ -191,7 +205,8 @@ final class LeaderRoutes {
     private static void events(Call call, LeaderLock lock) {
         Input.ofQuery(call);
         if (call.worker().isPresent()) {
-            // A hand-over with WhenHeld begins at once if the application follows the lock.
+            // Register as a listener, so that a requested hand-over of a WhenHeld pod starts immediately. It waits
+            // until the application watches the lock.
             lock.events().listen(call, () -> {});
             lock.workers().stream(call, call.worker().get().id());
         } else if (call.mayWait()) {
@@ -203,9 +218,9 @@ final class LeaderRoutes {
     }
 
     /**
-     * Names each event after the latest change of the lock's state, and leaves out changes that are already undone.
-     * After an event with {@code held}, only a slow reader can miss the event {@code lost}, because the election waits
-     * until it is written.
+     * Produces the server-sent events of a Leader lock. Each event is named after the latest state change, and changes
+     * that have already been reverted are skipped. After an event with {@code held}, only a slow client can miss the
+     * {@code lost} event, because the election waits until it has been written.
      */
     private record StateEvents(LeaderLock lock) implements EventStream.Source {
 

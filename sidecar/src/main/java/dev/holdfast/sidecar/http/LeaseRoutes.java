@@ -22,7 +22,10 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** The list of held keys, and the calls on one, by the id of its lease or by a stream that holds it. */
+/**
+ * The HTTP routes for the leases of Mutex keys: list, read, renew and release. It also serves the event stream that
+ * holds a key.
+ */
 final class LeaseRoutes {
 
     private static final Duration SHORTEST_KEPT = Duration.ofSeconds(1);
@@ -45,7 +48,10 @@ final class LeaseRoutes {
                 .post("/v1/leases/:leaseId/renew", onLease(LeaseRoutes::renew));
     }
 
-    /** Promises nothing, so it delays no hand-over. It leaves out each id, because that is the right to release. */
+    /**
+     * Lists the keys that this pod holds. It grants no validity, so it never delays a hand-over. Lease ids are omitted,
+     * because anyone who knows an id can release that lease.
+     */
     private void list(Call call) {
         Optional<String> lock = Input.ofQuery(call, "lock").text("lock");
         List<JsonObject> held = leases.held().stream()
@@ -79,7 +85,7 @@ final class LeaseRoutes {
 
     /**
      * Releases a key for a client that cannot send DELETE, such as BusyBox's wget. It takes {@code keepFor} from the
-     * body, like the other POST calls, or from the query, like DELETE.
+     * body, like the other POST routes, or from the query, like DELETE.
      */
     private static void releaseByPost(Call call, Grant lease) {
         Optional<Duration> inQuery = keepForInQuery(call);
@@ -99,8 +105,8 @@ final class LeaseRoutes {
     }
 
     /**
-     * Answers when a quorum of nodes has confirmed the release, or cannot. From then on another holder can acquire the
-     * key, unless the caller keeps it with {@code keepFor}.
+     * Releases a lease, and responds once a quorum of Redis nodes has confirmed the release or cannot do so. After
+     * that, another holder can acquire the key, unless {@code keepFor} blocks it.
      */
     private static void release(Call call, Grant lease, Optional<Duration> keepFor) {
         call.when(
@@ -138,7 +144,9 @@ final class LeaseRoutes {
         }
     }
 
-    /** The state of a lease for an answer. A hand-over waits until {@code validForMs} has passed. */
+    /**
+     * Renders a lease for a response, and grants validity. A hand-over then waits until {@code validForMs} has passed.
+     */
     private static JsonObject json(Grant lease) {
         Duration validFor = lease.promise();
         if (lease instanceof KeyLease key) {
@@ -162,7 +170,10 @@ final class LeaseRoutes {
         };
     }
 
-    /** Adds the {@code maxHold} of a single key, so that a client that reacquires the key can keep to that limit. */
+    /**
+     * Adds {@code maxHoldMs} to the response for a single key, so that a client that reacquires the key can enforce the
+     * same limit.
+     */
     static JsonObject withMaxHold(JsonObject json, Grant lease) {
         if (lease instanceof KeyLease key) {
             key.maxHold().ifPresent(limit -> json.put("maxHoldMs", limit.toMillis()));
@@ -206,8 +217,9 @@ final class LeaseRoutes {
     }
 
     /**
-     * Holds a key for as long as its stream stays open. If the reader dies, its kernel closes the connection, and this
-     * process releases the key at once. Call it on the call's event loop, with a key that was just acquired.
+     * Holds a key for as long as the call's event stream stays open. If the client dies, its kernel closes the
+     * connection, and the sidecar releases the key immediately. Call it on the call's event loop, with a key that was
+     * just acquired.
      */
     static void hold(Call call, KeyLease lease) {
         EventStream stream = new EventStream(call, new StateEvents(lease));

@@ -11,7 +11,10 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** Forwards an election's events to the calls that wait for them, each on its own event loop. Thread-safe. */
+/**
+ * Dispatches an election's events to the long polls and event streams that wait for them, each on its own event loop.
+ * Thread-safe.
+ */
 final class LockEvents {
 
     private final Election election;
@@ -19,7 +22,7 @@ final class LockEvents {
     private final AtomicReference<@Nullable Runnable> onNextRequest = new AtomicReference<>();
     private volatile boolean isAtRisk;
 
-    /** Create it before the election starts, or it misses events. */
+    /** Subscribes to the election. Create it before the election starts, so that it misses no events. */
     LockEvents(Election election) {
         this.election = election;
         election.addListener(event -> {
@@ -34,12 +37,15 @@ final class LockEvents {
         });
     }
 
-    /** Whether this pod holds the lock, but renewals fail and less than half of the lease is left. */
+    /** Whether this pod holds the lock, but renewals are failing and less than half of the lease is left. */
     boolean isAtRisk() {
         return isAtRisk;
     }
 
-    /** Call it for each request that tells the application whether it holds the lock. */
+    /**
+     * Runs the action that is pending from {@link #whenObserved}, if any. Call it for each request whose response tells
+     * the application whether it holds the lock.
+     */
     void onRequest() {
         Runnable waiting = onNextRequest.getAndSet(null);
         if (waiting != null) {
@@ -47,7 +53,10 @@ final class LockEvents {
         }
     }
 
-    /** See {@link ApiServer#whenObserved}. */
+    /**
+     * Runs the action immediately if a call is listening, and otherwise at the application's next request for the lock.
+     * See {@link ApiServer#whenObserved}.
+     */
     void whenObserved(Runnable action) {
         onNextRequest.set(action);
         if (!listeners.isEmpty()) {
@@ -59,12 +68,16 @@ final class LockEvents {
         return election;
     }
 
-    /** Runs the action after each event, until the call is over. */
+    /** Runs the action after each election event, until the call completes. */
     void listen(Call call, Runnable action) {
         call.atEnd(listenUntilStopped(call, action));
     }
 
-    /** Like {@link #listen}, for a call that may outlast its interest. Run the result to stop. */
+    /**
+     * Runs the action after each election event, for a call that may stop listening before it completes.
+     *
+     * @return a task that unsubscribes
+     */
     Runnable listenUntilStopped(Call call, Runnable action) {
         Listener listener = new Listener(call, action);
         listeners.add(listener);
@@ -72,7 +85,10 @@ final class LockEvents {
         return () -> listeners.remove(listener);
     }
 
-    /** Answers a call as soon as the condition is met, or after the timeout. */
+    /**
+     * Implements a long poll: runs {@code answer} as soon as the condition holds, or when the timeout expires. The
+     * condition is checked again after each election event.
+     */
     static void await(Call call, List<LockEvents> elections, BooleanSupplier isMet, Duration timeout, Runnable answer) {
         Runnable check = () -> {
             if (!call.isOver() && isMet.getAsBoolean()) {

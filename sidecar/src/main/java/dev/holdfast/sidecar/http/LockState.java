@@ -15,23 +15,28 @@ import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/** The states of locks as JSON, computed at the time of the call. */
+/** Renders the current state of Leader and Mutex locks as JSON. */
 final class LockState {
 
     private static final Clock WALL_CLOCK = Clock.systemUTC();
 
-    /** How much the clocks of one cluster may differ. */
+    /** The clock skew that is tolerated between the hosts of a cluster. */
     private static final Duration CLOCKS_DIFFER = Duration.ofMinutes(1);
 
     private LockState() {}
 
-    /** The state for an answer. A hand-over waits until {@code validForMs} has passed. */
+    /**
+     * Renders a Leader lock for a response, and grants validity. A hand-over then waits until {@code validForMs} has
+     * passed.
+     */
     static JsonObject promise(LeaderLock lock) {
         return of(lock.election(), lock.promise());
     }
 
     /**
-     * @param leadership from {@link Election#promise} if the caller receives this state, otherwise from
+     * Renders a Leader lock with the given leadership state.
+     *
+     * @param leadership from {@link Election#promise} if the application will rely on this state, and otherwise from
      *     {@link Election#leadership}
      */
     static JsonObject of(Election election, Leadership leadership) {
@@ -51,7 +56,7 @@ final class LockState {
         return json.put("quorum", quorum(election.nodes(), election.quorum()));
     }
 
-    /** Adds what a leader needs for its work. */
+    /** Adds the fields of the leader's term: fencing token, validity, slot and hand-over flag. */
     static void addTerm(JsonObject json, Election election, Leadership.Leading leading) {
         json.put("fencingToken", leading.fencingToken())
                 .put("validForMs", leading.validFor().toMillis());
@@ -63,14 +68,14 @@ final class LockState {
         }
     }
 
-    /** Adds what each response to a worker's poll has. */
+    /** Adds the timing fields that every response to a worker's poll contains. */
     static JsonObject addTimings(JsonObject json, Election election, Duration pollAfter) {
         return json.put("pollAfterMs", pollAfter.toMillis())
                 .put("leaseDurationMs", election.settings().leaseDuration().toMillis())
                 .put("handOverTimeoutMs", election.handOverTimeout().toMillis());
     }
 
-    /** The state of a lock of mode Mutex. Applications hold only its keys, never the lock itself. */
+    /** Renders a Mutex lock. It is never shown as held, because applications hold only its keys. */
     static JsonObject of(Mutex mutex) {
         boolean hasQuorum = voting(mutex.nodes()) >= mutex.quorum();
         String state = mutex.isStopping() ? "Stopping" : hasQuorum ? "Serving" : "NoQuorum";
@@ -103,9 +108,9 @@ final class LockState {
     }
 
     /**
-     * Derives the time of the acquisition from the fencing token, which is usually the wall time in microseconds. That
-     * is good enough for people. After a host with a fast clock has acquired the lock, later tokens are ahead of the
-     * wall time. If a token is a minute ahead or more, {@code since} is null.
+     * Renders a holder. The acquisition time {@code since} is derived from the fencing token, which is usually the wall
+     * time in microseconds, and is precise enough for display. After a host with a fast clock has acquired the lock,
+     * later tokens are ahead of the wall time. If a token is a minute or more ahead, {@code since} is null.
      */
     static JsonObject holder(Holder holder, boolean isShared) {
         Instant since = Instant.EPOCH.plus(holder.token(), ChronoUnit.MICROS);
@@ -118,7 +123,10 @@ final class LockState {
         return holder.map(one -> holder(one, isShared)).orElse(null);
     }
 
-    /** Splits a name on the nodes only for a shared lock, because the name of a pod may have dots. */
+    /**
+     * Renders a holder's name as stored in Redis. It is split into pod and cluster only if several clusters share the
+     * lock, because a plain pod name may contain dots too.
+     */
     private static JsonObject named(String name, boolean isShared) {
         return isShared
                 ? new JsonObject().put("pod", Sharing.podOf(name)).put("cluster", Sharing.clusterOf(name))

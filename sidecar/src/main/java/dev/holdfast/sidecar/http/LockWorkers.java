@@ -27,18 +27,28 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** Connects the {@link Workers} of one lock to its elections, to requests and to a timer. Use it on the event loop only. */
+/**
+ * Connects the {@link Workers} state machine of one lock to the lock's elections, to HTTP requests and to a timer. Use
+ * it on the event loop only.
+ */
 final class LockWorkers implements WorkerHost {
 
-    /** Only an open connection can show that a frozen worker has been killed. */
+    /**
+     * An effectively infinite stall timeout for a worker's event stream. The connection of a frozen worker must stay
+     * open, because only its closing shows that the worker has been killed.
+     */
     static final Duration NO_TIMEOUT = Duration.ofDays(3650);
 
-    /** After a resignation, other pods go first for this long. This pod's other workers may be about to end as well. */
+    /**
+     * The maximum stand-down after a worker resigns while other workers of this pod want the lock. Other pods still get
+     * this head start, because this pod's other workers may be about to exit too.
+     */
     private static final Duration HEAD_START = Duration.ofMillis(500);
 
     /**
-     * Workers fall silent in a pod that lacks CPU, and two such pods would pass their locks back and forth, which takes all
-     * their CPU. So for this many checks, one each second, such a pod hands over only to one that has enough.
+     * For this many standby checks, one per second, a CPU-starved pod hands over only to a pod that is not starved.
+     * Starvation makes workers look unresponsive, so two starved pods would otherwise pass their locks back and forth,
+     * which takes all their CPU.
      */
     private static final int CHECKS_WHILE_STARVED = 30;
 
@@ -51,10 +61,13 @@ final class LockWorkers implements WorkerHost {
     private final long origin;
     private final Workers workers;
 
-    /** The dedicated connections, with the ids of their workers. */
+    /** The worker id for each event stream that a single worker has opened as its dedicated connection. */
     private final Map<EventStream, String> streams = new HashMap<>();
 
-    /** One for each worker with a {@link ProcessStream}. */
+    /**
+     * The callbacks that ask a worker to poll, one for each worker that uses the shared {@link ProcessStream} of its
+     * process.
+     */
     private final Set<Runnable> wakers = new HashSet<>();
 
     private long wakeUps;
@@ -64,7 +77,7 @@ final class LockWorkers implements WorkerHost {
     private long timerAt = Long.MAX_VALUE;
 
     /**
-     * Create it after the terms are resumed, on the thread that starts the server.
+     * Creates the adapter. Call it after saved terms are resumed, on the thread that starts the server.
      *
      * @param shards empty for a Leader lock
      */
@@ -88,14 +101,14 @@ final class LockWorkers implements WorkerHost {
         later(workers::update);
     }
 
-    /** Create it before the election starts. */
+    /** Creates the adapter for a Leader lock. Call it before the election starts. */
     static LockWorkers of(Context context, Election election, ApiServer.WorkerSettings settings) {
         LockWorkers workers = new LockWorkers(context, () -> List.of(election), Optional.empty(), settings);
         workers.follow(election);
         return workers;
     }
 
-    /** Create it before the shards start. */
+    /** Creates the adapter for a Shards lock. Call it before the shards start. */
     static LockWorkers of(Context context, Shards shards, ApiServer.WorkerSettings settings) {
         LockWorkers workers = new LockWorkers(context, shards::elections, Optional.of(shards), settings);
         shards.forEachElection((election, _) -> workers.follow(election));
@@ -117,7 +130,10 @@ final class LockWorkers implements WorkerHost {
         return workers;
     }
 
-    /** Refuses the request and returns false if its worker is one too many. */
+    /**
+     * Checks the limit on workers per lock. If the request's worker would exceed it, responds with status 429 and
+     * returns false.
+     */
     boolean admits(Call call) {
         boolean admits =
                 call.worker().map(worker -> workers.admits(worker.id())).orElse(true);
@@ -130,14 +146,20 @@ final class LockWorkers implements WorkerHost {
         return admits;
     }
 
-    /** Call it for each request with which an application asks for a Leader lock. */
+    /**
+     * Records a request without a worker id as demand for this Leader lock, until the call completes. Does nothing for
+     * a worker's request.
+     */
     void onRequest(Call call) {
         if (call.worker().isEmpty()) {
             call.atEnd(workers.onClaim());
         }
     }
 
-    /** The state for a response to a request without an id. */
+    /**
+     * Returns the leadership state for a request without a worker id, and grants validity. If a worker has the term,
+     * the validity may be capped, so that a health check cannot keep the lock for a frozen worker.
+     */
     Leadership promise(Election election) {
         return election.term()
                 .flatMap(workers::limitWithoutId)
@@ -145,7 +167,10 @@ final class LockWorkers implements WorkerHost {
                 .orElseGet(election::promise);
     }
 
-    /** The state for a worker with this validity. It follows its own pod if the term is not among them. */
+    /**
+     * Returns the leadership state as one worker sees it, given that worker's validity for each term. If this pod leads
+     * but the worker has no validity for the term, the worker is shown as a standby, with its own pod as the holder.
+     */
     static Leadership view(Election election, Map<ActiveTerm, Duration> validity) {
         Leadership now = election.leadership();
         if (!(now instanceof Leadership.Leading it)) {
@@ -161,23 +186,32 @@ final class LockWorkers implements WorkerHost {
                         () -> new Leadership.Following(Optional.of(new Holder(election.holder(), it.fencingToken()))));
     }
 
-    /** The state for the response to a resignation, which gives a worker no further term. */
+    /**
+     * Returns a function that gives the leadership state for the response to a resignation. A worker sees only its
+     * remaining validity, and is not assigned a new term.
+     */
     Function<Election, Leadership> afterResignation(Call call) {
         var own = call.worker().map(worker -> workers.validityOf(worker.id()));
         return election -> own.isPresent() ? view(election, own.get()) : promise(election);
     }
 
-    /** False if the caller is a worker that does not have the present term. */
+    /** Whether the caller may start a hand-over. A worker may do so only if the current term is assigned to it. */
     boolean mayHandOver(Call call, Election election) {
         return call.worker().isEmpty() || call.workerId().equals(election.term().map(ActiveTerm::worker));
     }
 
-    /** Takes the term with this token from the caller. Returns false if the caller is a worker that does not have it. */
+    /**
+     * Ends the calling worker's assignment to the term with this fencing token. Returns false if the term is not
+     * assigned to that worker, and true for a request without a worker id.
+     */
     boolean resign(Optional<String> worker, Election election, long token) {
         return worker.map(id -> workers.resign(id, term(election, token))).orElse(true);
     }
 
-    /** Notes that the caller resigns this shard. Returns false if it is a worker, and this pod must take no more. */
+    /**
+     * Records that the calling worker resigns this shard, which may count as a failure of its work. Returns false if
+     * the pod should now accept no more shards. For a request without a worker id, it always returns true.
+     */
     boolean takesShardsAfter(Call call, Election election, int shard, long token) {
         call.worker()
                 .ifPresent(worker ->
@@ -185,7 +219,10 @@ final class LockWorkers implements WorkerHost {
         return call.worker().isEmpty() || workers.takesShards();
     }
 
-    /** How long this pod stands down after the caller's resignation, which must not keep its other workers from the lock. */
+    /**
+     * Returns how long this pod does not campaign after the caller resigns. The requested time is capped if other
+     * workers of this pod want the lock, so that they are not locked out.
+     */
     Optional<Duration> standDown(Call call, Optional<Duration> requested) {
         boolean othersWait = call.worker()
                 .filter(worker -> workers.isWantedByOthers(worker.id()))
@@ -201,7 +238,10 @@ final class LockWorkers implements WorkerHost {
         return election.term().filter(term -> term.fencingToken() == token);
     }
 
-    /** Serves a worker's dedicated connection. */
+    /**
+     * Serves a worker's dedicated event stream. Its events ask the worker to poll, and its closing shows that the
+     * worker has exited.
+     */
     void stream(Call call, String worker) {
         if (!call.mayWait()) {
             return;
@@ -218,10 +258,10 @@ final class LockWorkers implements WorkerHost {
     }
 
     /**
-     * Notes that a worker uses the connection of its process.
+     * Registers a worker that uses the shared event stream of its process.
      *
-     * @param wake must not call this object
-     * @return what to call when the worker no longer uses it
+     * @param wake asks the worker to poll; must not call back into this object
+     * @return the callback to run when the worker stops using that stream
      */
     Consumer<Workers.Close> connect(String worker, Runnable wake) {
         wakers.add(wake);
@@ -232,7 +272,10 @@ final class LockWorkers implements WorkerHost {
         };
     }
 
-    /** The worker cannot close that connection itself, because it would say that its work has ended. */
+    /**
+     * Closes a worker's dedicated event stream from the sidecar's side, after the worker has moved to the stream of its
+     * process. If the worker closed it, that would signal that its work has ended.
+     */
     void endDedicatedConnection(String worker) {
         if (streams.containsValue(worker)) {
             Map.copyOf(streams).forEach((stream, its) -> {
@@ -275,7 +318,10 @@ final class LockWorkers implements WorkerHost {
         }
     }
 
-    /** Shards change in bursts, which cause only one event in this way. */
+    /**
+     * Asks all connected workers to poll. The write is deferred, so that a burst of shard changes produces only one
+     * event.
+     */
     @Override
     public void wakeWorkers() {
         wakeUps++;
@@ -288,7 +334,7 @@ final class LockWorkers implements WorkerHost {
     @Override
     public void checkForStandby(Consumer<Boolean> result) {
         if (isChecking) {
-            return; // Overloaded nodes may take longer than the time between two checks.
+            return; // With overloaded Redis nodes, the previous check may still be in flight.
         }
         isChecking = true;
         boolean waitsForOwn = lacksCpu.getAsBoolean() && standbyChecks++ < CHECKS_WHILE_STARVED;
@@ -329,12 +375,14 @@ final class LockWorkers implements WorkerHost {
         if (!report.haveGone()) {
             standbyChecks = 0;
         } else if (shards.isPresent() && !hasResigned()) {
-            standDown(Duration.ZERO); // Otherwise shards would still come for ten seconds after the last poll.
+            standDown(Duration.ZERO); // Leave now, or the pod would get shards for 10 s after the last poll.
         }
         onReport.accept(report);
     }
 
-    /** For shards: whether this pod has left the roster, and no request joins yet. */
+    /**
+     * Whether this pod has resigned from a Shards lock, so that it has left the roster and a poll cannot rejoin it yet.
+     */
     boolean hasResigned() {
         return shards.flatMap(Shards::obstacle).equals(Optional.of(Shards.Obstacle.RESIGNED));
     }
@@ -343,7 +391,7 @@ final class LockWorkers implements WorkerHost {
         try {
             context.runOnContext(_ -> task.run());
         } catch (RejectedExecutionException _) {
-            // The process ends.
+            // The event loop has shut down, because the process is exiting.
         }
     }
 
@@ -358,7 +406,10 @@ final class LockWorkers implements WorkerHost {
             return now.equals(before) ? Optional.empty() : Optional.of("poll");
         }
 
-        /** A worker's polls show that the sidecar lives, and comments would wake both processes nearly as often again. */
+        /**
+         * Disables keep-alive comments. The poll responses already show the worker that the sidecar is alive, and
+         * comments would nearly double the wake-ups of both processes.
+         */
         @Override
         public boolean needsComments() {
             return false;

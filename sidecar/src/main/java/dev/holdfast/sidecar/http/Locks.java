@@ -15,15 +15,18 @@ import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 
 /**
- * The locks that this pod serves, by name.
+ * The locks that this pod serves, by mode and name.
  *
- * @param leaders of mode Leader
- * @param mutexes of mode Mutex
- * @param sharded of mode Shards
+ * @param leaders the Leader locks
+ * @param mutexes the Mutex locks
+ * @param sharded the Shards locks
  */
 record Locks(Map<String, LeaderLock> leaders, Map<String, Mutex> mutexes, Map<String, ShardState> sharded) {
 
-    /** Create it before the elections start, or it misses events. */
+    /**
+     * Builds the lookup tables and subscribes to the locks. Call it before the elections start, so that no events are
+     * missed.
+     */
     static Locks of(
             Vertx vertx,
             List<Election> elections,
@@ -55,7 +58,7 @@ record Locks(Map<String, LeaderLock> leaders, Map<String, Mutex> mutexes, Map<St
         return names;
     }
 
-    /** Runs an action on the lock of mode Leader that the path names. */
+    /** Returns a route handler that looks up the Leader lock named in the path, and passes it to the action. */
     Consumer<Call> leader(BiConsumer<Call, LeaderLock> action) {
         return onLock(
                 leaders,
@@ -67,12 +70,14 @@ record Locks(Map<String, LeaderLock> leaders, Map<String, Mutex> mutexes, Map<St
                 LockMode.Leader);
     }
 
-    /** Runs an action on the lock of mode Mutex that the path names. */
+    /** Returns a route handler that looks up the Mutex lock named in the path, and passes it to the action. */
     Consumer<Call> mutex(BiConsumer<Call, Mutex> action) {
         return onLock(mutexes, action, LockMode.Mutex);
     }
 
-    /** Runs an action if the path names a lock of mode Shards, and the other one if not. */
+    /**
+     * Returns a route handler that runs {@code action} if the path names a Shards lock, and {@code otherwise} if not.
+     */
     Consumer<Call> shardsOr(BiConsumer<Call, ShardState> action, Consumer<Call> otherwise) {
         return call -> {
             ShardState lock = sharded.get(call.parameter("lock"));
@@ -100,7 +105,10 @@ record Locks(Map<String, LeaderLock> leaders, Map<String, Mutex> mutexes, Map<St
         };
     }
 
-    /** The message for a call on one of this pod's locks that needs another mode. It also says what that lock offers. */
+    /**
+     * Returns the error message for a request that needs a lock of a different mode. It also explains how to use the
+     * lock, or which mode to declare.
+     */
     String wrongMode(String name, LockMode needed) {
         if (leaders.containsKey(name)) {
             return "lock \"" + name + "\" is of mode Leader and has no keys; declare one with mode: " + needed;

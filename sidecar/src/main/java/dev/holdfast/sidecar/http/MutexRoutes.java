@@ -26,7 +26,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
-/** The calls on keys of Mutex locks, which acquire a key, hold it while a stream is open, or inspect it. */
+/** The HTTP routes for the keys of Mutex locks: acquire a key, hold it while a stream is open, or inspect it. */
 final class MutexRoutes {
 
     private final Locks locks;
@@ -37,7 +37,10 @@ final class MutexRoutes {
         this.locks = locks;
     }
 
-    /** Recognizes the request of a key that an earlier process acquired. */
+    /**
+     * Registers the request id of a lease that a previous sidecar process acquired, so that a retry of that request
+     * gets the same lease.
+     */
     void resume(Grant lease) {
         Mutex mutex = locks.mutexes().get(lease.lock());
         if (mutex != null && lease.caller().kind() == Caller.Kind.REQUEST) {
@@ -106,7 +109,7 @@ final class MutexRoutes {
                 .put("keptForMs", slot instanceof Inspection.Kept(var left) ? left.toMillis() : 0);
     }
 
-    /** Acquires a key. The application renews and releases it with the id of its lease. */
+    /** Handles a request to acquire one key. The application then renews and releases it by its lease id. */
     private void acquire(Call call, Mutex mutex) {
         Input.ofQuery(call);
         Key key = key(call);
@@ -148,7 +151,10 @@ final class MutexRoutes {
         }
     }
 
-    /** The hang-up of the earlier request may come later than this one, and so may that request itself. */
+    /**
+     * Cancels the acquire request with this request id, and releases its lease if it has one. The id is remembered as
+     * cancelled, because the original request, or its disconnect, may reach the sidecar after the cancellation.
+     */
     private void cancel(Call call, Mutex mutex, Terms terms, Optional<Digest> id) {
         Digest known = id.orElseThrow(
                 () -> new BadRequestException("Holdfast-Cancel needs the requestId of the request to cancel"));
@@ -164,7 +170,7 @@ final class MutexRoutes {
         call.response().setStatusCode(204).end();
     }
 
-    /** Starts to acquire the key or the keys of a request. */
+    /** Starts acquiring the key or keys of one request. */
     private interface Acquirer {
         CompletableFuture<Outcome> start(Caller caller);
     }
@@ -211,7 +217,7 @@ final class MutexRoutes {
         call.pid().ifPresent(pid -> processes.add(pid, terms, outcome));
     }
 
-    /** Answers a request whose id was sent before. */
+    /** Handles a retry, which is an acquire request whose request id has been seen before. */
     private void repeat(
             Call call, Mutex mutex, Acquirer acquirer, Terms terms, Digest id, Remembered earlier, Tick asked) {
         CompletableFuture<Outcome> outcome = earlier.outcome();
@@ -231,7 +237,8 @@ final class MutexRoutes {
                             Outcome.Stopping _,
                             Outcome.Cancelled _ -> call.refuse(refusal(known.orElseThrow(), mutex));
                     case null, default -> {
-                        // The earlier caller hung up while it waited, or without reading the answer.
+                        // The client of the earlier request disconnected while waiting, or without reading the
+                        // response, so acquire again.
                         requests.forget(id, earlier);
                         acquire(call, mutex, acquirer, terms, Optional.of(id), asked);
                     }
@@ -241,11 +248,12 @@ final class MutexRoutes {
     }
 
     private static void answer(Call call, int status, Grant lease, Mutex mutex, Tick asked) {
-        // Read before the promise. The caller adds both, so a freeze between them must not count.
+        // Measure the wait before granting validity. The client adds the two, so a process pause between the two
+        // readings must not be counted.
         long waited = mutex.now().leastSince(asked);
         Duration validFor = lease.promise();
         if (!validFor.isPositive()) {
-            lease.report().run(); // If no caller knows the key, the same request can acquire it again.
+            lease.report().run(); // Counts as an unread response, so that a retry can acquire the key again.
             call.refuse(lost());
             return;
         }
@@ -265,7 +273,7 @@ final class MutexRoutes {
         call.answer(status, json).onFailure(_ -> unread.run());
     }
 
-    /** Holds a key for as long as the stream of events stays open. */
+    /** Handles a request that acquires a key and holds it for as long as its event stream stays open. */
     private static void hold(Call call, Mutex mutex) {
         Input query = Input.ofQuery(call, "wait");
         Key key = key(call);
@@ -285,8 +293,8 @@ final class MutexRoutes {
     }
 
     /**
-     * Acquires a key for a call. If the caller hangs up, the wait ends, and this process releases a lease that comes
-     * too late.
+     * Acquires a key for a call. If the client disconnects, the wait is cancelled, and a lease that is acquired after
+     * that is released.
      */
     static CompletableFuture<Outcome> acquire(
             Call call,
@@ -313,13 +321,13 @@ final class MutexRoutes {
                 },
                 tooLate -> {
                     if (tooLate instanceof Outcome.Acquired(var lease)) {
-                        lease.report().run(); // Another call with the same requestId may have reported the key.
+                        lease.report().run(); // Releases it, unless a retry with this requestId has delivered it.
                     }
                 });
         return outcome;
     }
 
-    /** Explains why the key was not acquired. */
+    /** Converts an unsuccessful acquisition to an error response that explains why the key was not acquired. */
     static Problem refusal(Outcome refused, Mutex mutex) {
         boolean isShared = mutex.cluster().isPresent();
         return switch (refused) {

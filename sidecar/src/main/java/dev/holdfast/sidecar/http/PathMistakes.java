@@ -4,17 +4,21 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
-/** Names the likely cause when no route has a call's path, or its method. */
+/** Produces hints about the likely mistake when no route matches a request's path or method. */
 final class PathMistakes {
 
-    /** The key's place in {@code /v1/locks/:lock/keys/:key}. */
+    /** The index of the key among the segments of {@code /v1/locks/:lock/keys/:key}. */
     private static final int KEY = 4;
 
     private static final Set<String> AFTER_KEY = Set.of("acquire", "hold");
 
     private PathMistakes() {}
 
-    /** @param path the segments of a path that no route has */
+    /**
+     * Returns a hint for a 404 response; empty if no common mistake is recognized.
+     *
+     * @param path the segments of a path that matches no route
+     */
     static Optional<String> ofPath(List<String> path) {
         if (isOfKeys(path)) {
             return Optional.of(ofKey(path.subList(KEY, path.size())));
@@ -26,7 +30,11 @@ final class PathMistakes {
         return Optional.empty();
     }
 
-    /** @param path the segments of a path whose routes have other methods */
+    /**
+     * Returns a hint for a 405 response; empty if no common mistake is recognized.
+     *
+     * @param path the segments of a path that matches only routes with other HTTP methods
+     */
     static Optional<String> ofMethod(List<String> path) {
         return isOfKeys(path) && path.size() == KEY + 1
                 ? Optional.of(
@@ -43,7 +51,11 @@ final class PathMistakes {
                 && path.get(3).equals("keys");
     }
 
-    /** @param rest the segments after {@code keys} */
+    /**
+     * Returns a hint for an invalid path below {@code /keys}.
+     *
+     * @param rest the segments after {@code keys}
+     */
     private static String ofKey(List<String> rest) {
         boolean hasVerb = !rest.isEmpty() && AFTER_KEY.contains(rest.getLast());
         String key = String.join("/", hasVerb ? rest.subList(0, rest.size() - 1) : rest);

@@ -7,23 +7,28 @@ import java.util.NavigableSet;
 import java.util.TreeSet;
 
 /**
- * Makes the standbys of one process poll together with its other workers, so that their polls share a request. It only
- * ever makes a poll earlier. Leaders keep their times, which follow the renewals, and the engine sends those together.
+ * Aligns the poll times of the workers in one client process, so that their polls can be batched into one request. It
+ * only moves the polls of standbys, and only to an earlier time. A leader's polls stay timed to follow its lease
+ * renewals, which the engine already batches.
  */
 final class PollSchedule {
 
     private static final String POLL_AFTER = "pollAfterMs";
 
-    /** Leaders go first, and then the standbys that are due soonest, because the later ones can join those. */
+    /**
+     * The order in which polls are scheduled: leaders first, and then standbys by due time, so that later polls can
+     * join earlier ones.
+     */
     private static final Comparator<JsonObject> ORDER =
             Comparator.comparing((JsonObject it) -> !leads(it)).thenComparingLong(it -> it.getLong(POLL_AFTER));
 
     private final NavigableSet<Long> planned = new TreeSet<>();
 
     /**
-     * Changes {@code pollAfterMs} in the responses of one request.
+     * Rewrites {@code pollAfterMs} in the responses of one batch, so that standbys join polls that are already
+     * scheduled.
      *
-     * @param now monotonic, in milliseconds
+     * @param now the monotonic time in milliseconds
      */
     void align(long now, List<JsonObject> responses) {
         planned.headSet(now, true).clear();

@@ -6,13 +6,14 @@ import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How long an application's rounds of work on its shards take. An application that never releases a shard would leave a moving
- * one idle until its last promise ends. So it is told of the move only shortly before that. Use it on the event loop only.
+ * Tracks the intervals between an application's polls for shards, as an estimate of how long a round of work takes. An
+ * application that never releases shards explicitly would leave a moving shard idle until its granted validity expires.
+ * So it is notified of the move only shortly before that. Use it on the event loop only.
  */
 final class PollingPace {
     private static final long SHORTEST_NOTICE = Duration.ofSeconds(1).toNanos();
 
-    /** In nanoseconds. The times between the latest polls. */
+    /** A ring buffer of the intervals between the most recent polls, in nanoseconds. */
     private final long[] rounds = new long[16];
 
     private long polls;
@@ -26,12 +27,18 @@ final class PollingPace {
         polledAt = now;
     }
 
-    /** The application sends {@code finished=true}, resigns, or follows the events. It must learn of each move at once. */
+    /**
+     * Records that the application can release shards early, because it sends {@code finished=true}, resigns, uses a
+     * worker id or streams events. From then on, it is notified of each move immediately.
+     */
     void onEarlyRelease() {
         releasesEarly = true;
     }
 
-    /** Whether twice the longest of the latest rounds fits into a promise. */
+    /**
+     * Whether a moving shard has enough validity left for another round of work: more than twice the longest recent
+     * poll interval, and more than one second. Always false for an application that releases shards early.
+     */
     boolean allowsAnotherRound(Duration promise) {
         long notice = Math.max(SHORTEST_NOTICE, 2 * Arrays.stream(rounds).max().orElseThrow());
         return !releasesEarly && polls > 0 && promise.toNanos() > notice;

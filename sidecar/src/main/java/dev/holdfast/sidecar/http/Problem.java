@@ -5,9 +5,9 @@ import io.vertx.core.http.HttpServerResponse;
 import io.vertx.core.json.JsonObject;
 
 /**
- * An error in the format of RFC 9457.
+ * An HTTP error response in the problem details format of RFC 9457.
  *
- * @param more additional fields for programs
+ * @param more additional machine-readable fields (extension members)
  */
 record Problem(int status, String title, String detail, JsonObject more) {
 
@@ -23,7 +23,7 @@ record Problem(int status, String title, String detail, JsonObject more) {
         return new Problem(503, "Service Unavailable", detail);
     }
 
-    /** The same problem with a code of {@code openapi.yaml}, by which clients recognize it. */
+    /** Returns a copy with an error code from {@code openapi.yaml}, by which clients recognize the problem. */
     Problem withCode(String code) {
         return new Problem(status, title, detail, more.copy().put("code", code));
     }

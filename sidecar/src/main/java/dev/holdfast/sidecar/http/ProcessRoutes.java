@@ -14,14 +14,15 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One stream and one request for the workers of all Leader locks of a process. A request costs a young sidecar many times
- * as much as a poll in it. Each worker still sends its own poll, so none lives on through another. Use it on the event loop only.
+ * The HTTP routes through which the Leader lock workers of one client process share an event stream and batch their
+ * polls. In a recently started sidecar, an HTTP request costs many times more than a poll within it. Each worker still
+ * contributes its own poll, so a live worker cannot keep a frozen one's term alive. Use it on the event loop only.
  */
 final class ProcessRoutes {
 
     private final Locks locks;
 
-    /** By the id of the process. */
+    /** The open event streams, by process id. */
     private final Map<String, ProcessStream> streams = new HashMap<>();
 
     ProcessRoutes(Locks locks) {
@@ -59,7 +60,7 @@ final class ProcessRoutes {
             if (poll.hasEnded() && stream != null) {
                 stream.remove(poll.lock(), poll.worker());
             }
-            // The client repeats a poll without a response alone, and so learns the reason.
+            // A null entry makes the client repeat that poll as a separate request, whose response explains the error.
             if (poll.hasEnded() || lock == null || !lock.workers().state().admits(poll.worker())) {
                 responses.add(null);
             } else {
@@ -73,7 +74,10 @@ final class ProcessRoutes {
         call.answer(200, new JsonObject().put("polls", new JsonArray(responses)));
     }
 
-    /** A worker that is cancelled during a poll never learns of the term in the response, so it cannot resign. */
+    /**
+     * Resigns the term that is assigned to an exited worker, if any. A worker that is cancelled during a poll never
+     * sees the term in the response, so it cannot resign it itself.
+     */
     private static void resignFor(String worker, LeaderLock lock) {
         Optional<ActiveTerm> term =
                 lock.election().term().filter(it -> it.worker().equals(worker));
@@ -82,12 +86,15 @@ final class ProcessRoutes {
         }
     }
 
-    /** All elections of a sidecar have the same clock. */
+    /** Returns the monotonic time from any election's clock. All elections of a sidecar share the same clock. */
     private long nowMillis() {
         return locks.leaders().values().iterator().next().election().now().monotonic() / 1_000_000;
     }
 
-    /** Has only what a worker needs, because the whole state of a lock would cost more than the poll. */
+    /**
+     * Executes one poll of a batch. The result has only the fields that a worker needs, because rendering the lock's
+     * full state would cost more than the poll.
+     */
     private static JsonObject respond(LeaderLock lock, BatchedPoll poll, @Nullable ProcessStream stream) {
         if (stream != null) {
             stream.add(lock, poll.worker());

@@ -13,17 +13,23 @@ import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** The connection that replaces the dedicated ones of a process's workers. Use it on the event loop only. */
+/**
+ * The event stream that all workers of one client process share, instead of a dedicated connection each. Use it on the
+ * event loop only.
+ */
 final class ProcessStream implements EventStream.Source {
 
     private final Call call;
     private final EventStream events;
     private final PollSchedule schedule = new PollSchedule();
 
-    /** By the name of the lock. A process has one worker for each, which also bounds the memory. */
+    /**
+     * The worker that uses this stream, by lock name. A process has one worker per lock, which also limits the size of
+     * this map.
+     */
     private final Map<String, Member> members = new HashMap<>();
 
-    /** The locks whose workers must poll, and have not been told yet. */
+    /** The names of the locks whose workers must poll, and have not been notified yet. */
     private final Set<String> changed = new LinkedHashSet<>();
 
     private record Member(String worker, Consumer<Close> disconnect) {}
@@ -43,23 +49,27 @@ final class ProcessStream implements EventStream.Source {
         return schedule;
     }
 
-    /** From now on, a close by the process proves that the work of this worker has ended. */
+    /**
+     * Attaches a worker to this stream, and closes its dedicated connection. From now on, if the process closes this
+     * stream, the worker's work counts as ended.
+     */
     void add(LeaderLock lock, String worker) {
         String name = lock.election().lock();
         Member present = members.get(name);
         if (present == null || !present.worker.equals(worker)) {
             if (present != null) {
-                present.disconnect.accept(Close.BY_SIDECAR); // It has not said that it has ended.
+                present.disconnect.accept(Close.BY_SIDECAR); // The replaced worker may still be working.
             }
             Consumer<Close> disconnect = lock.workers().connect(worker, () -> wake(name));
-            // A hand-over with WhenHeld begins at once if the application follows the lock.
+            // Register as a listener, so that a requested hand-over of a WhenHeld pod starts immediately. It waits
+            // until the application watches the lock.
             Runnable stopListening = lock.events().listenUntilStopped(call, () -> {});
             members.put(name, new Member(worker, disconnect.andThen(_ -> stopListening.run())));
         }
         lock.workers().endDedicatedConnection(worker);
     }
 
-    /** The worker says that its work has ended. */
+    /** Detaches a worker that has reported that its work has ended. */
     void remove(String lock, String worker) {
         Member present = members.get(lock);
         if (present != null && present.worker.equals(worker)) {
@@ -68,7 +78,10 @@ final class ProcessStream implements EventStream.Source {
         }
     }
 
-    /** Terms change in bursts, which cause only one event in this way. */
+    /**
+     * Schedules an event that asks the lock's worker to poll. The write is deferred, so that a burst of term changes
+     * produces only one event.
+     */
     private void wake(String lock) {
         if (changed.isEmpty()) {
             call.onEventLoop(events::poke);
@@ -90,7 +103,7 @@ final class ProcessStream implements EventStream.Source {
         return before == null || !now.json().getJsonArray("locks").isEmpty() ? Optional.of("poll") : Optional.empty();
     }
 
-    /** The polls show that the sidecar lives. */
+    /** Disables keep-alive comments, because the poll responses already show that the sidecar is alive. */
     @Override
     public boolean needsComments() {
         return false;

@@ -18,28 +18,35 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Remembers each request for a key that has an id: while it waits, while its lease is held, and for one lease duration
- * afterwards. If the caller repeats the request, it gets the same lease. Thread-safe.
+ * Makes acquire requests with a request id idempotent, so that a retry gets the same lease. A request is remembered
+ * while it waits, while its lease is held, and for one lease duration afterwards. Thread-safe.
  */
 final class Requests {
 
-    /** How many requests are remembered after their leases have ended. Each takes about 200 bytes. */
+    /** The maximum number of requests that are remembered after their leases have ended. Each takes about 200 bytes. */
     static final int MOST_ENDED = 10_000;
 
     private static final Pattern ID = Pattern.compile("[A-Za-z0-9_-]{1,64}");
 
-    /** The limit of keys bounds these. */
+    /** The requests that are waiting or hold a lease. The pod's limit on keys limits the size of this map. */
     private final Map<Digest, Remembered> current = new HashMap<>();
 
-    /** The oldest first. */
+    /** The requests that were cancelled or whose leases have ended, oldest first. */
     private final SequencedMap<Digest, Ended> ended = new LinkedHashMap<>();
 
-    /** @throws BadRequestException if the text is no id. The message says what is allowed */
+    /**
+     * Returns the cache key of a request for a single lock key.
+     *
+     * @throws BadRequestException if the request id is invalid; the message says what is allowed
+     */
     static Digest id(String lock, Key key, String text) {
         return Digest.of(lock, key, checked(text));
     }
 
-    /** No id contains a plus sign, so the result differs from that of each request for a single key. */
+    /**
+     * Returns the cache key of a request for several lock keys. It never equals that of a single-key request, because
+     * it uses a plus sign, which request ids cannot contain.
+     */
     static Digest id(String lock, List<Key> keys, String text) {
         String all = keys.stream()
                 .map(key -> "+" + key.text().length() + ':' + key.text())
@@ -86,7 +93,7 @@ final class Requests {
         });
     }
 
-    /** Returns false if the request has been forgotten. */
+    /** Moves a request whose lease has ended to the ended requests. Returns false if it has already been removed. */
     private synchronized boolean end(Digest id, Remembered request, Ended end) {
         if (!current.remove(id, request)) {
             return false;
@@ -95,7 +102,10 @@ final class Requests {
         return true;
     }
 
-    /** Refuses this id from now on, as after the end of its lease. Returns the outcome of its request, if that is current. */
+    /**
+     * Marks the request id as used up, as if its lease had ended, so that retries are rejected. Returns the outcome of
+     * the request if it is still waiting or holds a lease.
+     */
     synchronized Optional<CompletableFuture<Outcome>> cancel(Digest id, Terms terms, Tick now) {
         add(id, new Ended(terms, now));
         return Optional.ofNullable(current.remove(id)).map(Remembered::outcome);
@@ -109,7 +119,7 @@ final class Requests {
         }
     }
 
-    /** Forgets a request of whose outcome no caller knows, so that it can be sent again. */
+    /** Removes a request whose outcome no client has received, so that a retry starts a new acquisition. */
     synchronized void forget(Digest id, Remembered request) {
         current.remove(id, request);
     }
@@ -118,7 +128,11 @@ final class Requests {
         ended.remove(id, end);
     }
 
-    /** @param outcome null when its lease has ended, because a lease takes much more memory than this */
+    /**
+     * A remembered acquire request.
+     *
+     * @param outcome null once the lease has ended, because keeping the lease would take much more memory
+     */
     record Remembered(Terms terms, @Nullable CompletableFuture<Outcome> outcome) {}
 
     private record Ended(Terms terms, Tick at) {

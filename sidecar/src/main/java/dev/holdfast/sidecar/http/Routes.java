@@ -21,10 +21,10 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
- * The routes of one server. If an action throws a {@link BadRequestException}, the server answers with status 400
- * and the message. Use it on the server's event loop only.
+ * A minimal HTTP router for one server. If a handler throws a {@link BadRequestException}, the response has status 400
+ * and the exception's message. Use it on the server's event loop only.
  *
- * <p>Vert.x has a router, but its regular expressions took a quarter of the event loop's time.
+ * <p>The router of Vert.x is not used, because its regular expressions took a quarter of the event loop's time.
  */
 final class Routes {
 
@@ -37,21 +37,31 @@ final class Routes {
     private boolean keepsAlive = true;
     private Runnable onCall = () -> {};
 
-    /** @param guard returns the problem to refuse a call with; empty if it admits the call */
+    /**
+     * Creates a router without routes.
+     *
+     * @param guard checks each request, and returns the error response if it must be rejected
+     */
     Routes(Vertx vertx, Connections connections, Function<HttpServerRequest, Optional<Problem>> guard) {
         this.vertx = vertx;
         this.connections = connections;
         this.guard = guard;
     }
 
-    /** @param path such as {@code /v1/locks/:lock}. The action reads {@code lock} with {@link Call#parameter} */
+    /**
+     * Registers a GET route.
+     *
+     * @param path a pattern such as {@code /v1/locks/:lock}, whose parameters the handler reads with
+     *     {@link Call#parameter}
+     */
     Routes get(String path, Consumer<Call> action) {
         return add(HttpMethod.GET, path, action);
     }
 
     /**
-     * A list or a status for people and their tools, so a call is no sign of the application. The path must not end with a slash,
-     * because that is the path of an item whose name is empty.
+     * Registers a GET route for a list or status that people and monitoring tools read, so its requests do not count as
+     * activity of the application. It does not match with a trailing slash, because that is the path of an item with an
+     * empty name.
      */
     Routes list(String path, Consumer<Call> action) {
         routes.add(new Route(HttpMethod.GET, path, segments(path), action, true));
@@ -62,7 +72,7 @@ final class Routes {
         return add(HttpMethod.DELETE, path, action);
     }
 
-    /** The action runs when the body has been read. */
+    /** Registers a POST route, whose handler runs once the body has been read. */
     Routes post(String path, Consumer<Call> action) {
         return post(path, Call.LARGEST_BODY, action);
     }
@@ -71,13 +81,16 @@ final class Routes {
         return add(HttpMethod.POST, path, call -> call.readBody(largestBody, () -> call.run(action)));
     }
 
-    /** Closes each connection after its first answer. */
+    /** Disables HTTP keep-alive, so that each connection is closed after its first response. */
     Routes oneCallEach() {
         keepsAlive = false;
         return this;
     }
 
-    /** Runs this for each call but those of a {@link #list}, on the event loop. */
+    /**
+     * Sets a listener that runs on the event loop for each request, except those to a route that was registered with
+     * {@link #list}.
+     */
     void onCall(Runnable observer) {
         onCall = observer;
     }
@@ -87,7 +100,7 @@ final class Routes {
         return this;
     }
 
-    /** All routes, such as {@code GET /v1/locks/:lock}. */
+    /** Returns the method and path pattern of every route, such as {@code GET /v1/locks/:lock}. */
     List<String> calls() {
         return routes.stream().map(route -> route.method() + " " + route.path()).toList();
     }
@@ -95,9 +108,11 @@ final class Routes {
     /** Listens on this address. Fails if the port is in use. */
     Future<HttpServer> listen(String address, int port) {
         HttpServerOptions options = ConnectionLimiter.serverOptions()
-                // Only the event loop writes. Otherwise each connection would have a queue of 4 KiB for other threads.
+                // Only the event loop writes. Without this mode, each connection would allocate a 4 KiB queue for
+                // writes from other threads.
                 .setStrictThreadMode(true)
-                // Otherwise the kernel would buffer many events for a slow reader, which would then read outdated ones.
+                // A small send buffer keeps the kernel from queueing many events for a slow client, which would then
+                // read outdated ones.
                 .setSendBufferSize(SEND_BUFFER);
         return vertx.createHttpServer(options)
                 .requestHandler(this::answer)
@@ -119,7 +134,7 @@ final class Routes {
         if (matching.isEmpty() || !matching.getFirst().isList()) {
             onCall.run();
         }
-        // A path without a route may have thousands of segments, which the call would keep.
+        // Do not store the segments of an unmatched path in the call, because there may be thousands.
         Call call = matching.isEmpty()
                 ? new Call(vertx, request, connections, List.of(), List.of())
                 : new Call(
@@ -133,7 +148,8 @@ final class Routes {
             connection.takeNoMore();
         }
         dispatch(call, path, matching);
-        // No code needs the headers any more, and those of a thousand calls could fill this process's memory.
+        // Free the headers, which are no longer needed. Those of a thousand waiting calls could exhaust the sidecar's
+        // memory.
         request.headers().clear();
     }
 
@@ -174,7 +190,7 @@ final class Routes {
         return Problem.notFound("no such path; there are " + paths).withCode("NoSuchPath");
     }
 
-    /** The segments of a path. Both {@code /a/b} and {@code /a/b/} have the segments a and b. */
+    /** Splits a path into segments, ignoring a trailing slash: {@code /a/b} and {@code /a/b/} both give a and b. */
     private static List<String> segments(String path) {
         return List.of(path.substring(path.startsWith("/") ? 1 : 0).split("/"));
     }
@@ -196,7 +212,11 @@ final class Routes {
         request.headers().clear();
     }
 
-    /** @param segments of the path. One that begins with a colon matches any text */
+    /**
+     * One route: an HTTP method, a path pattern and its handler.
+     *
+     * @param segments the segments of the pattern; one that begins with a colon matches any non-empty segment
+     */
     private record Route(HttpMethod method, String path, List<String> segments, Consumer<Call> action, boolean isList) {
 
         boolean matches(List<String> asked) {

@@ -8,7 +8,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
-/** Forwards the events of a lock's shards to the streams that follow them. Thread-safe. */
+/** Dispatches the election events of a lock's shards to the open event streams. Thread-safe. */
 final class ShardEvents {
 
     private final Set<Follower> followers = ConcurrentHashMap.newKeySet();
@@ -16,7 +16,7 @@ final class ShardEvents {
     private final Map<Integer, Long> unplanned = new ConcurrentHashMap<>();
     private volatile boolean isStopping;
 
-    /** Create it before the shards start, or it misses events. */
+    /** Subscribes to the shards. Create it before they start, so that it misses no events. */
     ShardEvents(Shards shards) {
         shards.forEachElection((election, shard) -> election.addListener(event -> onEvent(shard, event)));
         shards.observe(this::forward);
@@ -25,7 +25,7 @@ final class ShardEvents {
     private CompletableFuture<?> onEvent(int shard, ElectionEvent event) {
         switch (event) {
             case ElectionEvent.HolderChanged _ -> {
-                return CompletableFuture.completedFuture(null); // No answer names another pod's shards.
+                return CompletableFuture.completedFuture(null); // Responses never mention other pods' shards.
             }
             case ElectionEvent.HandingOver leaving
             when leaving.reason() == ElectionEvent.Reason.STOPPED -> isStopping = true;
@@ -42,29 +42,38 @@ final class ShardEvents {
         return CompletableFuture.allOf(followers.stream().map(Follower::poke).toArray(CompletableFuture[]::new));
     }
 
-    /** Whether this pod holds the shard, but renewals fail and less than half of the lease is left. */
+    /** Whether this pod holds the shard, but renewals are failing and less than half of the lease is left. */
     boolean isAtRisk(int shard) {
         return atRisk.contains(shard);
     }
 
-    /** Whether a leaving shard moves by the plan or for a pause, and not because its application or its pod stops. */
+    /**
+     * Whether a shard is being handed over for rebalancing or a pause, rather than because the application or the pod
+     * is stopping.
+     */
     boolean movesByPlan(int shard, long token) {
         return !isStopping && unplanned.getOrDefault(shard, 0L) != token;
     }
 
-    /** Whether a shard has begun to leave because this process ends. An election that still leads does not show that. */
+    /**
+     * Whether a shard's hand-over has begun because the sidecar is shutting down. The election's state does not show
+     * that while it still leads.
+     */
     boolean isStopping() {
         return isStopping;
     }
 
-    /** Runs the action after events, until the call is over. */
+    /** Runs the action after each burst of events, until the call completes. */
     void listen(Call call, Runnable action) {
         Follower follower = new Follower(call, action);
         followers.add(follower);
         call.atEnd(() -> followers.remove(follower));
     }
 
-    /** Shards change in bursts. A run of the action that has not begun yet will see each change before it. */
+    /**
+     * A subscribed call. Notifications are coalesced, because shards change in bursts: while a run of the action is
+     * queued, no other is added, since that run will see all changes.
+     */
     private static final class Follower {
         private final Call call;
         private final Runnable action;

@@ -7,24 +7,30 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 
-/** The calls on locks of mode Shards. They have the paths of {@link LeaderRoutes}. */
+/**
+ * The request handlers for Shards locks. They share their paths with Leader locks, so {@link LeaderRoutes} registers
+ * them.
+ */
 final class ShardRoutes {
 
     private static final String ONE_SHARD = "{\"shard\":7,\"fencingToken\":1795464394776221}";
 
-    /** The code of a problem with {@link #advice}. */
+    /** The error code for a request that needs a different lock mode, but names a Shards lock. */
     static final String HAS_SHARDS = "LockHasShards";
 
     private ShardRoutes() {}
 
-    /** What to call instead, for the refusal of a call that is for another mode. */
+    /** Returns the hint for an error response that explains which request to use with a Shards lock. */
     static String advice(String lock) {
         return "lock \"" + lock
                 + "\" has mode Shards, so no pod holds all of it, and it has no keys; ask for this pod's"
                 + " shards with GET /v1/locks/" + lock;
     }
 
-    /** Asking is joining. A refused call does not count, so it checks its input first. */
+    /**
+     * Handles a poll for this pod's shards, which also makes the pod join the lock. The input is validated first, so
+     * that a rejected request does not join.
+     */
     static void state(Call call, ShardState lock) {
         if (call.request().query() != null && call.query().contains("until")) {
             String detail = "until is for mode Leader; " + advice(lock.shards().lock());
@@ -43,7 +49,8 @@ final class ShardRoutes {
             lock.pace().onEarlyRelease();
         }
         boolean takes = (wantsMore || othersWantMore) && lock.workers().state().takesShards();
-        // A worker never waits, because it might be frozen by then.
+        // Only a request without a worker id waits for the join, because a worker might be frozen by the time of the
+        // response.
         if (lock.shards().asked(takes) && call.worker().isEmpty()) {
             call.when(lock.whenJoined(), _ -> answer.run());
         } else {
@@ -93,7 +100,7 @@ final class ShardRoutes {
         }
         Election election = elections.get((int) shard);
         if (!lock.workers().takesShardsAfter(call, election, (int) shard, token)) {
-            lock.shards().asked(false); // Before the release, or the shard could come back before the next poll.
+            lock.shards().asked(false); // Stop accepting shards first, or this one could return before the next poll.
         }
         CompletableFuture<Boolean> released = lock.workers().resign(call.workerId(), election, token)
                 ? election.resign(token, lock.workers().standDown(call, standDown))
@@ -118,7 +125,8 @@ final class ShardRoutes {
         if (isWholePod) {
             lock.shards().handOver(standDown);
         }
-        // Waits until each election has begun. Otherwise this answer would promise its shard for another lease.
+        // Respond only after each election has started its hand-over. Otherwise this response would grant another lease
+        // of validity for that shard.
         CompletableFuture<?>[] begun = lock.shards().elections().stream()
                 .filter(election -> isWholePod || lock.workers().mayHandOver(call, election))
                 .map(election -> election.handOver(Optional.of(Duration.ZERO)))

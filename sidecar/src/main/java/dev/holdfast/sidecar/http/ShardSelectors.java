@@ -4,17 +4,23 @@ import java.math.BigInteger;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/** The selectors with which a controller lists and watches only the objects of one shard (KEP-5866). */
+/**
+ * Builds the shard selectors (KEP-5866) with which a Kubernetes controller lists and watches only the objects of one
+ * shard.
+ */
 final class ShardSelectors {
 
     private static final int DIGITS = 16;
 
-    /** The API server hashes a field to 64 bits. A range includes its start, and excludes its end. */
+    /**
+     * The size of the hash space, because the API server hashes a field to 64 bits. Each shard's range includes its
+     * start and excludes its end.
+     */
     private static final BigInteger HASHES = BigInteger.ONE.shiftLeft(Long.SIZE);
 
     private ShardSelectors() {}
 
-    /** The selector of each shard, by its number. Each hash is in exactly one range. */
+    /** Returns one selector per shard, indexed by shard number. The ranges cover the hash space without overlap. */
     static List<String> of(int count) {
         return IntStream.range(0, count)
                 .mapToObj(shard -> "shardRange(object.metadata.uid, '" + start(shard, count) + "', '"

@@ -17,13 +17,22 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BiPredicate;
 import java.util.function.Function;
 
-/** The state of a lock of mode Shards as JSON, computed at the time of the call. Use it on the event loop only. */
+/**
+ * Renders the current state of a Shards lock as JSON, and releases the moving shards that the application has finished.
+ * Use it on the event loop only.
+ */
 final class ShardState {
 
-    /** A sidecar that has just started on a busy machine needs seconds to reach its nodes. */
+    /**
+     * How long the first poll waits for this pod to join the roster. A sidecar that has just started on a busy host
+     * needs seconds to reach its Redis nodes.
+     */
     private static final Duration LONGEST_JOIN = Duration.ofSeconds(5);
 
-    /** How often a worker polls while this pod stands down. Only a poll joins again, and no event announces that moment. */
+    /**
+     * The poll interval of a worker after this pod has resigned. It is short, because only a poll makes the pod rejoin,
+     * and no event announces when that becomes possible.
+     */
     private static final Duration REJOIN = Duration.ofMillis(500);
 
     private final Shards shards;
@@ -32,12 +41,15 @@ final class ShardState {
     private final PollingPace pace = new PollingPace();
     private List<String> selectors = List.of();
 
-    /** For each shard, the token that the application has finished. Its release is on the way, so it gets no promise. */
+    /**
+     * For each shard, the fencing token of the last term whose work the application has finished. That term is being
+     * released, so responses omit it.
+     */
     private final long[] finished = new long[Shards.MOST];
 
     private volatile CompletableFuture<Boolean> joined = new CompletableFuture<>();
 
-    /** Create it before the shards start, or it misses events. */
+    /** Subscribes to the shards. Create it before they start, so that it misses no events. */
     ShardState(Shards shards, LockWorkers workers) {
         this.shards = shards;
         this.events = new ShardEvents(shards);
@@ -62,8 +74,9 @@ final class ShardState {
     }
 
     /**
-     * Completes when the other pods can see this one, or after five seconds. An application reports Ready after its first
-     * answer, and a rollout then stops an old pod, whose shards must come here.
+     * Returns a future that completes when other pods can see this one in the roster, or after five seconds. The first
+     * poll waits for it, because the application reports Ready after that response. A rollout then stops an old pod,
+     * whose shards must be able to move here.
      */
     CompletableFuture<Boolean> whenJoined() {
         joined = new CompletableFuture<Boolean>()
@@ -79,15 +92,19 @@ final class ShardState {
         }
     }
 
-    /** The state for an answer. A hand-over of a shard waits until its {@code validForMs} has passed. */
+    /**
+     * Renders the state for a response, and grants validity. The hand-over of a shard then waits until its
+     * {@code validForMs} has passed.
+     */
     JsonObject promise() {
         return json(workers::promise, true, (_, _) -> false);
     }
 
     /**
-     * The response to a poll.
+     * Executes a poll, and returns its response.
      *
-     * @param isFinished whether the caller works on no shard now. Then this releases those that must go
+     * @param isFinished whether the caller is currently working on no shard, so that shards that are being handed over
+     *     can be released now
      */
     JsonObject poll(Call call, boolean wantsMore, boolean isFinished) {
         BiPredicate<Election, Long> finishes =
@@ -109,7 +126,7 @@ final class ShardState {
         return json(workers.afterResignation(call), true, (_, _) -> false);
     }
 
-    /** The state without a promise, so each {@code validForMs} is 0. */
+    /** Renders the state without granting validity, so each {@code validForMs} is 0. */
     JsonObject look() {
         return json(Election::leadership, false, (_, _) -> false);
     }
@@ -149,7 +166,7 @@ final class ShardState {
                     .put("shardSelector", selectors.get(shard)));
         }
         if (elections.size() != shards.elections().size()) {
-            return json(view, promises, finishes); // These leases may belong to the new number already.
+            return json(view, promises, finishes); // Retry, because the shard count changed meanwhile.
         }
         Election any = elections.getFirst();
         List<NodeStatus> nodes = any.nodes();

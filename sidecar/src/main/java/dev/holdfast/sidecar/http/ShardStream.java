@@ -12,14 +12,14 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Names the events of one stream of a lock of mode Shards. Only a slow reader can miss that a shard has gone before
- * another pod has it, because its election waits until the event is written.
+ * Produces the server-sent events of one stream for a Shards lock. Only a slow client can miss the loss of a shard
+ * before another pod gets it, because the shard's election waits until the event has been written.
  */
 final class ShardStream implements EventStream.Source {
 
     private final ShardState lock;
 
-    /** The shards that are at risk, and have had their event. */
+    /** The shards that are at risk, and for which an {@code at-risk} event has already been sent. */
     private final Set<Integer> warned = new HashSet<>();
 
     private @Nullable JsonObject sent;
@@ -28,7 +28,10 @@ final class ShardStream implements EventStream.Source {
         this.lock = lock;
     }
 
-    /** Any other change goes first. After it, the state names one shard at a time that is newly at risk. */
+    /**
+     * Returns the lock's current state. If nothing else has changed, its field {@code shard} names one shard that has
+     * newly become at risk, so that each such shard gets an event of its own.
+     */
     @Override
     public State state(boolean isSent) {
         JsonObject json = isSent ? lock.promise() : lock.look();

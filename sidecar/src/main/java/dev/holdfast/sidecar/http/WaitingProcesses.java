@@ -11,17 +11,20 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Cancels the waiting requests of a process that has let a key expire. It is probably frozen, and each of its requests would
- * block a key for another lease. A client that runs sends its requests again, so equal pids in two containers do no harm.
- * Thread-safe.
+ * Cancels the waiting acquire requests of a client process that has let a key expire. That process is probably frozen,
+ * and each of its requests would block a key for another lease. A live client simply retries, so equal pids in two
+ * containers do no harm. Thread-safe.
  */
 final class WaitingProcesses {
 
-    /** Such requests end when another one gets the key, so they never get it one after the other. */
+    /**
+     * The wait settings of requests that are not tracked. Such a request fails as soon as another one gets the key, so
+     * they never acquire it one after the other.
+     */
     private static final Set<Duration> WITHOUT_WAIT =
             Set.of(Duration.ZERO, Contender.WHILE_VANISHED, Contender.WHILE_OVERDUE);
 
-    /** The limit of keys bounds these. */
+    /** The acquire requests that are waiting. The pod's limit on keys limits the size of this set. */
     private final Set<Waiter> waiters = ConcurrentHashMap.newKeySet();
 
     private record Waiter(String pid, Runnable cancel) {}
@@ -34,7 +37,7 @@ final class WaitingProcesses {
         request.whenComplete((outcome, _) -> {
             waiters.remove(waiter);
             if (outcome instanceof Outcome.Acquired(var lease)) {
-                // This runs before the key is released, so the next request cannot get it first.
+                // This callback runs before the key is released, so the process's next request cannot acquire it first.
                 lease.ended().thenRun(() -> {
                     if (lease.ending().equals(Optional.of(Ending.EXPIRED))) {
                         cancelAllOf(pid);

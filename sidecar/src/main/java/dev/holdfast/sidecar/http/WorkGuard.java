@@ -19,28 +19,34 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Decides whether the containers of a pod with {@code holdfast.dev/on-lost: Stop} may go on. Their liveness probes ask
- * every second. Thread-safe.
+ * Decides whether the containers of a pod with {@code holdfast.dev/on-lost: Stop} may keep running. Their liveness
+ * probes query it every second. Thread-safe.
  *
- * <p>The kubelet has ended the containers at most {@code stopWithin} after their last successful probe. So a probe
- * succeeds only if every lock can be promised for that long. This needs no saved state, and also holds if this process
- * dies. A few failed probes do no harm, so the work survives a restart of the sidecar or a late renewal.
+ * <p>The kubelet kills the containers at most {@code stopWithin} after their last successful probe. So a probe succeeds
+ * only if every lock can grant validity for that long. This needs no saved state, and is safe even if the sidecar dies.
+ * A few failed probes are tolerated, so the application survives a sidecar restart or a late renewal.
  */
 public final class WorkGuard {
 
     private static final Logger log = LoggerFactory.getLogger("election");
 
-    /** The kubelet shows this file's text in the state of the sidecar's container, when that has ended. */
+    /**
+     * The sidecar's termination message file. The kubelet copies its text to the container's status when the container
+     * exits.
+     */
     private static final Path TERMINATION_MESSAGE = Path.of("/dev/termination-log");
 
-    /** Lets pods go first for which the lease is long enough. */
+    /**
+     * How long this pod does not campaign after giving up a lease that is too short, so that pods for which it is long
+     * enough can acquire the lock.
+     */
     private static final Duration STAND_DOWN = Duration.ofSeconds(10);
 
     private final List<Election> elections;
     private final Duration stopWithin;
     private final Path terminationMessage;
 
-    /** Whether a probe has succeeded. Before that, the pod may lose its locks and wait for them again. */
+    /** Whether a liveness probe has succeeded. Until then, the pod may lose its locks and wait for them again. */
     private boolean hasBegun;
 
     private boolean isStopping;
@@ -48,7 +54,7 @@ public final class WorkGuard {
     private Optional<FailedProbe> reported = Optional.empty();
 
     /**
-     * Why the containers may not go on.
+     * The reason why the containers' liveness probe fails.
      *
      * @param isFinal whether all later probes fail too
      */
@@ -62,7 +68,8 @@ public final class WorkGuard {
     }
 
     /**
-     * The guard that the environment asks for, if any. Call it before the elections start, or the guard misses events.
+     * Creates a guard if {@link SidecarVariables#STOP_WITHIN} is set. Call it before the elections start, so that the
+     * guard misses no events.
      *
      * @throws IllegalArgumentException if the variable is invalid; the message says what to set
      */
@@ -78,17 +85,20 @@ public final class WorkGuard {
                 });
     }
 
-    /** Whether the locks last long enough for the containers to start. Promises nothing. */
+    /** Whether all locks are valid for long enough to start the containers. This check grants no validity. */
     synchronized boolean mayStart() {
         return refusal(Election::leadership).isEmpty();
     }
 
-    /** Promises the locks to containers that start now. They need some time until their first probe. */
+    /**
+     * Grants validity to containers that are about to start, and returns whether that succeeded. It asks for twice the
+     * usual time, because their first liveness probe comes later.
+     */
     synchronized boolean start() {
         return promise(stopWithin.multipliedBy(2)).isEmpty();
     }
 
-    /** Answers a liveness probe. Empty if the containers may go on. */
+    /** Handles a liveness probe. Returns empty if the containers may keep running. */
     synchronized Optional<FailedProbe> probe() {
         Optional<FailedProbe> refusal = promise(stopWithin);
         hasBegun |= refusal.isEmpty();
@@ -100,8 +110,9 @@ public final class WorkGuard {
     }
 
     /**
-     * Hands over the locks whose leases are too short, if the containers still wait. Somebody may have shortened a
-     * lease after the webhook checked it, and this pod would keep that lock for nothing.
+     * Hands over each lock whose remaining validity is too short, if the containers have not started yet. The lease
+     * duration may have been shortened after the webhook checked it, and this pod would then hold the lock without ever
+     * using it.
      */
     synchronized void giveBackShortLeases() {
         for (Election election : elections) {
@@ -115,7 +126,10 @@ public final class WorkGuard {
         }
     }
 
-    /** Looks first, so that a refusal does not delay the hand-over of the other locks. */
+    /**
+     * Grants validity on all locks, or returns why that is impossible. It checks all locks first, so that a failing
+     * probe grants nothing and does not delay the hand-over of the other locks.
+     */
     private Optional<FailedProbe> promise(Duration time) {
         return refusal(Election::leadership).or(() -> refusal(election -> election.promise(time)));
     }
@@ -150,14 +164,18 @@ public final class WorkGuard {
         }
     }
 
-    /** Work that has begun must not go on under a later token, because another pod may have worked in between. */
+    /**
+     * Fails all future probes when a term ends after the containers have started. They must not continue under a later
+     * fencing token, because another pod may have held the lock in between.
+     */
     private synchronized void onEnd(Election election, Reason reason) {
         if (!hasBegun || end != null) {
             return;
         }
         end = new FailedProbe("lock " + election.lock() + ' ' + words(reason), true);
         if (reason == Reason.STOPPED) {
-            // The sidecar ends, usually because the work is done. That needs no explanation.
+            // The sidecar is shutting down, usually because the application has finished, so do not log the failing
+            // probes.
             isStopping = true;
         } else {
             elections.forEach(Election::stop);
@@ -177,7 +195,10 @@ public final class WorkGuard {
         };
     }
 
-    /** The kubelet's Event shows only the status code of a failed probe, so the reason goes into the pod's status. */
+    /**
+     * Logs a changed probe result, and writes it to the termination message. The kubelet's Event shows only the status
+     * code of a failed probe, so this is how the reason reaches the pod's status.
+     */
     private void report(Optional<FailedProbe> refusal) {
         refusal.ifPresentOrElse(
                 why -> log.atWarn()

@@ -9,9 +9,10 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * What a worker says about itself. It uses headers, because released sidecars refuse unknown parameters and fields.
+ * The request headers with which a worker identifies itself. Headers are used because released sidecars reject unknown
+ * query parameters and body fields.
  *
- * @param tokens of the terms under which it still works
+ * @param tokens the fencing tokens of the terms under which the worker is still working
  */
 record WorkerHeaders(String id, Set<Long> tokens) {
 
@@ -20,11 +21,14 @@ record WorkerHeaders(String id, Set<Long> tokens) {
     private static final Pattern ID = Pattern.compile("[\\w-]{1,64}");
     private static final Pattern TOKEN = Pattern.compile("\\d{1,16}");
 
-    /** The work of each shard, and as much again that has outlasted its term. */
+    /**
+     * The maximum number of fencing tokens in one request: one for each shard, and as many again for work that has
+     * outlasted its term.
+     */
     private static final int MOST_TOKENS = 128;
 
     /**
-     * Empty for a request without an id.
+     * Parses the worker headers. Returns empty if the request has no worker id.
      *
      * @throws BadRequestException if a header is invalid; the message says what to send
      */
@@ -39,7 +43,10 @@ record WorkerHeaders(String id, Set<Long> tokens) {
         return new WorkerHeaders(id, each.map(WorkerHeaders::token).collect(Collectors.toUnmodifiableSet()));
     }
 
-    /** Returns the id, or throws a {@link BadRequestException} that begins with the name. */
+    /**
+     * Validates a worker or process id, and returns it. Otherwise throws a {@link BadRequestException} whose message
+     * begins with {@code name}.
+     */
     static String checkId(String name, String id) {
         if (!ID.matcher(id).matches()) {
             throw new BadRequestException(

@@ -1,13 +1,15 @@
 /**
- * The sidecar's HTTP API for the application in its pod, and its probes. Everything runs on event loops of Vert.x, so
- * nothing here may block. {@code ApiServer} and {@code HealthServer} put two kinds of classes together:
+ * The sidecar's HTTP API for the application in its pod, and its probes. Everything runs on Vert.x event loops, so
+ * nothing here may block. {@code ApiServer} and {@code HealthServer} combine two layers:
  *
  * <ul>
- *   <li><b>Transport</b> knows nothing of locks. {@code EarlySocket} listens, {@code Connections} and {@code Connection}
- *       bound the memory, and {@code Routes} finds the handler of a {@code Call}. {@code HostCheck}, {@code Decoding} and
- *       {@code Input} read a request. {@code EventStream} and {@code AnswerReceipt} follow a response.
- *   <li><b>Routes</b> know nothing of Netty. Each API has a class such as {@code LeaderRoutes}, {@code MutexRoutes} or
- *       {@code ShardRoutes}. They find their lock in {@code Locks}, and render it with {@code LockState} or {@code ShardState}.
+ *   <li><b>The transport layer</b> is independent of locks. {@code EarlySocket} binds the ports, {@code Connections}
+ *       and {@code Connection} limit memory use, and {@code Routes} dispatches each {@code Call} to its handler.
+ *       {@code HostCheck}, {@code Decoding} and {@code Input} validate and parse requests. {@code EventStream} writes
+ *       server-sent events, and {@code AnswerReceipt} detects unread responses.
+ *   <li><b>The route handlers</b> are independent of Netty. Each API has a class such as {@code LeaderRoutes},
+ *       {@code MutexRoutes} or {@code ShardRoutes}. They look up their lock in {@code Locks}, and render it with
+ *       {@code LockState} or {@code ShardState}.
  * </ul>
  */
 @NullMarked
