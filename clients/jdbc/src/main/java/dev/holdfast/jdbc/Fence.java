@@ -8,25 +8,32 @@ import java.util.HexFormat;
 import java.util.UUID;
 
 /**
- * The lock and token with which work began, and the table that stores the token. They stay the same if the process gets
- * a newer token meanwhile.
+ * The lock name and fencing token with which guarded work began, and the table that stores the token. A fence does not
+ * change if the process gets a newer token meanwhile.
  */
 record Fence(String lock, long token, Table table) {
 
-    /** All transactions lock their rows in this order, so that they cannot deadlock. All versions share it. */
+    /**
+     * The order in which transactions lock fence rows, to prevent deadlocks. It must be the same in all library
+     * versions.
+     */
     static final Comparator<Fence> ORDER = Comparator.comparing(Fence::lock).thenComparingLong(Fence::token);
 
-    /** The key of the advisory lock by which the next holder finds the transactions of this one. All versions share it. */
+    /**
+     * Returns the key of the PostgreSQL advisory lock that this holder's checked transactions take, so that the next
+     * holder can find their sessions. The key must be the same in all library versions.
+     */
     long mark() {
         UUID hash = UUID.nameUUIDFromBytes(("holdfast " + token + " " + lock).getBytes(StandardCharsets.UTF_8));
         return hash.getMostSignificantBits() ^ hash.getLeastSignificantBits();
     }
 
     /**
-     * Returns the name of the lock in the table. One that is too long becomes its beginning, a number sign, and its
-     * SHA-256. No lock has such a name, because keys escape that sign. All versions share this rule.
+     * Returns the primary key of the lock's row in the fence table, which is normally the lock name. A name that
+     * exceeds the limit is shortened to a prefix, {@code #}, and the name's SHA-256. That cannot collide with a real
+     * name, because {@code #} is escaped in keys. This rule must be the same in all library versions.
      *
-     * @param limit in bytes of UTF-8
+     * @param limit the maximum length, in UTF-8 bytes
      */
     String row(int limit) {
         byte[] bytes = lock.getBytes(StandardCharsets.UTF_8);
@@ -35,7 +42,7 @@ record Fence(String lock, long token, Table table) {
         }
         String hash = "#" + HexFormat.of().formatHex(sha256(bytes));
         int end = limit - hash.length();
-        while ((bytes[end] & 0xC0) == 0x80) { // within a character
+        while ((bytes[end] & 0xC0) == 0x80) { // A UTF-8 continuation byte: do not cut a character in half.
             end--;
         }
         return new String(bytes, 0, end, StandardCharsets.UTF_8) + hash;

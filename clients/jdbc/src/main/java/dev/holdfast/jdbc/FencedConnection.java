@@ -16,10 +16,11 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The proxies of a connection, and of its statements, results and metadata. They tell {@link Transactions} about each
- * call that can write or commit, and lead only to each other.
+ * The dynamic proxies for one connection and for its statements, result sets and metadata. They notify
+ * {@link Transactions} of each call that can write or commit. Methods such as {@code getConnection} and
+ * {@code getStatement} return proxies too, so that callers do not bypass the checks.
  *
- * <p>A native image needs each interface of a proxy in the files of {@code META-INF/native-image}.
+ * <p>For GraalVM native images, each proxied interface must be listed in {@code META-INF/native-image}.
  */
 final class FencedConnection {
 
@@ -35,7 +36,7 @@ final class FencedConnection {
         fenced = proxy(Connection.class, new OfConnection(connection));
     }
 
-    /** Wraps a connection, and adds it to those that this thread holds. */
+    /** Wraps a connection, and registers it as held by the current thread. */
     static Connection of(
             Connection connection, Supplier<List<Fence>> current, HeldConnections all, boolean hasOtherUser) {
         FencedConnection wrapper = new FencedConnection(connection, current, all);
@@ -46,7 +47,7 @@ final class FencedConnection {
         return wrapper.fenced;
     }
 
-    /** What all proxies do. */
+    /** The behavior common to all proxies: identity, unwrapping, and wrapping of returned result sets. */
     private class Handler implements InvocationHandler {
 
         private final Object target;
@@ -74,7 +75,7 @@ final class FencedConnection {
                 }
                 default -> {
                     Object result = handle(method, arguments);
-                    // Also the result of getObject, which is a ResultSet for a cursor.
+                    // This includes getObject, which returns a ResultSet for a cursor.
                     yield result instanceof ResultSet rows ? wrap(rows, proxy) : result;
                 }
             };
@@ -164,10 +165,13 @@ final class FencedConnection {
         private final Statement statement;
         private final String prepared;
 
-        /** The texts of the next batch. They may have been added before the guarded work began. */
+        /**
+         * The SQL of the pending batch. It is checked again at execution, because it may have been added before the
+         * guarded work began.
+         */
         private final List<String> batch = new ArrayList<>();
 
-        /** The last results and their proxy, because frameworks recognize results by their identity. */
+        /** The most recent result set. Its proxy is reused, because frameworks compare result sets by identity. */
         private @Nullable ResultSet last;
 
         private @Nullable ResultSet lastProxy;
@@ -222,7 +226,10 @@ final class FencedConnection {
 
         private final ResultSet rows;
 
-        /** The proxy of the statement. It is null at first if the driver has made the statement, as for metadata. */
+        /**
+         * The proxy that {@code getStatement} returns. Created lazily if the driver made the statement, as it does for
+         * metadata.
+         */
         private @Nullable Statement source;
 
         OfResults(ResultSet rows, @Nullable Statement source) {

@@ -16,8 +16,8 @@ import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A DataSource for work that a lock guards. Within {@link #run}, a transaction commits only if no newer holder of the
- * lock has used this database. So a stalled holder cannot change anything, however late it continues.
+ * A DataSource that checks fencing tokens. Within {@link #run}, a transaction commits only if no newer holder of the
+ * lock has used this database. So a stalled holder cannot overwrite its successor's data, however late it resumes.
  *
  * <p>Outside {@code run}, it behaves like the DataSource that it wraps. It needs PostgreSQL, MySQL, MariaDB or
  * H2, and a table:
@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * CREATE TABLE fence (lock VARCHAR(255) PRIMARY KEY, token BIGINT NOT NULL);     -- H2
  * }</pre>
  *
- * <p>Libraries for tracing replace each DataSource bean by a proxy. So inject a {@code DataSource}, and call {@code
+ * <p>Tracing libraries replace each DataSource bean with a proxy. So inject a {@code DataSource}, and call {@code
  * unwrap(FencedDataSource.class)} on it.
  *
  * <p>Thread-safe.
@@ -39,7 +39,7 @@ public final class FencedDataSource implements DataSource {
     private final Table table;
     private final HeldConnections held = new HeldConnections();
 
-    @SuppressWarnings("ThreadLocalUsage") // Each DataSource has its own.
+    @SuppressWarnings("ThreadLocalUsage") // Each DataSource tracks its fences separately.
     private final ThreadLocal<@Nullable ThreadFences> current = new ThreadLocal<>();
 
     /** Wraps a DataSource, and stores tokens in the table {@code fence}. Only transactions that use this wrapper are guarded. */
@@ -51,8 +51,8 @@ public final class FencedDataSource implements DataSource {
     /**
      * Wraps a DataSource, and stores tokens in the given table. All holders of a lock must use the same one.
      *
-     * @param table the name as SQL writes it, such as {@code public.fence}. With its schema, the table is found even if
-     *     connections change their schema, as for tenants.
+     * @param table the table's SQL identifier, such as {@code public.fence}. A schema-qualified table is found even if
+     *     connections switch schemas, as with one schema per tenant.
      * @throws IllegalArgumentException if the text is not the name of a table
      */
     public FencedDataSource(DataSource database, String table) {
@@ -72,24 +72,27 @@ public final class FencedDataSource implements DataSource {
     }
 
     /**
-     * Runs work. The transactions that it begins on this thread commit only if no newer holder has used this database.
-     * If the work uses other threads, call this method there too, with the same lease.
+     * Runs work under the fencing token of a lease. The transactions that the work begins on this thread commit only if
+     * no newer holder has used this database. If the work uses other threads, call this method there too, with the same
+     * lease.
      *
      * <p>Statements outside a transaction can only read, because they have no commit that could be checked. The work
      * cannot use a transaction that began earlier, so begin JTA transactions inside it too.
      *
-     * <p>Calls nest. While the inner work runs, a transaction commits only if the tokens of all calls are current. A lease
-     * that already guards this thread adds nothing.
+     * <p>Calls can be nested. While the inner work runs, a transaction commits only if the tokens of all calls are
+     * current. A nested call with a lease that already guards this thread just runs its work.
      *
-     * <p>If this thread holds an idle connection of this DataSource, the token is stored on that one. Otherwise this
-     * takes a connection for a moment. If the DataSource routes to several databases, choose one before this call.
+     * <p>The token is stored before the work starts. If this thread holds an idle connection of this DataSource, that
+     * connection is used. Otherwise this method briefly takes another one. If the DataSource routes to several
+     * databases, choose one before this call.
      *
-     * <p>If a transaction of the last holder keeps this token from being stored for half a second, this ends the session
-     * of that transaction in PostgreSQL. In other databases, this waits some seconds and then fails.
+     * <p>An open transaction of the previous holder can block the storing of the token. In PostgreSQL, this method
+     * waits half a second and then terminates the session of that transaction. In other databases, it waits a few
+     * seconds and then fails.
      *
      * @param lease the lock that guards all of this work
      * @throws StaleTokenException if a newer holder has already used this database
-     * @throws SQLFeatureNotSupportedException if this kind of database cannot keep a stalled holder out
+     * @throws SQLFeatureNotSupportedException if this kind of database does not support fencing
      * @throws SQLException if the token cannot be stored, for example inside a JTA transaction
      * @throws IllegalStateException if this call would add a lease to guarded work that has a transaction open
      */
@@ -98,8 +101,8 @@ public final class FencedDataSource implements DataSource {
     }
 
     /**
-     * Runs the work of a shard, like {@link #run(Lease, Work)}. Each shard has a token of its own. So let the work change
-     * only rows of this shard.
+     * Runs work under the fencing token of a shard, like {@link #run(Lease, Work)}. Each shard has its own token, so
+     * the work must change only rows that belong to this shard.
      */
     public <E extends Exception> void run(Shard shard, Work<E> work) throws E, SQLException {
         guard(List.of(new Wanted(new Fence(shard.fence(), shard.fencingToken(), table), shard::isHeld)), work);
@@ -109,7 +112,7 @@ public final class FencedDataSource implements DataSource {
      * Runs work under several leases, like {@link #run(Lease, Work)}. Its transactions commit only if none of the locks
      * has had a newer holder in this database.
      *
-     * @param leases as {@link dev.holdfast.client.Holdfast#withKeys} passes them. Only the values matter.
+     * @param leases the leases from {@link dev.holdfast.client.Holdfast#withKeys}. The map's keys are ignored.
      * @throws IllegalArgumentException if there is no lease
      */
     public <E extends Exception> void run(Map<String, Lease> leases, Work<E> work) throws E, SQLException {
@@ -123,6 +126,7 @@ public final class FencedDataSource implements DataSource {
         return new Wanted(new Fence(lease.fence(), lease.fencingToken(), table), lease::isHeld);
     }
 
+    /** Stores the tokens that do not guard this thread yet, runs the work, and then restores the outer fences. */
     private <E extends Exception> void guard(List<Wanted> wanted, Work<E> work) throws E, SQLException {
         ThreadFences outer = guards();
         List<Wanted> added =
@@ -154,7 +158,10 @@ public final class FencedDataSource implements DataSource {
         return guards().fences();
     }
 
-    /** Such a transaction may have read before the new token was stored, and would commit after the inner work. */
+    /**
+     * Rejects a nested {@code run} that adds a fence while this thread has an open transaction. That transaction may
+     * have read data before the new token was stored, and would commit only after the inner work has returned.
+     */
     private void refuseOpenTransaction(Fence added) throws SQLException {
         for (HeldConnection connection : held.ofThisThread()) {
             if (connection.isInTransaction()) {
@@ -166,7 +173,10 @@ public final class FencedDataSource implements DataSource {
         }
     }
 
-    /** Stores the tokens on an idle connection of this thread, or else on one from the pool. */
+    /**
+     * Stores the tokens through an idle connection of this thread, or else through one from the pool, and returns the
+     * outer fences plus the new ones.
+     */
     private ThreadFences store(List<Wanted> wanted, ThreadFences outer) throws SQLException {
         SQLException unfit = null;
         for (HeldConnection connection : held.ofOneDatabase()) {
@@ -176,9 +186,11 @@ public final class FencedDataSource implements DataSource {
                     return outer.withUnconfirmed(stored.get(), wanted, connection.database());
                 }
             } catch (StaleTokenException | SQLTransientException e) {
-                throw e; // Another connection would get the same.
+                throw e; // Another connection would fail in the same way.
             } catch (SQLException e) {
-                unfit = e; // It may be broken, lead to a replica or to another database, or be streaming rows.
+                // Try another connection. This one may be broken, point to a replica or another database, or be
+                // streaming rows.
+                unfit = e;
             }
         }
         try (Connection connection = database.getConnection()) {

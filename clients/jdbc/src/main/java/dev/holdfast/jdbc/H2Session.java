@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.regex.Pattern;
 
 /**
- * The fence in H2. It has neither shared row locks nor read-only transactions. Definitions and most settings commit
- * implicitly, so only known statements are admitted.
+ * Fencing for H2, which has neither shared row locks nor read-only transactions. DDL and most SET statements commit
+ * implicitly, so only an allowlist of statements is accepted.
  */
 final class H2Session extends Session {
 
@@ -17,7 +17,7 @@ final class H2Session extends Session {
             "(SELECT|INSERT|UPDATE|DELETE|MERGE|REPLACE|WITH|VALUES|TABLE|CALL|SHOW|EXPLAIN|SAVEPOINT|RELEASE|ROLLBACK"
                     + "|SET (@|SCHEMA|SCHEMA_SEARCH_PATH|SEARCH_PATH|TIME ZONE|LOCK_TIMEOUT|QUERY_TIMEOUT)) ");
 
-    // Error codes of H2.
+    // H2's vendor error codes.
     private static final int LOCK_TIMEOUT = 50200;
     private static final int CONCURRENT_UPDATE = 90131;
 
@@ -35,7 +35,10 @@ final class H2Session extends Session {
         return e.getErrorCode() == LOCK_TIMEOUT;
     }
 
-    /** Reads the last committed token, or fails if the snapshot of the transaction has an older one. */
+    /**
+     * Checks and locks the token with FOR UPDATE, which reads the latest committed token, or fails if the transaction's
+     * snapshot has an older one.
+     */
     @Override
     void lock(Fence fence) throws SQLException {
         lockWith("FOR UPDATE", fence);
@@ -61,13 +64,13 @@ final class H2Session extends Session {
     @Override
     void beginRead(List<Fence> fences, boolean onlyPrepares) {}
 
-    /** A transaction has an id only if it has changed or locked a row. */
+    /** Detects a write by the presence of a transaction ID, which H2 assigns only once a row is changed or locked. */
     @Override
     boolean hasEscapedRead() throws SQLException {
         return ask("SELECT TRANSACTION_ID() IS NOT NULL");
     }
 
-    /** H2 has no replicas that lag. */
+    /** Does nothing, because H2 has no lagging replicas. */
     @Override
     void refuseIfBehind(List<Fence> fences) {}
 }

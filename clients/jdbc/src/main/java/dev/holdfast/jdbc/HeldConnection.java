@@ -9,18 +9,19 @@ import java.util.concurrent.locks.ReentrantLock;
 import java.util.regex.Pattern;
 
 /**
- * A connection that the application holds, as Hibernate does for a whole web request. While it is idle, it can store
- * tokens. If each such thread needed a second connection for that, they would all wait for each other's.
+ * A connection that the application keeps open, as Hibernate does for a whole web request. While it is idle, it can be
+ * borrowed to store tokens. If each such thread needed a second connection for that, the threads could exhaust the pool
+ * and deadlock.
  *
- * <p>Storing a token commits. So in any doubt about the state of its session, a connection is not lent.
+ * <p>Storing a token commits, so a connection is not lent if there is any doubt about the state of its session.
  */
 final class HeldConnection {
 
-    /** The beginning of a statement that does not change the session, as BEGIN, USE and LOCK TABLES do. */
+    /** Matches the start of a statement that leaves the session state unchanged, unlike BEGIN, USE or LOCK TABLES. */
     private static final Pattern PLAIN = Pattern.compile(
             "(?is)(?:[\\s(]++|--[^\r\n]*+|(?>/\\*(?!M?!).*?\\*/))*+(SELECT|INSERT|UPDATE|DELETE|MERGE|WITH|VALUES|TABLE|SET LOCAL)\\b");
 
-    /** What is done with a connection that is lent. */
+    /** An action that stores tokens through a borrowed connection, and returns their fences. */
     interface Borrower {
         List<Fence> use(Connection connection) throws SQLException;
     }
@@ -29,13 +30,19 @@ final class HeldConnection {
     private final Transactions transactions;
     private final Thread owner = Thread.currentThread();
 
-    /** Makes another thread wait while the connection is lent. */
+    /** Held while the connection is lent, so that another thread that starts to use it has to wait. */
     private final Lock loan = new ReentrantLock();
 
-    /** Whether another thread has used the connection. It could do so again at any time. */
+    /**
+     * Whether a thread other than the owner has used the connection. It could do so again at any time, so the
+     * connection is never lent afterwards.
+     */
     private volatile boolean isShared;
 
-    /** Whether the session may differ from a new one, for example by a transaction that JDBC does not know of. */
+    /**
+     * Whether the session state may differ from a new connection's, for example by a transaction that JDBC does not
+     * know of.
+     */
     private boolean isAltered;
 
     private boolean hasOtherSchema;
@@ -45,7 +52,10 @@ final class HeldConnection {
         this.transactions = transactions;
     }
 
-    /** Runs before each call of the application. */
+    /**
+     * Marks the connection as shared if the caller is not its owner thread. Called before each JDBC call of the
+     * application.
+     */
     void beforeCall() {
         if (!isShared && !Thread.currentThread().equals(owner)) {
             loan.lock();
@@ -73,7 +83,7 @@ final class HeldConnection {
         hasOtherSchema = true;
     }
 
-    /** Whether the connection is open, and still belongs to the thread that got it. */
+    /** Whether the connection is open, and has been used only by the thread that obtained it. */
     boolean isHeld() {
         try {
             return !isShared && !connection.isClosed();
@@ -86,7 +96,10 @@ final class HeldConnection {
         return databaseOf(connection);
     }
 
-    /** Tells databases apart without a statement, which could begin a transaction. Empty if the connection is broken. */
+    /**
+     * Returns the URL and catalog that identify the connection's database, or an empty string if the connection is
+     * broken. Runs no statement, because that could begin a transaction.
+     */
     static String databaseOf(Connection connection) {
         try {
             return connection.getMetaData().getURL() + ' ' + connection.getCatalog();
@@ -99,7 +112,10 @@ final class HeldConnection {
         return transactions.isOpen();
     }
 
-    /** Lends the connection if it is idle, and finds the same table as a new one would. Otherwise returns nothing. */
+    /**
+     * Lends the connection to the borrower if it is idle, writable, and resolves the table as a new connection would.
+     * Returns the borrower's result, or empty if the connection is unsuitable.
+     */
     Optional<List<Fence>> lend(Table table, Borrower borrower) throws SQLException {
         loan.lock();
         try {

@@ -6,11 +6,14 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** The connections of one DataSource that each thread has got and not yet closed. */
+/** Tracks, for each thread, the connections that it has obtained from one DataSource and not yet closed. */
 final class HeldConnections {
 
-    /** The references are weak, because another thread may close a connection, or none at all. */
-    @SuppressWarnings("ThreadLocalUsage") // Each DataSource has its own.
+    /**
+     * The current thread's connections. The references are weak, because a connection may be closed by another thread,
+     * or never.
+     */
+    @SuppressWarnings("ThreadLocalUsage") // Each DataSource tracks its connections separately.
     private final ThreadLocal<@Nullable List<WeakReference<HeldConnection>>> held = new ThreadLocal<>();
 
     void add(HeldConnection connection) {
@@ -23,7 +26,10 @@ final class HeldConnections {
         return prune().stream().map(WeakReference::get).filter(Objects::nonNull).toList();
     }
 
-    /** Is empty if they lead to several databases, because only a new connection shows which one the application has chosen. */
+    /**
+     * Returns the current thread's connections if they all point to the same database. Otherwise returns none, because
+     * only a new connection reveals which database the application has selected.
+     */
     List<HeldConnection> ofOneDatabase() {
         List<HeldConnection> all = ofThisThread();
         return all.size() < 2
@@ -32,7 +38,7 @@ final class HeldConnections {
                 : List.of();
     }
 
-    /** Forgets the connections that this thread no longer holds, and returns the others. */
+    /** Removes the connections that this thread no longer holds, and returns the remaining ones. */
     List<WeakReference<HeldConnection>> prune() {
         List<WeakReference<HeldConnection>> open = Objects.requireNonNullElseGet(held.get(), ArrayList::new);
         open.removeIf(reference -> {

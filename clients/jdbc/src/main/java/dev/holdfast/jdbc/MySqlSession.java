@@ -12,15 +12,19 @@ import java.util.Map;
 import java.util.regex.Pattern;
 
 /**
- * The fence in MySQL and MariaDB. A locking read of InnoDB sees the last committed token at every level of isolation, and
- * its shared lock lasts until the transaction ends. Many statements commit implicitly, so only known ones are admitted.
+ * Fencing for MySQL and MariaDB. An InnoDB locking read sees the latest committed token at every isolation level, and
+ * holds its shared lock until the transaction ends. Many statements commit implicitly, so only an allowlist of
+ * statements is accepted.
  */
 final class MySqlSession extends Session {
 
-    /** Compares bytes, because the usual collations take the keys "a" and "A" for the same. */
+    /** The lock name column. It is binary, because the default collations treat the keys "a" and "A" as equal. */
     private static final Column COLUMN = new Column("`lock`", "VARBINARY(255)", "`lock` = CAST(? AS BINARY)", 255);
 
-    /** Not CALL or EXECUTE, because a procedure or a prepared text can commit. A function or a trigger cannot. */
+    /**
+     * The allowlist of statements that cannot commit. CALL and EXECUTE are excluded, because a stored procedure or a
+     * prepared statement can commit. A stored function or a trigger cannot.
+     */
     private static final Pattern STAYS_IN_TRANSACTION = Pattern.compile(
             "(SELECT|INSERT|UPDATE|DELETE|REPLACE|WITH|VALUES|TABLE|DO|SHOW|EXPLAIN|DESC|DESCRIBE|USE|SET"
                     + "|SAVEPOINT|RELEASE|ROLLBACK|LOAD (DATA|XML)|(CREATE|DROP) TEMPORARY TABLE) ");
@@ -28,18 +32,20 @@ final class MySqlSession extends Session {
     private static final Pattern SET = Pattern.compile("SET ");
     private static final Pattern SET_TRANSACTION = Pattern.compile("SET (SESSION )?TRANSACTION ");
 
-    /** With these, SET commits, runs another statement, or changes how the rest of a text is split. */
+    /** Matches the SET variants that commit, run another statement, or change how the rest of the text is parsed. */
     private static final Pattern UNSAFE_SETTING =
             Pattern.compile("(?i)autocommit|sql_mode|(?<![@'\\w])(password|role|statement|resource)\\b");
 
     private static final String VARIABLES =
             "SHOW VARIABLES WHERE Variable_name IN ('version', 'wsrep_on', 'group_replication_single_primary_mode')";
+
+    /** Matches the version strings of MySQL-compatible servers whose locking and commits differ from InnoDB's. */
     private static final Pattern IMITATION = Pattern.compile("TiDB|Vitess|OceanBase");
 
     private static final String ENGINE =
             "SELECT engine FROM information_schema.tables WHERE table_schema = coalesce(?, database()) AND table_name = ?";
 
-    // Error codes of both.
+    // Vendor error codes, which are the same in MySQL and MariaDB.
     private static final int ROW_HAS_CHANGED = 1020;
     private static final int LOCK_TIMEOUT = 1205;
     private static final int OTHER_XA_TRANSACTION = 1397;
@@ -74,7 +80,7 @@ final class MySqlSession extends Session {
         return variables;
     }
 
-    /** Refuses servers on which a shared lock does not hold up every writer. */
+    /** Rejects servers on which a shared row lock does not block every writer. */
     static void admitServer(Map<String, String> variables) throws SQLException {
         if ("ON".equals(variables.get("wsrep_on"))) {
             throw unsupported("a Galera cluster, because a row lock holds on one server only");
@@ -105,7 +111,7 @@ final class MySqlSession extends Session {
 
     @Override
     boolean isConflict(SQLException e) {
-        // Connector/J gives a timeout the state of a deadlock.
+        // Connector/J reports a lock timeout with the SQLSTATE of a deadlock.
         return !isLockTimeout(e) && (super.isConflict(e) || e.getErrorCode() == ROW_HAS_CHANGED);
     }
 
@@ -149,24 +155,30 @@ final class MySqlSession extends Session {
         }
     }
 
-    /** Any other SET can call a function that writes. */
+    /** Accepts only SET TRANSACTION as a setup statement, because any other SET can call a function that writes. */
     @Override
     boolean onlyPrepares(SqlText text) {
         return !text.statements().isEmpty() && text.hasOnly(SET_TRANSACTION);
     }
 
-    /** The drivers report auto-commit even within XA. Outside XA, this COMMIT finds nothing to do. */
+    /**
+     * Rejects a connection that is in an XA transaction, where the drivers still report auto-commit as on. The probe is
+     * a COMMIT, which fails inside XA and does nothing outside.
+     */
     @Override
     void admitOwnTransaction() throws SQLException {
         executeOutsideXa("COMMIT");
     }
 
-    /** Ending an XA transaction that does not exist changes nothing, and its error tells whether another is active. */
+    /**
+     * Rejects a connection that is in an XA transaction. The probe ends an XA transaction that does not exist, which
+     * changes nothing, but fails with an error code that reveals whether another one is active.
+     */
     @Override
     void admitForeignTransaction() throws SQLException {
         String end = "XA END 'holdfast'";
         try {
-            // The driver of MariaDB would log the usual error.
+            // In MariaDB, handle the expected error on the server, because the driver would log it.
             execute(
                     isMariaDb
                             ? "BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR " + WRONG_XA_STATE + " BEGIN END; " + end
@@ -187,7 +199,10 @@ final class MySqlSession extends Session {
         }
     }
 
-    /** MariaDB releases such locks at XA PREPARE, and a restart of either server does not restore them. */
+    /**
+     * Returns the error for guarded work in an XA transaction. XA is unsafe because MariaDB releases the shared lock on
+     * the token at XA PREPARE, and neither server restores that lock after a restart.
+     */
     private static SQLException withinXa(SQLException cause) {
         return new SQLNonTransientException(
                 "guarded work cannot use XA in MySQL or MariaDB, because a prepared transaction may lose its lock on"
@@ -201,13 +216,16 @@ final class MySqlSession extends Session {
         refuseIfBehind(fences);
     }
 
-    /** The mode of a running transaction cannot change, and no admitted text goes on after its end. */
+    /**
+     * Always false: a running transaction cannot leave read-only mode, and SQL text that continues after the end of the
+     * transaction is rejected beforehand.
+     */
     @Override
     boolean hasEscapedRead() {
         return false;
     }
 
-    /** Asks every server, because a replica need not be read-only. */
+    /** Checks the tokens on every server, because a replica need not be read-only and so cannot be recognized. */
     @Override
     void refuseIfBehind(List<Fence> fences) throws SQLException {
         for (Fence fence : fences) {

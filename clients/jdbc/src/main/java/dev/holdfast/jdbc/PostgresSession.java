@@ -10,21 +10,28 @@ import java.sql.Statement;
 import java.util.List;
 import java.util.regex.Pattern;
 
-/** The fence in PostgreSQL. The next holder waits half a second for checked transactions, and then ends their sessions. */
+/**
+ * Fencing for PostgreSQL. A new holder waits half a second for the previous holder's transactions that have passed
+ * their token check, and then terminates their sessions.
+ */
 final class PostgresSession extends Session {
 
-    /** An entry of an index holds about 2,700 bytes. */
+    /** The lock name column. Names are limited to 2,000 bytes, because an index entry holds about 2,700. */
     private static final Column COLUMN = new Column("lock", "TEXT", "lock = ?", 2000);
 
+    /** Returns the qualified name of the table {@code fence} if exactly one schema has it, and no row otherwise. */
     private static final String ONLY_TABLE = """
             SELECT min(relnamespace::regnamespace::text) || '.fence' FROM pg_class
             WHERE relname = 'fence' AND relkind IN ('r', 'p', 'v', 'f') HAVING count(*) = 1
             """;
 
     /**
-     * At a higher level of isolation, this would fail if another thread stored the same token, and could make the
-     * transactions of other locks fail. An equal token is not stored again, because snapshots would see a change. The
-     * three statements travel together, so a process cannot freeze between them.
+     * Upserts a newer token in its own transaction.
+     *
+     * <p>It uses READ COMMITTED, because at a stricter isolation level it would fail if another thread stored the same
+     * token, and could make the transactions of other locks fail. An equal token is not written again, because
+     * snapshots would see that as a concurrent update. The three statements are sent in one round trip, so the process
+     * cannot stall between them.
      */
     private static final String RAISE = """
             BEGIN ISOLATION LEVEL READ COMMITTED;
@@ -33,22 +40,32 @@ final class PostgresSession extends Session {
             COMMIT""";
 
     /**
-     * The advisory lock is for {@link #dislodge}, and the setting for {@link #mayHaveLeftOver}. The last condition fails
-     * if a second table has appeared since {@link #locate}, because the next holder may use that one.
+     * Checks the token and takes a shared lock on its row. Returns no row if the check fails.
+     *
+     * <p>It also takes the advisory lock that {@link #dislodge} searches for, and sets the flag that
+     * {@link #mayHaveLeftOver} reads. The last condition fails if a second fence table has appeared since
+     * {@link #locate}, because the next holder might use that one.
      */
     private static final String LOCK = """
             SELECT pg_advisory_xact_lock_shared(?), set_config('holdfast.locked', 'on', true)
             FROM $table WHERE lock = ? AND token = ? AND coalesce(to_regclass('fence') = to_regclass(?), true) FOR SHARE
             """;
 
-    /** PostgreSQL shows the key of an advisory lock in two halves. */
+    /**
+     * Terminates the sessions that have the given advisory lock. {@code pg_locks} splits its 64-bit key into two
+     * columns.
+     */
     private static final String END_SESSIONS = """
             SELECT pg_terminate_backend(pid) FROM pg_locks
             WHERE locktype = 'advisory' AND objsubid = 1 AND ((classid::bigint << 32) | objid::bigint) = ?
                 AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
             """;
 
-    /** A transaction gets an id with its first write. Even a read-only one may write to temporary tables. */
+    /**
+     * Tests whether the transaction is read-only and has written nothing except temporary tables, which even a
+     * read-only transaction may do. A transaction gets its ID at its first write, so one without an ID has written
+     * nothing.
+     */
     private static final String HAS_ONLY_READ = """
             SELECT current_setting('transaction_read_only')::boolean AND CASE
                 WHEN txid_current_if_assigned() IS NULL THEN true
@@ -62,10 +79,10 @@ final class PostgresSession extends Session {
     private static final Pattern WITHOUT_TRANSACTION = Pattern.compile(
             "(CREATE (UNIQUE )?INDEX|DROP INDEX|REINDEX \\w+) CONCURRENTLY |VACUUM |ALTER SYSTEM |(CREATE|DROP) (DATABASE|TABLESPACE) ");
 
-    /** How often the wait may time out if this role may not end the sessions. */
+    /** The number of lock timeouts after which a new holder gives up, if its role may not terminate other sessions. */
     private static final int WAITS_WITHOUT_THE_RIGHT = 6;
 
-    // Error codes of PostgreSQL.
+    // PostgreSQL's SQLSTATE codes.
     private static final String LOCK_TIMEOUT = "55P03";
     private static final String NOT_ALLOWED = "42501";
     private static final String FAILED_TRANSACTION = "25P02";
@@ -75,8 +92,9 @@ final class PostgresSession extends Session {
     }
 
     /**
-     * If only one schema has the table, all holders use that one, whatever their {@code search_path}. Of several, two
-     * holders might choose different ones. Then each check uses the one that its own transaction sees.
+     * Qualifies the default table with its schema if only one schema has it, so that all holders use that table
+     * regardless of their {@code search_path}. If several schemas have one, the name stays unqualified, because two
+     * holders might choose differently. Each check then uses the table that its own transaction sees.
      */
     @Override
     Table locate(Table table) throws SQLException {
@@ -147,7 +165,10 @@ final class PostgresSession extends Session {
         }
     }
 
-    /** Other transactions of the same holder do not wait. A stale holder locks nothing. */
+    /**
+     * Checks the token and locks its row in shared mode, so transactions of the same holder do not block each other.
+     * With a stale token, no row matches and nothing is locked.
+     */
     @Override
     void lock(Fence fence) throws SQLException {
         Table table = fence.table();
@@ -192,20 +213,23 @@ final class PostgresSession extends Session {
         return !text.statements().isEmpty() && text.hasOnly(SETTING);
     }
 
-    /** Asks the server, because SQL can switch that mode in both directions. */
+    /** Queries the server instead of the driver, because SQL can turn read-only mode on or off. */
     @Override
     boolean hasOnlyRead() throws SQLException {
         return ask(HAS_ONLY_READ);
     }
 
-    /** Not with setReadOnly, which an option of the driver can disable. */
+    /**
+     * Makes the transaction read-only with SQL, because a driver option can disable {@code setReadOnly}. Also rejects a
+     * lagging replica, unless the statement is only a setup statement.
+     */
     @Override
     void beginRead(List<Fence> fences, boolean onlyPrepares) throws SQLException {
         if (onlyPrepares) {
             execute("SET TRANSACTION READ ONLY");
             return;
         }
-        try (Statement both = connection.createStatement()) { // in one round trip
+        try (Statement both = connection.createStatement()) { // Sends both statements in one round trip.
             both.execute("SET TRANSACTION READ ONLY; SELECT pg_is_in_recovery()");
             both.getMoreResults();
             try (ResultSet isReplica = both.getResultSet()) {

@@ -15,30 +15,30 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The questions that the fence asks the database, on a connection of the wrapped DataSource. Each kind of database has a
- * subclass. The methods here suit a database that has only row locks.
+ * The database-specific operations that fencing needs, bound to one connection of the wrapped DataSource. Each
+ * supported database has a subclass. The default implementations assume a database that has only row locks.
  */
 abstract sealed class Session permits PostgresSession, MySqlSession, H2Session {
 
-    /** The token of a lock that has no row. */
+    /** The value returned as the token of a lock that has no row in the fence table. */
     static final long NONE = Long.MIN_VALUE;
 
-    /** How often the wait for the last holder may time out. */
+    /** The number of lock timeouts after which a new holder stops waiting for the previous holder's transactions. */
     private static final int WAITS = 2;
 
-    /** How the databases say that a table, or its schema, does not exist. */
+    /** The SQLSTATE codes with which the supported databases report a missing table or schema. */
     private static final Set<String> NO_TABLE = Set.of("42P01", "3F000", "42S02", "42S03", "42S04", "90079", "3D000");
 
     private static final String NAME_THE_TABLE =
             "name the table with its schema, as in new FencedDataSource(pool, \"public.fence\")";
 
     /**
-     * How a database stores the name of a lock.
+     * The column of the fence table that holds the lock name.
      *
-     * @param name the column, as SQL writes it
-     * @param type the type that it should have
-     * @param condition finds the row whose name is the parameter
-     * @param limit the longest name, in bytes of UTF-8. All versions share it.
+     * @param name the column's SQL identifier
+     * @param type the recommended SQL type
+     * @param condition the WHERE condition that selects a row, with the lock name as its only parameter
+     * @param limit the maximum length of a lock name, in UTF-8 bytes. It must be the same in all library versions.
      */
     record Column(String name, String type, String condition, int limit) {}
 
@@ -50,7 +50,10 @@ abstract sealed class Session permits PostgresSession, MySqlSession, H2Session {
         this.column = column;
     }
 
-    /** Refuses a database whose locks and implicit commits the fence does not know. */
+    /**
+     * Returns the implementation for the connection's database. Rejects other databases, because fencing depends on
+     * knowing their locking and their implicit commits.
+     */
     static Session of(Connection connection) throws SQLException {
         DatabaseMetaData database = connection.getMetaData();
         String product = database.getDatabaseProductName();
@@ -73,14 +76,14 @@ abstract sealed class Session permits PostgresSession, MySqlSession, H2Session {
                 + "; run the UPDATE of examples/fencing/portable.sql in each transaction instead");
     }
 
-    // What Takeover asks.
+    // Operations that store a new holder's token.
 
-    /** Returns the table as the checks of this work will name it. */
+    /** Resolves the fence table to the name that this work's token checks will use. */
     Table locate(Table table) throws SQLException {
         return table;
     }
 
-    /** Whether the pool may have kept a transaction that guarded work left open. */
+    /** Whether the pooled connection may still be in a transaction that earlier guarded work left open. */
     boolean mayHaveLeftOver() throws SQLException {
         return true;
     }
@@ -90,7 +93,7 @@ abstract sealed class Session permits PostgresSession, MySqlSession, H2Session {
         return token(fence, "");
     }
 
-    /** Stores the token in auto-commit mode, unless the row has a greater or equal one by now. */
+    /** Stores the token in auto-commit mode, unless the row meanwhile holds an equal or greater one. */
     void raise(Fence fence, boolean hasRow) throws SQLException {
         String sql = hasRow
                 ? "UPDATE $table SET token = ? WHERE " + column.condition() + " AND token < ?"
@@ -105,15 +108,24 @@ abstract sealed class Session permits PostgresSession, MySqlSession, H2Session {
         }
     }
 
-    /** Whether {@link #raise} has lost a race for the row, or the name does not fit into it. */
+    /**
+     * Whether the error means that {@link #raise} lost a race for the row, or that the lock name does not fit the
+     * column.
+     */
     boolean isConflict(SQLException e) {
         return state(e).matches("(22|23|40)...");
     }
 
-    /** Whether {@link #raise} has waited too long for other transactions. */
+    /** Whether the error means that {@link #raise} timed out waiting for another transaction's row lock. */
     abstract boolean isLockTimeout(SQLException e);
 
-    /** Ends the transactions of the last holder if it can. Throws when more waiting is in vain. */
+    /**
+     * Handles a lock timeout of {@link #raise}: terminates the previous holder's transactions if the database allows
+     * it. Returns if the caller should retry, and throws if more waiting is pointless.
+     *
+     * @param last the previous holder's fence
+     * @param waits the number of lock timeouts so far
+     */
     void dislodge(Fence last, int waits, SQLException timeout) throws SQLException {
         if (waits >= WAITS) {
             throw new SQLTransientException(
@@ -124,7 +136,7 @@ abstract sealed class Session permits PostgresSession, MySqlSession, H2Session {
         }
     }
 
-    /** The error for a row that does not appear, however often it is stored. */
+    /** Returns the error for a token that cannot be read back after repeated attempts to store it. */
     final SQLException notKept(Fence fence, @Nullable SQLException cause) {
         return new SQLNonTransientException(
                 "the table " + fence.table().name() + " does not keep the token of " + fence.lock()
@@ -132,26 +144,38 @@ abstract sealed class Session permits PostgresSession, MySqlSession, H2Session {
                 cause);
     }
 
-    // What Transactions asks.
+    // Operations that check guarded transactions.
 
-    /** Throws unless the token is the stored one. If it is, no newer token can be stored until this transaction ends. */
+    /**
+     * Verifies that the fence's token is the stored one, and locks its row, so that no newer token can be stored until
+     * this transaction ends. Throws if the token differs.
+     */
     abstract void lock(Fence fence) throws SQLException;
 
-    /** Splits a text as the server will. */
+    /** Splits SQL text into statements the same way as the server. */
     abstract SqlText split(String sql) throws SQLException;
 
-    /** Refuses statements that the fence cannot check in this database. */
+    /** Rejects statements that cannot be fenced in this database, such as those that commit implicitly. */
     abstract void admit(SqlText text, String sql) throws SQLException;
 
-    /** Whether a text neither reads nor writes. Such statements may have to come before the first query of a transaction. */
+    /**
+     * Whether the text consists only of setup statements, such as {@code SET TRANSACTION}, that neither read nor write
+     * data. They may have to precede the transaction's first query, so no token check may run before them.
+     */
     boolean onlyPrepares(SqlText text) {
         return false;
     }
 
-    /** Runs before guarded work switches auto-commit off. */
+    /**
+     * Throws if an application-managed transaction cannot be fenced on this connection. Called before guarded work
+     * turns auto-commit off.
+     */
     void admitOwnTransaction() throws SQLException {}
 
-    /** Runs before the first guarded statement if auto-commit was already off. */
+    /**
+     * Throws if an externally managed transaction cannot be fenced on this connection. Called before the first guarded
+     * statement if auto-commit was already off.
+     */
     void admitForeignTransaction() throws SQLException {}
 
     /** Whether {@link Connection#setTransactionIsolation} commits the open transaction. */
@@ -164,22 +188,25 @@ abstract sealed class Session permits PostgresSession, MySqlSession, H2Session {
         return false;
     }
 
-    /** Begins the transaction of a statement that may only read. */
+    /** Begins the read-only transaction that wraps a guarded statement in auto-commit mode. */
     abstract void beginRead(List<Fence> fences, boolean onlyPrepares) throws SQLException;
 
-    /** Whether the statement after {@link #beginRead} may have written all the same. */
+    /** Whether the statement that ran after {@link #beginRead} may have written despite the read-only transaction. */
     abstract boolean hasEscapedRead() throws SQLException;
 
-    /** Refuses a replica that lacks a token. It applies commits in their order, so with the tokens it has all earlier writes. */
+    /**
+     * Throws if the connection points to a replica that does not have all the tokens yet. A replica applies commits in
+     * order, so once it has the tokens, it also has all writes of earlier holders.
+     */
     abstract void refuseIfBehind(List<Fence> fences) throws SQLException;
 
-    // For subclasses.
+    // Helpers for subclasses.
 
     final String row(Fence fence) {
         return fence.row(column.limit());
     }
 
-    /** Reads the token with a clause that locks its row, and refuses any other than that of the fence. */
+    /** Reads the stored token with a row-locking SQL clause, and throws unless it equals the fence's token. */
     final void lockWith(String clause, Fence fence) throws SQLException {
         long stored = token(fence, clause);
         if (stored != fence.token()) {
@@ -205,7 +232,10 @@ abstract sealed class Session permits PostgresSession, MySqlSession, H2Session {
         }
     }
 
-    /** The error for a check that has found another token, or none. */
+    /**
+     * Returns the error for a failed token check: a {@link StaleTokenException} if the stored token is newer, or else
+     * an error that explains why the token may be missing.
+     */
     static SQLException refusal(Fence fence, long stored) {
         if (stored > fence.token()) {
             return new StaleTokenException(fence);
@@ -217,7 +247,7 @@ abstract sealed class Session permits PostgresSession, MySqlSession, H2Session {
                 + (fence.table().isDefault() ? " If several schemas have such a table, " + NAME_THE_TABLE : ""));
     }
 
-    /** Says what to do if the table is missing. Returns other errors as they are. */
+    /** Translates a missing-table error into one that says how to fix it. Returns other errors unchanged. */
     final SQLException explained(SQLException e, Fence fence) {
         if (!NO_TABLE.contains(state(e))) {
             return e;
@@ -256,7 +286,7 @@ abstract sealed class Session permits PostgresSession, MySqlSession, H2Session {
         }
     }
 
-    /** Undoes a setting. As a resource, it does not hide an earlier error. */
+    /** A cleanup action for try-with-resources, which, unlike a finally block, does not mask an earlier exception. */
     interface Ending extends AutoCloseable {
         @Override
         void close() throws SQLException;

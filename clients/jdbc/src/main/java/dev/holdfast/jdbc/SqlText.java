@@ -5,10 +5,13 @@ import java.util.List;
 import java.util.Locale;
 import java.util.regex.Pattern;
 
-/** The statements of a text. */
+/** SQL text split into statements, with just enough parsing to recognize each statement by its leading keywords. */
 record SqlText(List<Part> statements) {
 
-    /** The longest beginning that matters is {@code CREATE OR REPLACE FUNCTION}. */
+    /**
+     * The number of leading words kept per statement. The longest prefix to match is
+     * {@code CREATE OR REPLACE FUNCTION}.
+     */
     private static final int WORDS = 4;
 
     private static final Pattern COMMIT = Pattern.compile("COMMIT |END |PREPARE TRANSACTION ");
@@ -16,9 +19,11 @@ record SqlText(List<Part> statements) {
     private static final Pattern ROUTINE = Pattern.compile("CREATE (OR REPLACE )?(FUNCTION|PROCEDURE) ");
 
     /**
-     * One statement.
+     * One SQL statement.
      *
-     * @param words its first words, in upper case, with a space after each. The sign {@code @} counts as a word.
+     * @param words the statement's leading words, in upper case, each followed by a space. An {@code @} counts as a
+     *     word.
+     * @param text the statement's original text
      */
     record Part(String words, String text) {
 
@@ -35,7 +40,10 @@ record SqlText(List<Part> statements) {
         return has(COMMIT);
     }
 
-    /** Whether it rolls back the whole transaction. What follows in the same text or batch runs in another. */
+    /**
+     * Whether a statement rolls back the whole transaction, not just to a savepoint. Later statements of the same text
+     * or batch would then run in a new transaction.
+     */
     boolean rollsBack() {
         return has(ROLLBACK);
     }
@@ -57,10 +65,13 @@ record SqlText(List<Part> statements) {
         private int start;
         private int parentheses;
 
-        /** The last word, if only spaces and comments have followed it. */
+        /** The previous token if it was a word, or else empty. White space and comments do not count as tokens. */
         private String previous = "";
 
-        /** Whether a routine has begun with {@code BEGIN ATOMIC}. The next {@code END} closes it, and does not commit. */
+        /**
+         * Whether the splitter is inside a function or procedure body that began with {@code BEGIN ATOMIC}. The next
+         * {@code END} statement closes that body, and is not a commit.
+         */
         private boolean isInBody;
 
         Splitter(String sql, Syntax syntax) {
@@ -77,7 +88,7 @@ record SqlText(List<Part> statements) {
             return List.copyOf(statements);
         }
 
-        /** Reads what begins here, and returns its end. */
+        /** Consumes the token, comment or white space at the given index, and returns the index after it. */
         private int read(int at) {
             char next = sql.charAt(at);
             if (next <= ' ') {
@@ -86,7 +97,8 @@ record SqlText(List<Part> statements) {
             int end = syntax.afterComment(sql, at);
             if (end > at) {
                 if (syntax.hidesCode(sql, at)) {
-                    statements.add(new Part("/*! ", sql.substring(at, end))); // of no known kind
+                    // Recorded as a statement of unknown kind, so it is rejected.
+                    statements.add(new Part("/*! ", sql.substring(at, end)));
                 }
                 return end;
             }

@@ -2,7 +2,10 @@ package dev.holdfast.jdbc;
 
 import java.sql.SQLNonTransientException;
 
-/** A newer holder of the same lock has used this database. The transaction stores nothing, and the work must stop. */
+/**
+ * Thrown when a fencing token is stale, because a newer holder of the same lock has used this database. The transaction
+ * commits nothing, and the work must stop.
+ */
 public final class StaleTokenException extends SQLNonTransientException {
 
     StaleTokenException(Fence fence) {

@@ -3,15 +3,18 @@ package dev.holdfast.jdbc;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Where the strings, quoted names and comments of a database end. A semicolon in them does not end a statement. */
+/**
+ * The lexical rules of each SQL dialect: where its strings, quoted identifiers and comments end. A semicolon inside
+ * them does not end a statement.
+ */
 enum Syntax {
     POSTGRES,
-    /** Without {@code standard_conforming_strings}, backslashes escape in all strings. */
+    /** PostgreSQL with {@code standard_conforming_strings} off, where backslash escapes apply in all strings. */
     POSTGRES_WITH_ESCAPES,
     MYSQL,
-    /** With {@code ANSI_QUOTES}, double quotes enclose a name, in which backslashes do not escape. */
+    /** MySQL in {@code ANSI_QUOTES} mode, where double quotes enclose an identifier without backslash escapes. */
     MYSQL_WITH_ANSI_QUOTES,
-    /** With {@code NO_BACKSLASH_ESCAPES}. */
+    /** MySQL in {@code NO_BACKSLASH_ESCAPES} mode, where a backslash is an ordinary character. */
     MYSQL_WITHOUT_ESCAPES,
     H2;
 
@@ -22,21 +25,24 @@ enum Syntax {
     private static final Pattern H2_COMMENT = Pattern.compile("(--|//)[^\r\n]*+");
     private static final Pattern MYSQL_COMMENT = Pattern.compile("(#|--(?=[\\x00-\\x20\\x7F]|\\z))[^\n]*+");
 
-    /** In PostgreSQL, a doubled quote does not end a string. Nor do two quotes with a line break between them. */
+    /**
+     * Matches the quote pairs that continue a PostgreSQL string literal instead of ending it: a doubled quote, or two
+     * quotes separated by a line break.
+     */
     private static final Pattern STRING_GOES_ON = Pattern.compile("'([ \t\f]*+[\r\n]\\s*+)?'");
 
-    /** Returns the end of the word that begins here, or else {@code at}. */
+    /** Returns the index after the word that starts at {@code at}, or {@code at} if none starts there. */
     static int afterWord(String sql, int at) {
         char next = sql.charAt(at);
         return Character.isLetter(next) || next == '_' || next == '@' || next >= 0x80 ? after(WORD, sql, at) : at;
     }
 
-    /** Whether a comment begins here whose content the server may run. */
+    /** Whether a MySQL or MariaDB executable comment, whose content the server may run, starts at {@code at}. */
     boolean hidesCode(String sql, int at) {
         return isMySql() && (sql.startsWith("/*!", at) || sql.startsWith("/*M!", at));
     }
 
-    /** Returns the end of the comment that begins here, or else {@code at}. */
+    /** Returns the index after the comment that starts at {@code at}, or {@code at} if none starts there. */
     int afterComment(String sql, int at) {
         if (sql.startsWith("/*", at)) {
             return isMySql() ? after("*/", sql, at + 2) : afterNestedComment(sql, at + 2);
@@ -47,7 +53,10 @@ enum Syntax {
         return after(isMySql() ? MYSQL_COMMENT : this == H2 ? H2_COMMENT : POSTGRES_COMMENT, sql, at);
     }
 
-    /** Returns the end of the string or quoted name that begins here, or else {@code at}. */
+    /**
+     * Returns the index after the string or quoted identifier that starts at {@code at}, or {@code at} if none starts
+     * there.
+     */
     int afterQuoted(String sql, int at) {
         if (isPostgres()) {
             return afterQuotedInPostgres(sql, at);
@@ -119,7 +128,7 @@ enum Syntax {
         return at < 0 ? sql.length() : at + closing.length();
     }
 
-    /** Returns {@code at} if the pattern does not match there. */
+    /** Returns the index after the pattern's match at {@code at}, or {@code at} if it does not match there. */
     private static int after(Pattern pattern, String sql, int at) {
         Matcher match = pattern.matcher(sql).region(at, sql.length());
         return match.lookingAt() ? match.end() : at;

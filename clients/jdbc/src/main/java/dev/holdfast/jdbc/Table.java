@@ -4,10 +4,10 @@ import java.util.List;
 import java.util.regex.Pattern;
 
 /**
- * The table that stores the tokens.
+ * The database table that stores the fencing tokens.
  *
- * @param name as SQL writes it
- * @param isDefault whether the application has named no table
+ * @param name the table's SQL identifier, which may be qualified or quoted
+ * @param isDefault whether the application relies on the default table instead of naming one
  */
 record Table(String name, boolean isDefault) {
 
@@ -17,7 +17,7 @@ record Table(String name, boolean isDefault) {
             Pattern.compile("[\\p{L}_][\\p{L}\\p{N}_$]*+|\"[^\"`\\\\\\p{Cc}]++\"|`[^\"`\\\\\\p{Cc}]++`");
     private static final Pattern NAME = Pattern.compile("(?:(?:" + PART + ")\\.){0,2}(?:" + PART + ")");
 
-    /** Accepts only a name, because it becomes a part of statements. */
+    /** Parses a table name given by the application. It must be a valid identifier, because it is inserted into SQL. */
     static Table named(String name) {
         if (!NAME.matcher(name.strip()).matches()) {
             throw new IllegalArgumentException("'" + name + "' is not the name of a table; write it as in SQL,"
@@ -26,7 +26,7 @@ record Table(String name, boolean isDefault) {
         return new Table(name.strip(), false);
     }
 
-    /** Returns the parts of the name, without quotes. */
+    /** Returns the dot-separated parts of the name, such as schema and table, without quotes. */
     List<String> parts() {
         return PART.matcher(name)
                 .results()
@@ -34,7 +34,7 @@ record Table(String name, boolean isDefault) {
                 .toList();
     }
 
-    /** Returns a statement with this name in place of {@code $table}. */
+    /** Returns the SQL with this table's name substituted for {@code $table}. */
     String in(String sql) {
         return sql.replace("$table", name);
     }

@@ -6,15 +6,19 @@ import java.sql.SQLNonTransientException;
 import java.util.function.BooleanSupplier;
 
 /**
- * Stores the token of a new holder, in its own transaction. If the work's transaction stored it, an old holder could
- * still commit changes that this transaction does not see.
+ * Stores the fencing token of a new holder, in a separate transaction before the work starts. If the work's own
+ * transaction stored it, a previous holder could still commit changes that this transaction does not see.
  *
- * <p>Transactions of the last holder that have passed their check lock the token's row. They get a moment to commit. Then
- * their sessions are ended if the database allows that, because their process may be frozen.
+ * <p>Transactions of the previous holder that have passed their token check hold a lock on the token's row. They get a
+ * short time to commit. After that, their sessions are terminated if the database allows it, because their process may
+ * be stalled.
  */
 final class Takeover {
 
-    /** Each race is lost to another holder or thread, whose token the next attempt reads. So few are enough. */
+    /**
+     * The maximum number of attempts to store a token. A few are enough, because an attempt only loses to another
+     * holder or thread, whose token the next attempt reads.
+     */
     private static final int ATTEMPTS = 8;
 
     private final Connection connection;
@@ -26,9 +30,10 @@ final class Takeover {
     }
 
     /**
-     * Returns when the token is stored. Waits for other transactions only while the lock is held.
+     * Stores the token, and blocks until it is committed. Retries after a lock timeout only while {@code isHeld} is
+     * true.
      *
-     * @return the fence, with the table in which the token is
+     * @return the fence, with the resolved name of the table that stores the token
      */
     @SuppressWarnings("try") // The resource only restores auto-commit.
     Fence run(Fence wanted, BooleanSupplier isHeld) throws SQLException {
@@ -47,7 +52,10 @@ final class Takeover {
         }
     }
 
-    /** Whether an idle connection can read this token. It stays idle. */
+    /**
+     * Whether the fence's token, or a newer one, is stored in the database of an idle connection. Leaves no transaction
+     * open.
+     */
     @SuppressWarnings("try") // The resource only ends the read.
     static boolean finds(Fence fence, Connection connection) {
         try (Session.Ending end = () -> {
@@ -65,7 +73,7 @@ final class Takeover {
         boolean mayHaveLeftOver = session.mayHaveLeftOver();
         try {
             if (mayHaveLeftOver) {
-                connection.rollback(); // Enabling auto-commit would commit it.
+                connection.rollback(); // Enabling auto-commit would commit the leftover transaction.
             }
             connection.setAutoCommit(true);
         } catch (SQLException e) {
@@ -86,7 +94,7 @@ final class Takeover {
         while (true) {
             long stored = session.token(fence);
             if (stored == fence.token()) {
-                return; // Another update would wait for the transactions of this holder.
+                return; // Already stored. Updating it again would block on this holder's own transactions.
             }
             if (stored > fence.token()) {
                 throw new StaleTokenException(fence);

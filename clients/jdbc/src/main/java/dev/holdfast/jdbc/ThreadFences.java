@@ -8,12 +8,13 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * What guards the transactions that a thread begins.
+ * The fences that guard the transactions that one thread begins. Immutable.
  *
- * @param fences in {@link Fence#ORDER}
- * @param unconfirmed the tokens that were stored on a connection that the thread already held. A routing DataSource may
- *     have chosen another database since that one was opened, and only a new connection can show that.
- * @param database that of the held connection
+ * @param fences the active fences, sorted by {@link Fence#ORDER}
+ * @param unconfirmed the tokens that were stored through a connection that the thread already held. A routing
+ *     DataSource may have switched to another database since that connection was opened, which only a new connection
+ *     can reveal.
+ * @param database the identity of the database in which the unconfirmed tokens were stored
  */
 record ThreadFences(List<Fence> fences, List<Wanted> unconfirmed, String database) {
 
@@ -33,10 +34,15 @@ record ThreadFences(List<Fence> fences, List<Wanted> unconfirmed, String databas
                 in);
     }
 
-    /** Stores the unconfirmed tokens where a new connection leads. An earlier fence stays if that database has it too. */
+    /**
+     * Stores the unconfirmed tokens again through a newly opened connection, and returns the resulting fences with
+     * nothing unconfirmed. The fence from the first store is kept too, if its token is also found in this connection's
+     * database.
+     */
     ThreadFences confirmOn(Connection connection) throws SQLException {
         if (!connection.getAutoCommit() && HeldConnection.databaseOf(connection).equals(database)) {
-            return NONE.with(fences); // It may have joined an open transaction, which storing a token would end.
+            // The connection may have joined an open transaction, which storing a token would end.
+            return NONE.with(fences);
         }
         List<Fence> stored;
         try {
@@ -44,7 +50,8 @@ record ThreadFences(List<Fence> fences, List<Wanted> unconfirmed, String databas
         } catch (StaleTokenException | SQLTransientException e) {
             throw e;
         } catch (SQLException e) {
-            return NONE.with(fences); // It may lead to a replica. If it lacks a token, its first use says so.
+            // The connection may point to a replica. If a token is missing there, its first use reports that.
+            return NONE.with(fences);
         }
         List<Fence> kept = new ArrayList<>(stored);
         for (Fence fence : fences) {

@@ -10,23 +10,25 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Follows the transactions of one connection, and checks the tokens of the guarded ones. A check locks each token's row,
- * so no newer token can be stored until the transaction ends. There are three cases:
+ * Tracks the transaction state of one connection, and checks the fencing tokens of guarded transactions. A check locks
+ * each token's row, so no newer token can be stored until the transaction ends. There are three cases:
  *
  * <ul>
- *   <li><b>Own transactions.</b> The application has switched auto-commit off on this connection, so it commits here too.
- *       The check is the last statement before the commit, and the next holder need not wait for the transaction.
- *   <li><b>Foreign transactions.</b> Auto-commit was already off. A transaction manager may commit beneath this wrapper
- *       and begin anew, and JDBC cannot tell whether it has. So the check comes before each statement.
- *   <li><b>No transaction.</b> The statement can only read.
+ *   <li><b>Application-managed transactions.</b> The application has turned auto-commit off through this wrapper, so it
+ *       also commits through it. The check is the last statement before the commit, and until then the transaction does
+ *       not block the next holder.
+ *   <li><b>Externally managed transactions.</b> Auto-commit was already off. A transaction manager may commit on the
+ *       underlying connection and begin a new transaction, which JDBC cannot detect. So the check runs before each
+ *       statement.
+ *   <li><b>Auto-commit mode.</b> There is no commit to check, so the statement can only read.
  * </ul>
  */
 final class Transactions {
 
-    /** The error code for a write in a read-only transaction. */
+    /** The SQLSTATE for a write in a read-only transaction. */
     private static final String READ_ONLY = "25006";
 
-    /** A call to the wrapped object. */
+    /** A deferred call to the wrapped JDBC statement. */
     interface SqlCall {
         @Nullable
         Object run() throws Throwable;
@@ -34,16 +36,19 @@ final class Transactions {
 
     private final Connection connection;
 
-    /** Null until guarded work uses the connection, because other work may use any database. */
+    /**
+     * The database-specific operations. Created when guarded work first uses the connection, because unguarded work may
+     * use an unsupported database.
+     */
     private @Nullable Session session;
 
-    /** Returns the fences of the work that the current thread runs, in the order in which their rows are locked. */
+    /** Supplies the fences of the current thread's guarded work, in the order in which their rows are locked. */
     private final Supplier<List<Fence>> current;
 
-    /** Whether the application has changed auto-commit from on to off. */
+    /** Whether the application has changed auto-commit from on to off, and therefore commits through this wrapper. */
     private boolean isOwn;
 
-    /** Whether the application has asked for auto-commit off, even if it was off already. */
+    /** Whether the application has called {@code setAutoCommit(false)}, even if auto-commit was already off. */
     private boolean isClaimed;
 
     /** Whether statements have run since the last commit or rollback. */
@@ -52,19 +57,19 @@ final class Transactions {
     /** Whether a commit or rollback has come since the last call of {@link Connection#setAutoCommit}. */
     private boolean hasEnded;
 
-    /** Whether this transaction is known not to run on a replica that is behind. */
+    /** Whether this transaction needs no further check for a lagging replica. */
     private boolean isUpToDate;
 
-    /** Whether the database can guard this foreign transaction. */
+    /** Whether this externally managed transaction has passed {@link Session#admitForeignTransaction}. */
     private boolean isAdmitted;
 
-    /** Whether this foreign transaction is known not to be read-only. */
+    /** Whether this externally managed transaction is known to be writable, which saves querying its read-only mode. */
     private boolean isWritable;
 
-    /** Whether this transaction may contain a savepoint or a setting, which are no statements of JDBC. */
+    /** Whether this transaction may contain a savepoint or a schema change, which run without a JDBC statement. */
     private boolean hasSetting;
 
-    /** The fences of the thread when this transaction began. */
+    /** The fences that guarded the thread when this transaction began. */
     private List<Fence> fences = List.of();
 
     Transactions(Connection connection, Supplier<List<Fence>> current) {
@@ -72,12 +77,12 @@ final class Transactions {
         this.current = current;
     }
 
-    /** Whether a commit or a rollback could have an effect now. */
+    /** Whether the open transaction contains anything that a commit or rollback would affect. */
     boolean hasContent() throws SQLException {
         return (isBegun || hasSetting) && !connection.getAutoCommit();
     }
 
-    /** Whether the application has begun a transaction. With JPA, it may be empty until its commit. */
+    /** Whether the application has begun a transaction, even an empty one. JPA may send nothing until the commit. */
     boolean isOpen() throws SQLException {
         return hasContent() || (isClaimed && !hasEnded);
     }
@@ -86,7 +91,7 @@ final class Transactions {
         boolean wasOn = connection.getAutoCommit();
         if (on && !wasOn) { // Enabling auto-commit commits the open transaction.
             if (!hasEnded) {
-                begin(); // As for a commit.
+                begin(); // The transaction may contain only a COPY, which uses no JDBC statement.
             }
             check();
         } else if (!on && wasOn && !current.get().isEmpty()) {
@@ -100,7 +105,7 @@ final class Transactions {
 
     void beforeCommit() throws SQLException {
         if (!connection.getAutoCommit()) {
-            begin(); // The transaction may contain only a COPY, which uses no statement of JDBC.
+            begin(); // The transaction may contain only a COPY, which uses no JDBC statement.
             check();
         }
     }
@@ -110,8 +115,9 @@ final class Transactions {
     }
 
     /**
-     * Rolls back what guarded work has left open, because some pools would commit it. A transaction that the application
-     * has not claimed may go on after this connection is closed. Each of its statements was checked.
+     * Rolls back a transaction that guarded work has left open, because some pools would commit it. If the application
+     * never called {@code setAutoCommit(false)}, the transaction is left alone: it may continue after this connection
+     * is closed, and each of its statements was already checked.
      */
     void beforeClose() throws SQLException {
         List<Fence> guards = isBegun ? fences : current.get();
@@ -122,21 +128,27 @@ final class Transactions {
         try {
             connection.rollback();
         } catch (SQLException refused) {
-            // JTA forbids the rollback, and commits later.
+            // JTA forbids the rollback and commits later, so this is the last chance to check the tokens.
             if (isOwn && !connection.isClosed()) {
                 lock(guards);
             }
         }
     }
 
-    /** Runs before the application gets an object of the driver, with which it can write unseen. */
+    /**
+     * Checks the tokens of an externally managed transaction before the application unwraps a driver object, through
+     * which it can write without this wrapper noticing.
+     */
     void beforeUnwrap() throws SQLException {
         if (!isOwn && isGuarded() && !connection.getAutoCommit()) {
             beforeStatement(false);
         }
     }
 
-    /** A rollback to a savepoint releases later locks, so a foreign transaction takes its lock first. */
+    /**
+     * Checks the tokens of an externally managed transaction before a savepoint is set, because a rollback to the
+     * savepoint would release row locks taken after it.
+     */
     void beforeSavepoint() throws SQLException {
         beforeUnwrap();
         beforeSetting();
@@ -155,7 +167,9 @@ final class Transactions {
         }
     }
 
-    /** Runs before an updatable ResultSet writes. */
+    /**
+     * Treats a write through an updatable ResultSet like a statement. Guarded work may not do it in auto-commit mode.
+     */
     void beforeRowChange() throws SQLException {
         if (isGuarded() && connection.getAutoCommit()) {
             throw readOnly(null);
@@ -165,7 +179,10 @@ final class Transactions {
         }
     }
 
-    /** Runs a statement or a batch. */
+    /**
+     * Executes a statement or a batch, after validating its SQL and running the checks for the current transaction
+     * mode.
+     */
     @Nullable
     Object execute(Statement statement, Iterable<String> texts, boolean isBatch, SqlCall call) throws Throwable {
         boolean onlyPrepares = false;
@@ -178,7 +195,7 @@ final class Transactions {
             beforeStatement(onlyPrepares);
             return call.run();
         }
-        end(); // A foreign transaction ends unseen.
+        end(); // Auto-commit is on, so an externally managed transaction has ended without notice.
         List<Fence> now = current.get();
         return now.isEmpty() ? call.run() : read(now, statement, onlyPrepares, call);
     }
@@ -200,7 +217,7 @@ final class Transactions {
         return session;
     }
 
-    /** Refuses SQL after which the database would commit without a check. */
+    /** Parses the SQL, and rejects it if it could make the database commit without a token check. */
     private SqlText admit(String sql, boolean isInBatch) throws SQLException {
         SqlText text = session().split(sql);
         if (text.commits()) {
@@ -221,7 +238,7 @@ final class Transactions {
             return;
         }
         if (onlyPrepares) {
-            isWritable = false; // It may make the transaction read-only.
+            isWritable = false; // A setup statement may make the transaction read-only.
             return;
         }
         if (!isOwn && !isAdmitted) {
@@ -232,7 +249,7 @@ final class Transactions {
             isWritable = true;
             lock(fences);
         } else if (!isUpToDate) {
-            // Any other transaction on a replica fails at its check.
+            // Only read-only transactions need this. Any other fails its token check on a replica.
             if (!isOwn || connection.isReadOnly()) {
                 session().refuseIfBehind(fences);
             }
@@ -240,7 +257,10 @@ final class Transactions {
         }
     }
 
-    /** Runs a guarded statement in auto-commit mode. It can only read, because no commit follows that could be checked. */
+    /**
+     * Executes a guarded auto-commit statement in a temporary read-only transaction. It must not write, because
+     * auto-commit offers no commit at which to check the token.
+     */
     @SuppressWarnings("try") // The resource only ends the transaction.
     private @Nullable Object read(List<Fence> guards, Statement statement, boolean onlyPrepares, SqlCall call)
             throws Throwable {
@@ -248,7 +268,8 @@ final class Transactions {
             throw readOnly(null);
         }
         int fetchSize = statement.getFetchSize();
-        // Otherwise the first fetch gets all rows anyway, and drivers would refuse to restore the size.
+        // If the fetch size exceeds maxRows, the first fetch gets all rows anyway, and drivers would refuse to restore
+        // that size.
         boolean fetchesInParts = statement.getMaxRows() == 0 || fetchSize <= statement.getMaxRows();
         connection.setAutoCommit(false);
         try (Session.Ending end = () -> {
@@ -267,7 +288,7 @@ final class Transactions {
                 throw new SQLException(
                         "the statement has left the read-only mode, or written in spite of it", READ_ONLY);
             }
-            connection.commit(); // Keeps settings such as search_path.
+            connection.commit(); // Commit, so that settings such as search_path persist.
             return result;
         } catch (SQLException e) {
             throw READ_ONLY.equals(e.getSQLState()) ? readOnly(e) : e;
@@ -281,6 +302,10 @@ final class Transactions {
                 cause);
     }
 
+    /**
+     * Records that a transaction has begun, under the thread's current fences. Throws if one is already open that began
+     * without some of these fences.
+     */
     private void begin() throws SQLException {
         List<Fence> now = current.get();
         if (!isBegun) {
@@ -293,7 +318,9 @@ final class Transactions {
         }
     }
 
-    /** Runs before each commit. */
+    /**
+     * Checks the tokens before a commit, unless the transaction has only read, and then resets the transaction state.
+     */
     private void check() throws SQLException {
         if (isBegun && !fences.isEmpty() && mayHaveWritten()) {
             lockOrRollBack(fences);
@@ -321,7 +348,10 @@ final class Transactions {
         }
     }
 
-    /** Asks the server, because a COPY can write even if the driver says that the connection is read-only. */
+    /**
+     * Whether the transaction may have written. The driver's read-only flag is confirmed with the server, because a
+     * COPY can write despite that flag.
+     */
     private boolean mayHaveWritten() throws SQLException {
         return !connection.isReadOnly() || !session().hasOnlyRead();
     }

@@ -6,14 +6,18 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 
-/** A token to store, and whether its lock is still held. */
+/** A fence whose token is yet to be stored, with a live check of whether this process still holds the lock. */
 record Wanted(Fence fence, BooleanSupplier isHeld) {
 
+    /** Whether the list has a fence with the same lock name and token, in any table. */
     boolean isAmong(List<Fence> fences) {
         return fences.stream().anyMatch(other -> Fence.ORDER.compare(fence, other) == 0);
     }
 
-    /** Each token has a transaction of its own, which holds no row while it waits for another. */
+    /**
+     * Stores the tokens, and returns their fences with resolved table names. Each token gets its own transaction, so
+     * that no row stays locked during the wait for another.
+     */
     static List<Fence> store(List<Wanted> wanted, Connection connection) throws SQLException {
         Takeover takeover = new Takeover(connection);
         List<Fence> stored = new ArrayList<>();

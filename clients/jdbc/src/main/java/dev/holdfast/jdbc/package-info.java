@@ -1,4 +1,4 @@
-/** Refuses late writes of a stalled holder in PostgreSQL, MySQL, MariaDB and H2. */
+/** Checks fencing tokens in PostgreSQL, MySQL, MariaDB and H2, to reject the late writes of a stalled lock holder. */
 @NullMarked
 package dev.holdfast.jdbc;
 
