@@ -1,8 +1,9 @@
 /*
  * The starter for Spring Boot.
  *
- * Released programs know this jar as an automatic module, which let them read all other automatic ones. So it keeps that
- * name, is open to reflection, and passes on Holdfast's modules and one of Spring's.
+ * Earlier releases of this jar were automatic modules, which let applications read all other automatic modules. For
+ * compatibility, the module keeps that name, stays open to reflection, and transitively requires Holdfast's modules and
+ * one of Spring's.
  */
 @SuppressWarnings("requires-transitive-automatic")
 open module holdfast.spring.boot.starter {

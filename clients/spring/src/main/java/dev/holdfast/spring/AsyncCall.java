@@ -3,10 +3,16 @@ package dev.holdfast.spring;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/** The call of a listener that an executor makes. It runs at most once. Thread-safe. */
+/**
+ * One invocation of an asynchronous event listener. It runs at most once, on its executor or on a thread that takes it
+ * over. Thread-safe.
+ */
 final class AsyncCall implements Runnable {
 
-    /** After a loss, the work has a tenth of its lease to stop. */
+    /**
+     * How long the executor gets to start the call before the waiting thread runs it itself. This is short, because
+     * after a lock is lost, the work has only a tenth of the lease duration to stop.
+     */
     private static final long START_MILLISECONDS = 200;
 
     private final Runnable listener;
@@ -29,13 +35,16 @@ final class AsyncCall implements Runnable {
         }
     }
 
-    /** Makes the call on this thread if its executor is busy, perhaps with the work that the listener would stop. */
+    /**
+     * Waits briefly for the executor to start the call, and otherwise runs it on this thread. The executor may be busy
+     * with the very work that the listener is meant to stop.
+     */
     void runUnlessStarted() {
         await(started, submittedAt + TimeUnit.MILLISECONDS.toNanos(START_MILLISECONDS));
         run();
     }
 
-    /** Has no effect once the call has started. */
+    /** Prevents the call from running. Has no effect once it has started. */
     void cancel() {
         if (started.complete(Thread.currentThread())) {
             done.complete(true);
@@ -50,7 +59,11 @@ final class AsyncCall implements Runnable {
         return !isDone() && started.isDone() && started.join() == Thread.currentThread();
     }
 
-    /** @param deadline a reading of {@link System#nanoTime} */
+    /**
+     * Waits until the call has finished or been cancelled, or until the deadline.
+     *
+     * @param deadline a {@link System#nanoTime} value
+     */
     void await(long deadline) {
         await(done, deadline);
     }

@@ -24,16 +24,21 @@ import org.springframework.integration.leader.event.OnRevokedEvent;
 import org.springframework.scheduling.annotation.AsyncAnnotationAdvisor;
 import org.springframework.util.ReflectionUtils;
 
-/** Lets {@link TermEvents} wait for listeners with {@code @Async}. It has no order, so it runs after Spring has added that advice. */
+/**
+ * Intercepts {@code @Async} event listeners, so that {@link TermEvents} can wait for them to finish. This
+ * post-processor is deliberately unordered, so that it runs after Spring has added the {@code @Async} advice.
+ */
 final class AsyncListeners implements BeanPostProcessor {
 
     private static final Logger LOG = System.getLogger(HoldfastLeaderInitiator.class.getName());
 
-    /** Where this thread notes its calls, while it publishes an event of a term. */
-    @SuppressWarnings("ThreadLocalUsage") // Each application has its own.
+    /**
+     * The list that collects asynchronous listener calls while this thread publishes a leadership event, or else null.
+     */
+    @SuppressWarnings("ThreadLocalUsage") // Each application context tracks its calls separately.
     private final ThreadLocal<@Nullable List<AsyncCall>> calls = new ThreadLocal<>();
 
-    /** Runs a listener, and adds the call to the list if it is asynchronous. */
+    /** Invokes a listener. If it is asynchronous, its call is added to {@code pending}. */
     void track(List<AsyncCall> pending, Runnable listener) {
         calls.set(pending);
         try {
@@ -82,7 +87,7 @@ final class AsyncListeners implements BeanPostProcessor {
         pending.add(tracked.once);
         try {
             return async.invoke(tracked);
-        } catch (RejectedExecutionException e) { // The executor is full, or has stopped with the application.
+        } catch (RejectedExecutionException e) { // The executor is full, or was shut down with the application.
             return tracked.proceed();
         }
     }
@@ -94,7 +99,9 @@ final class AsyncListeners implements BeanPostProcessor {
                 || (bean instanceof ApplicationListener && method.getName().equals("onApplicationEvent"));
     }
 
-    /** A call whose rest runs as an {@link AsyncCall}. */
+    /**
+     * Wraps a method invocation, so that the rest of its advice chain and the listener run through {@link AsyncCall}.
+     */
     private static final class Tracked implements MethodInvocation {
 
         private final MethodInvocation call;

@@ -20,8 +20,10 @@ import org.springframework.scheduling.annotation.Scheduled;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * If beans inject each other, Spring creates the proxy of one early, and shows its processors only the bare bean. Schedulers
- * and message listeners would then call it without a guard. So this shows them the proxy, as for any other bean. Thread-safe.
+ * Keeps {@link Locked} and {@link LeaderOnly} effective for beans in a circular reference. Spring creates the proxy of
+ * such a bean early, and passes only the raw bean to the post-processors. Schedulers and message listeners would then
+ * call the raw bean, without the lock. This class passes the proxy to the later post-processors instead, as for any
+ * other bean. Thread-safe.
  */
 final class CircularReferences implements SmartInstantiationAwareBeanPostProcessor, Ordered {
 
@@ -34,7 +36,7 @@ final class CircularReferences implements SmartInstantiationAwareBeanPostProcess
         this.beans = beans;
     }
 
-    /** This comes just after the processor that creates proxies. */
+    /** Orders this post-processor directly after the auto-proxy creator. */
     @Override
     public int getOrder() {
         return HIGHEST_PRECEDENCE + 1;
@@ -48,7 +50,10 @@ final class CircularReferences implements SmartInstantiationAwareBeanPostProcess
         return bean;
     }
 
-    /** The result null ends the processing with the bare bean, which Spring then replaces by the early proxy. */
+    /**
+     * Runs the remaining post-processors on the bean's early proxy, if it has one. Then returns null, which stops
+     * Spring from running them on the raw bean. Spring replaces the raw bean with the early proxy afterwards.
+     */
     @Override
     public @Nullable Object postProcessAfterInitialization(Object bean, String name) {
         Object proxy = earlyProxies.remove(name);
@@ -70,7 +75,10 @@ final class CircularReferences implements SmartInstantiationAwareBeanPostProcess
         return null;
     }
 
-    /** Spring refuses to call a private method through a proxy, and a final one would not see the bean's fields. */
+    /**
+     * Whether all scheduled and message listener methods can be called through the proxy. Spring refuses to call a
+     * private method through a proxy, and a final method would see the proxy's fields instead of the bean's.
+     */
     private static boolean reachesAllEndpoints(Object proxy) {
         return AopUtils.isCglibProxy(proxy)
                 && Stream.of(ReflectionUtils.getUniqueDeclaredMethods(AopUtils.getTargetClass(proxy)))

@@ -18,9 +18,11 @@ import org.springframework.context.aot.AbstractAotProcessor;
 import org.springframework.core.type.AnnotatedTypeMetadata;
 
 /**
- * Matches if all these properties are set, and always in a build with Spring AOT. That build decides which beans exist,
- * but only the pod has the properties. So a bean with this condition must check them again, and be null without them.
- * A bean that may have locks in memory takes the place of {@code holdfast.url}.
+ * A condition that matches if all the given properties are set. A {@code Holdfast} or {@code InMemoryLocks} bean, which
+ * may provide in-memory locks, can substitute for {@code holdfast.url}.
+ *
+ * <p>It always matches in a Spring AOT build, which fixes the set of beans before the pod's properties are known. So a
+ * bean with this condition must check the properties again, and be null without them.
  */
 @Retention(RetentionPolicy.RUNTIME)
 @Target({ElementType.TYPE, ElementType.METHOD})
@@ -29,9 +31,13 @@ import org.springframework.core.type.AnnotatedTypeMetadata;
 
     String[] value();
 
+    /** The Spring condition that evaluates this annotation. */
     final class Check extends SpringBootCondition implements ConfigurationCondition {
 
-        /** Spring creates a condition before it loads the classes of the beans behind it. */
+        /**
+         * Makes optional libraries on the class path readable to this module. It is done here, because Spring creates a
+         * condition before it loads the classes of the conditional beans.
+         */
         Check() {
             OptionalLibrary.readClassPath();
         }

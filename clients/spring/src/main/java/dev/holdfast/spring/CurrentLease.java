@@ -4,18 +4,19 @@ import dev.holdfast.client.Lease;
 import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 
-/** A bean that gives a {@link Locked} or {@link LeaderOnly} method its lease. Thread-safe. */
+/** A bean through which a {@link Locked} or {@link LeaderOnly} method gets its lease. Thread-safe. */
 public final class CurrentLease {
 
-    @SuppressWarnings("ThreadLocalUsage") // Each application has its own.
+    @SuppressWarnings("ThreadLocalUsage") // Each application context tracks its leases separately.
     private final ThreadLocal<@Nullable Lease> current = new ThreadLocal<>();
 
     CurrentLease() {}
 
     /**
-     * Returns the lease of the innermost such method that this thread runs. It has the fencing token. Do not close it.
+     * Returns the lease of the innermost {@link Locked} or {@link LeaderOnly} method that is running on this thread.
+     * The lease carries the fencing token. Do not close it.
      *
-     * @throws IllegalStateException if this thread runs none
+     * @throws IllegalStateException if no such method is running on this thread
      */
     public Lease get() {
         Lease lease = current.get();

@@ -16,8 +16,8 @@ import org.springframework.integration.support.locks.LockRegistry;
 import org.springframework.util.ClassUtils;
 
 /**
- * Gives locks the interface {@code DistributedLock} of Spring Integration 7. That takes a proxy, because this starter is
- * compiled against version 6, which lacks the interface.
+ * Adapts a lock to the {@code DistributedLock} interface of Spring Integration 7. It uses a dynamic proxy, because this
+ * starter is compiled against version 6, which lacks that interface.
  */
 final class DistributedLocks {
 
@@ -35,9 +35,9 @@ final class DistributedLocks {
     }
 
     /**
-     * Returns the lock itself with Spring Integration 6.
+     * Returns a {@code DistributedLock} proxy for the lock, or the lock itself with Spring Integration 6.
      *
-     * @param onTimeToLive runs for each call that has one
+     * @param onTimeToLive called whenever a caller passes a time to live
      */
     static Lock of(Lock lock, Runnable onTimeToLive) {
         return TYPE == null
@@ -46,7 +46,10 @@ final class DistributedLocks {
                         TYPE.getClassLoader(), new Class<?>[] {TYPE}, new Calls(lock, onTimeToLive));
     }
 
-    /** Ignores each time to live. A lock is renewed until it is unlocked, and that of a dead pod ends with its lease. */
+    /**
+     * Forwards the proxy's calls to the lock, ignoring any time to live. A lock is renewed until it is unlocked, and a
+     * dead pod's lock expires with its lease.
+     */
     private record Calls(Lock lock, Runnable onTimeToLive) implements InvocationHandler {
 
         @Override
@@ -66,7 +69,7 @@ final class DistributedLocks {
             return null;
         }
 
-        @SuppressWarnings("ReferenceEquality") // The equals of the proxy would call this again.
+        @SuppressWarnings("ReferenceEquality") // Calling equals on the proxy would recurse into this method.
         private Object answer(Object proxy, Method method, Object[] arguments) throws InterruptedException {
             return switch (method.getName()) {
                 case "tryLock" -> tryLock(arguments);
@@ -88,7 +91,7 @@ final class DistributedLocks {
         }
     }
 
-    /** A native image has only the proxies that its build knew. */
+    /** Registers the proxy for GraalVM native images, which support only proxies that are declared at build time. */
     static final class Hints implements RuntimeHintsRegistrar {
 
         @Override

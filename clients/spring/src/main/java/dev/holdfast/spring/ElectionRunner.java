@@ -14,20 +14,26 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.springframework.context.SmartLifecycle;
 
-/** Takes part in the election of one lock, on a thread of its own. Events and annotations share its terms. Thread-safe. */
+/**
+ * Runs the leader election for one lock on a dedicated thread. Leadership events and {@link LeaderOnly} methods for
+ * that lock share the same runner and its terms. Thread-safe.
+ */
 final class ElectionRunner implements SmartLifecycle {
 
-    /** Released versions log under this name. */
+    /** Uses the logger name of earlier releases, for compatibility. */
     private static final Logger LOG = System.getLogger("dev.holdfast.spring.HoldfastLeaderInitiator");
 
     final String lock;
     private final Holdfast holdfast;
     private final Function<LeaderTerm, Listener> listeners;
 
-    /** The thread of the running election, or null. */
+    /** The thread that runs the election, or null before {@link #start} and after {@link #stop}. */
     private volatile @Nullable Thread election;
 
-    /** The thread of the last election, or null. After {@link #stop}, it runs until the term's work has ended. */
+    /**
+     * The most recently started election thread, or null. After {@link #stop}, it stays alive until the term's work has
+     * finished.
+     */
     private volatile @Nullable Thread last;
 
     /** The thread that runs {@link Listener#revoked}, or null. */
@@ -35,20 +41,23 @@ final class ElectionRunner implements SmartLifecycle {
 
     private volatile @Nullable LeaderTerm term;
 
-    /** The reading of {@link System#nanoTime} when the running election began. */
+    /** The {@link System#nanoTime} at which the current election was started. */
     private volatile long startedAt;
 
     private final Set<Method> longRuns = ConcurrentHashMap.newKeySet();
 
-    /** Learns of the start and of the end of one term. */
+    /** Receives the start and the end of one leadership term. */
     interface Listener {
 
         default void granted() {}
 
-        /** The next pod leads when this returns. */
+        /** Called when the term ends. The lock is handed to the next pod once this returns. */
         default void revoked() {}
 
-        /** Returns whether the calling thread runs a listener of the application, for which the term's end waits. */
+        /**
+         * Whether the calling thread is running one of the application's event listeners, which the end of the term
+         * waits for.
+         */
         default boolean runsOnThisThread() {
             return false;
         }
@@ -62,19 +71,20 @@ final class ElectionRunner implements SmartLifecycle {
         this.listeners = listeners;
     }
 
-    /** Returns the present or the last term. */
+    /** Returns the current or most recent term, or empty if this process has never led. */
     Optional<LeaderTerm> term() {
         return Optional.ofNullable(term);
     }
 
     /**
-     * Returns when the first term has begun, and at the latest one lease after the election's start. A standby cannot stop
-     * sooner, because the holder may be a pod that has not started yet, and is about to hand over.
+     * Delays the first run of a scheduled task until this process first becomes the leader. Waits no longer than one
+     * lease duration from the start of the election, or one period of the task. A standby cannot give up sooner,
+     * because the current holder may be a pod whose application has not started yet and that is about to hand over.
      */
     void awaitFirstTerm(Schedules.FirstRun run) throws InterruptedException {
         long begun = System.nanoTime();
         if (begun - startedAt < run.delay().toNanos()) {
-            return; // This call does not come from the scheduler.
+            return; // Earlier than the task's initial delay, so the caller is not the scheduler.
         }
         while (term == null
                 && election != null
@@ -108,7 +118,10 @@ final class ElectionRunner implements SmartLifecycle {
         }
     }
 
-    /** Returns when the term's work has ended, or at once if that work calls it. */
+    /**
+     * Stops the election, and waits for the term's work to finish. If that work is the caller, this returns
+     * immediately.
+     */
     @Override
     public void stop() {
         Thread stopped;
@@ -123,6 +136,9 @@ final class ElectionRunner implements SmartLifecycle {
         }
     }
 
+    /**
+     * Whether the calling thread does work that the end of the term waits for, so that it must not wait for that end.
+     */
     private boolean isWork() {
         Thread current = Thread.currentThread();
         return current == last
@@ -131,7 +147,10 @@ final class ElectionRunner implements SmartLifecycle {
                 || term().filter(LeaderTerm::runsOnThisThread).isPresent();
     }
 
-    /** Lets Spring limit how long it waits, because a listener that calls {@link System#exit} never returns. */
+    /**
+     * Stops the election on another thread, so that Spring's shutdown timeout applies. Otherwise a listener that calls
+     * {@link System#exit}, which never returns, would block the shutdown forever.
+     */
     @Override
     public void stop(Runnable callback) {
         if (isWork()) {
@@ -152,7 +171,10 @@ final class ElectionRunner implements SmartLifecycle {
         }
     }
 
-    /** Returns true until the work has ended, because Spring does not wait for a component that is not running. */
+    /**
+     * Returns true until the term's work has finished, because Spring does not wait for a component that reports that
+     * it is not running.
+     */
     @Override
     public boolean isRunning() {
         Thread thread = last;
@@ -188,9 +210,9 @@ final class ElectionRunner implements SmartLifecycle {
             begun.awaitEnd();
         } finally {
             begun.end();
-            // Nobody interrupts that thread, and join ignores interrupts. Otherwise a listener could return, and the
-            // next
-            // pod could lead, before the work has ended.
+            // Run the revocation listeners on a separate thread that is never interrupted, and wait with join, which
+            // ignores interrupts. Otherwise an interrupted listener could return early, and the next pod could lead
+            // before the work has stopped.
             CompletableFuture<Void> revoked = CompletableFuture.runAsync(ofTerm::revoked, task -> {
                 Thread thread = new Thread(task, "holdfast-" + lock + "-revoked");
                 revocation = thread;

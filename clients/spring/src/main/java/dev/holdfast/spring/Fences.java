@@ -9,7 +9,10 @@ import java.util.List;
 import java.util.Set;
 import javax.sql.DataSource;
 
-/** Runs work under the fence of each DataSource that has one. Only an application with {@code holdfast-jdbc} loads this. */
+/**
+ * Runs work inside {@code FencedDataSource.run} of every DataSource that is fenced. This class is loaded only if
+ * {@code holdfast-jdbc} is on the class path.
+ */
 final class Fences {
 
     private Fences() {}

@@ -27,9 +27,9 @@ import org.springframework.core.env.Environment;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * What the annotation of a method asks for.
+ * A method annotated with {@link Locked} or {@link LeaderOnly}, with the annotation's validated and resolved settings.
  *
- * @param key empty for {@link LeaderOnly}
+ * @param key the expression that computes the key, or empty for {@link LeaderOnly}
  */
 record Guard(Method method, String lock, Optional<KeyExpression> key, Duration waitFor) {
 
@@ -41,7 +41,11 @@ record Guard(Method method, String lock, Optional<KeyExpression> key, Duration w
                 || AnnotatedElementUtils.hasAnnotation(method, LeaderOnly.class);
     }
 
-    /** @throws IllegalStateException if no proxy can guard the method, or the annotation has a mistake */
+    /**
+     * Reads and validates the method's annotation.
+     *
+     * @throws IllegalStateException if no proxy can intercept the method, or the annotation is invalid
+     */
     static Guard of(Method method, Environment environment) {
         LeaderOnly leader = AnnotatedElementUtils.findMergedAnnotation(method, LeaderOnly.class);
         Locked locked = AnnotatedElementUtils.findMergedAnnotation(method, Locked.class);
@@ -83,7 +87,7 @@ record Guard(Method method, String lock, Optional<KeyExpression> key, Duration w
         return method.getDeclaringClass().getName() + '.' + method.getName();
     }
 
-    /** Returns the methods of a class that have either annotation. */
+    /** Returns the methods of a class that are annotated with {@link Locked} or {@link LeaderOnly}. */
     static List<Method> methodsOf(Class<?> type) {
         if (!AnnotationUtils.isCandidateClass(type, Locked.class)) {
             return List.of();
@@ -115,7 +119,7 @@ record Guard(Method method, String lock, Optional<KeyExpression> key, Duration w
                                 || event == ContextRefreshedEvent.class);
     }
 
-    /** Returns the types of events for which a method listens. */
+    /** Returns the event types that the method listens for, or none if it is not an event listener. */
     static Stream<Class<?>> eventsOf(Method method) {
         EventListener listener = AnnotatedElementUtils.findMergedAnnotation(method, EventListener.class);
         if (listener == null) {
@@ -126,6 +130,7 @@ record Guard(Method method, String lock, Optional<KeyExpression> key, Duration w
         return Stream.of(listener.classes().length > 0 ? listener.classes() : method.getParameterTypes());
     }
 
+    /** Whether the method's result is asynchronous or lazy, so that its work continues after it has returned. */
     static boolean returnsBeforeItsWork(Method method) {
         Class<?> type = method.getReturnType();
         if (type.getSimpleName().equals("ResponseEntity")) {

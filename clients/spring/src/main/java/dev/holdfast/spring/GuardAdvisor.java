@@ -22,8 +22,9 @@ import org.springframework.core.annotation.AnnotationUtils;
 import org.springframework.util.function.SingletonSupplier;
 
 /**
- * Guards each call of a {@link Locked} or {@link LeaderOnly} method. It comes before the advice of transactions. Spring puts
- * that of {@code @Async} first, so this runs on the executor's thread. Thread-safe.
+ * The AOP advisor that enforces {@link Locked} and {@link LeaderOnly} on each call. It runs outside the transaction
+ * advice. Spring always puts the {@code @Async} advice first, so for an asynchronous method this runs on the executor's
+ * thread. Thread-safe.
  */
 final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
 
@@ -44,7 +45,7 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
         this.guards = guards;
         this.elections = elections;
         this.current = current;
-        // An advisor exists before ordinary beans do.
+        // Look these beans up lazily, because advisors are created before ordinary beans.
         holdfast = SingletonSupplier.of(() -> beans.getBean(Holdfast.class));
         databases = SingletonSupplier.of(
                 () -> List.copyOf(beans.getBeansOfType(DataSource.class).values()));
@@ -75,7 +76,8 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
         schedules.takeFirstRun(guard.method()).ifPresent(run -> elections.awaitFirstTerm(guard.lock(), run));
         Optional<LeaderTerm> term = elections.term(guard.lock());
         if (term.filter(LeaderTerm::runsOnThisThread).isPresent()) {
-            return current.proceed(call, term.get().lease); // A hand-over must not skip the second half of a run.
+            // A nested call always proceeds, or a hand-over could skip part of a run in progress.
+            return current.proceed(call, term.get().lease);
         }
         if (term.isEmpty() || !term.get().enter(guard.method())) {
             return null;
@@ -101,7 +103,7 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
             }
         } catch (InterruptedException | SQLException e) {
             if (locked.hasBegun) {
-                throw e; // The method has declared it.
+                throw e; // The method itself threw it, so it declares this exception.
             }
             if (e instanceof InterruptedException) {
                 Thread.currentThread().interrupt();
@@ -137,7 +139,8 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
 
         private void run(Lease lease) throws Exception {
             if (usesSessions) {
-                OpenSessions.refresh(); // Under the fence, because until then the last holder may still commit.
+                // Refresh only after the token is stored, because until then the previous holder may still commit.
+                OpenSessions.refresh();
             }
             hasBegun = true;
             try {

@@ -13,7 +13,10 @@ import org.springframework.context.annotation.Role;
 import org.springframework.core.env.Environment;
 import org.springframework.core.type.AnnotationMetadata;
 
-/** The beans behind {@link Locked} and {@link LeaderOnly}. They exist without a sidecar too, so that no such method runs unguarded. */
+/**
+ * Defines the beans that implement {@link Locked} and {@link LeaderOnly}. They exist even without a sidecar, so that an
+ * annotated method never runs without its lock.
+ */
 @Configuration(proxyBeanMethods = false)
 @Import(GuardConfiguration.Proxies.class)
 class GuardConfiguration {
@@ -67,14 +70,17 @@ class GuardConfiguration {
         return new CircularReferences(beans);
     }
 
-    /** Lazy, because an application that does not inject it may run the election of {@code holdfast.leader} itself. */
+    /**
+     * Creates the {@link LeaderStatus} bean, which joins the election of {@code holdfast.leader}. The bean is lazy,
+     * because an application that does not inject it may run that election itself.
+     */
     @Bean
     @Lazy
     LeaderStatus holdfastLeaderStatus(JoinedElections elections, Environment environment) {
         return new LeaderStatus(elections, StarterProperties.read(environment, StarterProperties.LEADER));
     }
 
-    /** Spring Boot does this too, unless {@code spring.aop.auto} is false. */
+    /** Registers the auto-proxy creator, which Spring Boot does not do if {@code spring.aop.auto} is false. */
     static final class Proxies implements ImportBeanDefinitionRegistrar {
 
         @Override

@@ -24,14 +24,18 @@ import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * Warns at the start of each use of {@link LeaderOnly} or {@link Locked} that would lose work or repeat it. Such applications
- * have started with released versions, so it never fails. It knows other frameworks only by the names of their types.
+ * Warns at startup about uses of {@link LeaderOnly} or {@link Locked} that could lose or duplicate work. It never fails
+ * the startup, because earlier releases accepted such applications. Other frameworks are recognized only by their type
+ * names.
  */
 final class GuardWarnings implements SmartInitializingSingleton {
 
     private static final Logger LOG = System.getLogger(GuardWarnings.class.getName());
 
-    /** The listeners of Kafka, RabbitMQ, JMS and Pulsar have {@code MessageMapping} as a meta-annotation. */
+    /**
+     * The simple names of annotations that mark a message listener. The listener annotations of Kafka, RabbitMQ, JMS
+     * and Pulsar are covered by their meta-annotation {@code MessageMapping}.
+     */
     private static final Set<String> OF_MESSAGES =
             Set.of("MessageMapping", "ServiceActivator", "SqsListener", "SqsHandler", "StreamListener");
 
@@ -47,7 +51,10 @@ final class GuardWarnings implements SmartInitializingSingleton {
         this.guards = guards;
     }
 
-    /** It reads the types of definitions, because lazy beans and those of a batch step do not exist yet. */
+    /**
+     * Checks all Quartz jobs and beans. It inspects the types of bean definitions, because lazy and step-scoped beans
+     * do not exist yet.
+     */
     @Override
     public void afterSingletonsInstantiated() {
         List<Class<?>> jobs = quartzJobs();
@@ -67,7 +74,7 @@ final class GuardWarnings implements SmartInitializingSingleton {
         try {
             return Stream.ofNullable(beans.getType(bean, false)).map(ClassUtils::getUserClass);
         } catch (RuntimeException | LinkageError e) {
-            return Stream.empty(); // The application may never use this bean.
+            return Stream.empty(); // Ignore a type that cannot be loaded. The application may never use this bean.
         }
     }
 
@@ -77,7 +84,7 @@ final class GuardWarnings implements SmartInitializingSingleton {
         }
         Class<?> detail = ClassUtils.resolveClassName("org.quartz.JobDetail", beans.getBeanClassLoader());
         Method jobClass = ReflectionUtils.findMethod(detail, "getJobClass");
-        return jobClass == null // A native image may lack it.
+        return jobClass == null // A native image may lack reflection data for the method.
                 ? List.of()
                 : beans.getBeansOfType(detail, false, false).values().stream()
                         .map(job -> ReflectionUtils.invokeMethod(jobClass, job))
@@ -105,7 +112,10 @@ final class GuardWarnings implements SmartInitializingSingleton {
         }
     }
 
-    /** In a standby, the method returns at once, and these callers take that for finished work. */
+    /**
+     * Returns a warning if a framework that calls this {@link LeaderOnly} method would lose work. In a standby the
+     * method returns immediately, which web, messaging, batch, job and event frameworks treat as success.
+     */
     private Optional<String> lostWork(Class<?> type, Method method) {
         if (hasAny(method, Set.of("RequestMapping", "HttpExchange", "HttpMethod"))) {
             return Optional.of("a standby responds with success, and does nothing; " + NOT_LEADER_ONLY
@@ -150,7 +160,10 @@ final class GuardWarnings implements SmartInitializingSingleton {
                                 + " @Transactional void change(long id) { repository.findById(id) ... }");
     }
 
-    /** Such a bean can hand {@code this} to a scheduler. The check of its calls cannot see that. */
+    /**
+     * Returns a warning if the bean appears to pass {@code this} to a scheduler, which would bypass the proxy.
+     * {@link SelfCalls} cannot detect that.
+     */
     private static Optional<String> bypassedProxy(Class<?> type, Method method) {
         boolean schedules = SchedulingConfigurer.class.isAssignableFrom(type)
                 || (overrides(type, method, "java\\.lang\\.Runnable")
@@ -170,7 +183,11 @@ final class GuardWarnings implements SmartInitializingSingleton {
                         annotation -> simpleNames.contains(annotation.getType().getSimpleName()));
     }
 
-    /** @param names a regular expression for the names of supertypes */
+    /**
+     * Whether a matching supertype declares a method with the same name.
+     *
+     * @param names a regular expression for the qualified names of the supertypes to search
+     */
     private static boolean overrides(Class<?> type, Method method, String names) {
         return supertypes(type)
                 .filter(each -> each != type && each.getName().matches(names))

@@ -15,7 +15,10 @@ import org.springframework.core.PriorityOrdered;
 import org.springframework.core.env.Environment;
 import org.springframework.util.ClassUtils;
 
-/** Finds the methods with {@link Locked} or {@link LeaderOnly}, and stops the start if one would run unguarded. Thread-safe. */
+/**
+ * The registry of all {@link Locked} and {@link LeaderOnly} methods. It collects them as beans are created, and fails
+ * the startup if one would run without its lock. Thread-safe.
+ */
 final class Guards implements BeanPostProcessor, PriorityOrdered, SmartInitializingSingleton {
 
     private final ConfigurableListableBeanFactory beans;
@@ -24,7 +27,10 @@ final class Guards implements BeanPostProcessor, PriorityOrdered, SmartInitializ
     private final Map<Method, Guard> ofMethods = new ConcurrentHashMap<>();
     private final Map<Class<?>, List<Guard>> ofClasses = new ConcurrentHashMap<>();
 
-    /** One guarded method of each bean that has any. */
+    /**
+     * One guarded method of each bean that has any, by bean name. Used to verify after startup that the bean has a
+     * proxy.
+     */
     private final Map<String, Method> ofBeans = new ConcurrentHashMap<>();
 
     Guards(ConfigurableListableBeanFactory beans, Environment environment, JoinedElections elections) {
@@ -33,7 +39,11 @@ final class Guards implements BeanPostProcessor, PriorityOrdered, SmartInitializ
         this.elections = elections;
     }
 
-    /** @param method of the bean's own class */
+    /**
+     * Returns the cached settings of an annotated method. For {@link LeaderOnly}, also joins the lock's election.
+     *
+     * @param method the method as declared by the bean's class, not by a proxy or an interface
+     */
     Guard of(Method method) {
         Guard guard = ofMethods.computeIfAbsent(method, absent -> Guard.of(method, environment));
         if (guard.key().isEmpty()) {
@@ -55,7 +65,10 @@ final class Guards implements BeanPostProcessor, PriorityOrdered, SmartInitializ
                 .toList();
     }
 
-    /** This comes before the processor that creates proxies, so it also sees the beans that are too early for that one. */
+    /**
+     * Orders this last among the {@link PriorityOrdered} post-processors. That is still before the auto-proxy creator,
+     * so this also sees the beans that are created too early to get a proxy.
+     */
     @Override
     public int getOrder() {
         return LOWEST_PRECEDENCE;
@@ -67,7 +80,11 @@ final class Guards implements BeanPostProcessor, PriorityOrdered, SmartInitializ
         return bean;
     }
 
-    /** @throws IllegalStateException if a method of the class would run unguarded */
+    /**
+     * Returns the guarded methods of a class, validating them on first use.
+     *
+     * @throws IllegalStateException if one of them would run without its lock
+     */
     List<Guard> ofClass(Class<?> type) {
         if (!ofClasses.containsKey(type)) {
             ofClasses.put(type, find(type));
@@ -88,7 +105,11 @@ final class Guards implements BeanPostProcessor, PriorityOrdered, SmartInitializ
         return guards;
     }
 
-    /** The method {@code execute} of that class is final, so {@code this} is the proxy there, if the proxy is a subclass. */
+    /**
+     * Whether calls on {@code this} from the given superclass go through the proxy. That is the case for
+     * {@code QuartzJobBean} with class-based proxies, because its {@code execute} method is final and so runs on the
+     * proxy itself.
+     */
     private boolean runsOnTheProxy(Class<?> caller) {
         return caller.getName().equals("org.springframework.scheduling.quartz.QuartzJobBean")
                 && beans.getSingleton(AopConfigUtils.AUTO_PROXY_CREATOR_BEAN_NAME) instanceof ProxyConfig proxies

@@ -6,7 +6,10 @@ import org.springframework.context.annotation.ConditionContext;
 import org.springframework.core.env.Environment;
 import org.springframework.core.type.AnnotatedTypeMetadata;
 
-/** Has the rule of {@code ConditionalOnEnabledHealthIndicator}, which Spring Boot 3 and 4 keep in different modules. */
+/**
+ * A condition that matches if the health indicator is enabled. It reimplements
+ * {@code ConditionalOnEnabledHealthIndicator}, which is in different modules in Spring Boot 3 and 4.
+ */
 final class HealthIsEnabled extends SpringBootCondition {
 
     private static final String OWN = "management.health.holdfast.enabled";

@@ -25,10 +25,11 @@ import org.springframework.integration.support.locks.LockRegistry;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
- * Creates a {@link Holdfast}, and the beans that connect it to Spring. It needs {@code holdfast.url}, or a bean of {@link
- * InMemoryLocks} or of one of its clients. In a pod with a sidecar, the environment variable {@code HOLDFAST_URL} sets it.
+ * Auto-configures a {@link Holdfast} client and its Spring integrations. It is activated by the property
+ * {@code holdfast.url}, or by a bean that is an {@link InMemoryLocks} or one of its clients. In a pod with a sidecar,
+ * the environment variable {@code HOLDFAST_URL} sets the property.
  *
- * <p>A build with Spring AOT defines all beans. At the start, those whose properties are not set are null.
+ * <p>A Spring AOT build defines all beans. Those whose properties are not set at startup are then null.
  */
 @AutoConfiguration
 @Import(GuardConfiguration.class)
@@ -58,14 +59,14 @@ public class HoldfastAutoConfiguration {
                         .orElse(null);
     }
 
-    /** Returns the lock that a property names, if the starter is to use this client. */
+    /** Returns the lock name from a property, or empty if it is not set or the starter is disabled for this client. */
     private static Optional<String> lockOf(@Nullable Holdfast holdfast, Environment environment, String property) {
         return StarterProperties.isOn(environment, holdfast)
                 ? StarterProperties.read(environment, property)
                 : Optional.empty();
     }
 
-    /** Warns of keys that do not cover their transactions. */
+    /** Adds warnings about keys that are not held for the whole transaction that they should protect. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(TransactionSynchronizationManager.class)
     static class TransactionBeans {
@@ -76,7 +77,10 @@ public class HoldfastAutoConfiguration {
         }
     }
 
-    /** Serves each {@link HoldfastLeaderInitiator}, also one that the application declares. */
+    /**
+     * Adds the tracking of {@code @Async} listeners that every {@link HoldfastLeaderInitiator} uses, including one that
+     * the application declares itself.
+     */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(LockRegistry.class)
     @ImportRuntimeHints(TermEvents.Hints.class)
@@ -88,7 +92,10 @@ public class HoldfastAutoConfiguration {
         }
     }
 
-    /** Gives ShedLock a provider if {@code holdfast.shedlock} names a DistributedLock of mode Mutex, and it has none. */
+    /**
+     * Creates a ShedLock provider if {@code holdfast.shedlock} names a DistributedLock of mode Mutex and the
+     * application has no provider of its own.
+     */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(LockProvider.class)
     @ConditionalOnSettings({StarterProperties.URL, StarterProperties.SHEDLOCK})
@@ -153,7 +160,10 @@ public class HoldfastAutoConfiguration {
         }
     }
 
-    /** Shows the state of each lock. Health is down if the sidecar does not answer or lacks a lock, or if too few Redis nodes vote. */
+    /**
+     * Creates the health indicator for Spring Boot 3, which shows the state of each lock. It is down if the sidecar
+     * does not respond or lacks a lock, or if the Redis nodes have no quorum.
+     */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(org.springframework.boot.actuate.health.HealthIndicator.class)
     @ConditionalOnSettings(StarterProperties.URL)
@@ -183,7 +193,9 @@ public class HoldfastAutoConfiguration {
         }
     }
 
-    /** Does the same for Spring Boot 4, which has these types in another package. */
+    /**
+     * Creates the health indicator for Spring Boot 4, which has the health types in a different package than Boot 3.
+     */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(org.springframework.boot.health.contributor.HealthIndicator.class)
     @ConditionalOnSettings(StarterProperties.URL)

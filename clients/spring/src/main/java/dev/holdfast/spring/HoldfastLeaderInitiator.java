@@ -9,22 +9,23 @@ import org.springframework.integration.leader.event.OnGrantedEvent;
 import org.springframework.integration.leader.event.OnRevokedEvent;
 
 /**
- * Publishes Spring Integration's {@link OnGrantedEvent} when this pod leads, and {@link OnRevokedEvent} when it has to
- * stop. The next pod leads when the listeners of {@link OnRevokedEvent} have returned, or after the lock's
- * {@code handOverTimeout}.
+ * Publishes Spring Integration's {@link OnGrantedEvent} when this pod becomes the leader, and {@link OnRevokedEvent}
+ * when it has to stop leading. The next pod takes over once the listeners of {@link OnRevokedEvent} have returned, or
+ * after the lock's {@code handOverTimeout}.
  *
- * <p>The election waits for its listeners, so they must start long work on another thread. Thread-safe.
+ * <p>The election blocks while its listeners run, so they must start long-running work on another thread. Thread-safe.
  */
 public final class HoldfastLeaderInitiator implements SmartLifecycle {
 
     final ElectionRunner election;
 
     /**
-     * Creates an initiator that starts with its application.
+     * Creates an initiator, which Spring starts together with the application.
      *
-     * @param lock the name of a DistributedLock of mode Leader, which this pod names. The events have it as their role.
-     * @param events if this is the application context, each listener gets {@link OnRevokedEvent} even if another one throws,
-     *     and the next pod also waits for asynchronous listeners
+     * @param lock the name of a DistributedLock of mode Leader that is listed in this pod's annotation. It is also the
+     *     role of the events.
+     * @param events the publisher for the events. If it is the application context, every listener receives
+     *     {@link OnRevokedEvent} even if another one throws, and the hand-over also waits for asynchronous listeners.
      */
     public HoldfastLeaderInitiator(Holdfast holdfast, String lock, ApplicationEventPublisher events) {
         election = new ElectionRunner(holdfast, lock, term -> {
@@ -43,8 +44,8 @@ public final class HoldfastLeaderInitiator implements SmartLifecycle {
     }
 
     /**
-     * Stops the election. If this pod leads, this returns when the listeners of {@link OnRevokedEvent} have returned. If
-     * a listener calls this, it returns at once.
+     * Stops the election. If this pod is the leader, this blocks until the listeners of {@link OnRevokedEvent} have
+     * returned. When called from a listener, it returns immediately.
      */
     @Override
     public void stop() {
@@ -56,13 +57,16 @@ public final class HoldfastLeaderInitiator implements SmartLifecycle {
         election.stop(callback);
     }
 
-    /** Returns true until the listeners have returned. */
+    /**
+     * Returns whether the election is running. After {@link #stop()}, this stays true until the listeners have
+     * returned.
+     */
     @Override
     public boolean isRunning() {
         return election.isRunning();
     }
 
-    /** The context of the events. */
+    /** One leadership term of this pod, which the events carry as their {@link Context}. */
     public static final class Leadership implements Context {
 
         private final String lock;
@@ -73,18 +77,21 @@ public final class HoldfastLeaderInitiator implements SmartLifecycle {
             this.term = term;
         }
 
-        /** Returns the lease of this leadership, which has the fencing token. */
+        /** Returns the lease of this term, which carries the fencing token. */
         public Lease lease() {
             return term.lease;
         }
 
-        /** Returns false after {@link #yield}, and in each {@link OnRevokedEvent}. */
+        /**
+         * Returns whether this term is still active. It is false after {@link #yield}, and during
+         * {@link OnRevokedEvent}.
+         */
         @Override
         public boolean isLeader() {
             return term.isLeader();
         }
 
-        /** Lets another pod lead. */
+        /** Resigns: ends this term, so that another pod can become the leader. */
         @Override
         public void yield() {
             term.end();

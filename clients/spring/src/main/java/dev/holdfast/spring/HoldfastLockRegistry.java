@@ -20,8 +20,8 @@ import org.springframework.integration.support.locks.ExpirableLockRegistry;
 import org.springframework.integration.support.locks.RenewableLockRegistry;
 
 /**
- * Stores the locks of Spring Integration as keys of a DistributedLock of mode Mutex. The locks are re-entrant, and are
- * renewed while they are held. Thread-safe.
+ * A Spring Integration lock registry that stores each lock as a key of a DistributedLock of mode Mutex. The locks are
+ * reentrant, and are renewed while they are held. Thread-safe.
  *
  * <p>If a lock is lost, its thread is interrupted before another process can hold the lock. For leader election, use
  * {@link HoldfastLeaderInitiator}. Spring's {@code LockRegistryLeaderInitiator} unlocks before it publishes the
@@ -31,15 +31,18 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
 
     private static final Logger LOG = System.getLogger(HoldfastLockRegistry.class.getName());
 
-    /** From this many locks on, {@link #obtain} forgets the unused ones. */
+    /** The number of cached locks at which {@link #obtain} starts to evict unused ones. */
     private static final int MANY = 100_000;
 
     private static final long UNUSED_MILLISECONDS = 60_000;
 
-    /** A search reads all locks, and finds none while all are recent. */
+    /**
+     * The minimum time between two eviction scans. A scan visits every lock, and evicts nothing if all were used
+     * recently.
+     */
     private static final Duration EXPIRY_PERIOD = Duration.ofSeconds(10);
 
-    /** Stands for the empty key, which Spring's registries accept and the sidecar does not. */
+    /** The substitute for the empty key, which Spring's registries accept but the sidecar does not. */
     private static final String EMPTY = "(empty)";
 
     private final Holdfast holdfast;
@@ -52,8 +55,8 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
     /**
      * Creates a registry whose locks are keys of one DistributedLock.
      *
-     * @param lock the name of a DistributedLock of mode Mutex, which this pod names. If it allows several holders, that
-     *     many processes can hold each lock at once, and the registry logs one warning.
+     * @param lock the name of a DistributedLock of mode Mutex that is listed in this pod's annotation. If it allows
+     *     several holders, that many processes can hold each lock at once, and the registry logs one warning.
      */
     public HoldfastLockRegistry(Holdfast holdfast, String lock) {
         this.holdfast = holdfast;
@@ -90,8 +93,8 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
     }
 
     /**
-     * Does the same for Spring Integration 7. The duration has no effect, because a lock is renewed until it is
-     * unlocked.
+     * Checks that this thread holds a lock, like {@link #renewLock(Object)}. This overload is for Spring Integration 7.
+     * The time to live is ignored, because a lock is renewed until it is unlocked.
      */
     public void renewLock(Object lockKey, Duration ttl) {
         ignoreTimeToLive();
@@ -127,10 +130,10 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
 
         private final String key;
 
-        /** This lock as callers see it. */
+        /** The object handed to callers: this lock, or its {@code DistributedLock} proxy with Spring Integration 7. */
         private final Lock view = DistributedLocks.of(this, HoldfastLockRegistry.this::ignoreTimeToLive);
 
-        /** Lets only one thread of this process use the lease, and makes the lock re-entrant. */
+        /** The in-process lock, which lets only one thread use the lease and provides reentrancy. */
         private final ReentrantLock local = new ReentrantLock();
 
         private volatile long lastUsed = System.nanoTime();
@@ -172,10 +175,13 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
             }
         }
 
-        /** Returns false at once while another process holds the lock. If that one has crashed, this may wait for one lease. */
+        /**
+         * Tries to acquire the lock, and returns false immediately if another process holds it. If that process has
+         * crashed, this may wait up to one lease duration for the lock to expire.
+         */
         @Override
         public boolean tryLock() {
-            boolean wasInterrupted = Thread.interrupted(); // Lock.tryLock does not depend on it.
+            boolean wasInterrupted = Thread.interrupted(); // Lock.tryLock() must ignore the interrupt status.
             try {
                 return tryLock(0, TimeUnit.NANOSECONDS);
             } catch (InterruptedException e) {
@@ -196,7 +202,8 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
             }
             boolean isLocked = false;
             try {
-                // With a timeout of zero, the wait for a crashed holder could take longer than the caller's time.
+                // Keep a positive timeout above zero. Zero would wait for a crashed holder's lease, which could exceed
+                // the caller's timeout.
                 isLocked = acquire(time > 0 ? Math.max(unit.toNanos(time) - (System.nanoTime() - begun), 1) : 0);
                 return isLocked;
             } finally {
@@ -231,6 +238,7 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
             }
         }
 
+        /** Removes and returns the current lease, and clears the interrupt that its loss may have caused. */
         private synchronized Lease forget() {
             Lease last = Objects.requireNonNull(lease);
             lease = null;

@@ -14,8 +14,9 @@ import org.springframework.beans.factory.BeanFactory;
 import org.springframework.context.SmartLifecycle;
 
 /**
- * The elections that {@link LeaderOnly} and {@link LeaderStatus} need. A client has one for each lock, so this shares that of a
- * {@link HoldfastLeaderInitiator}, and runs the others itself. Thread-safe.
+ * The elections that this process joins for {@link LeaderOnly} and {@link LeaderStatus}. A client can run only one
+ * election per lock, so this reuses the election of an existing {@link HoldfastLeaderInitiator}, and runs the others
+ * itself. Thread-safe.
  */
 final class JoinedElections implements SmartLifecycle {
 
@@ -29,7 +30,7 @@ final class JoinedElections implements SmartLifecycle {
         this.beans = beans;
     }
 
-    /** Takes part in an election, as soon as the application has started. */
+    /** Joins the election for a lock, immediately if the application has started, and otherwise when it starts. */
     void join(String lock) {
         if (locks.add(lock) && isStarted) {
             start();
@@ -40,12 +41,15 @@ final class JoinedElections implements SmartLifecycle {
         return locks;
     }
 
-    /** Returns the present or the last term of this process. */
+    /** Returns this process's current or most recent term for a lock, or empty if it has never led. */
     Optional<LeaderTerm> term(String lock) {
         return Optional.ofNullable(elections.get(lock)).flatMap(ElectionRunner::term);
     }
 
-    /** See {@link ElectionRunner#awaitFirstTerm}. An interrupt ends the wait, and stays set. */
+    /**
+     * Calls {@link ElectionRunner#awaitFirstTerm} for the lock's election. If interrupted, returns with the interrupt
+     * status set.
+     */
     void awaitFirstTerm(String lock, Schedules.FirstRun run) {
         ElectionRunner election = elections.get(lock);
         try {

@@ -17,17 +17,24 @@ import org.springframework.expression.spel.ast.VariableReference;
 import org.springframework.expression.spel.standard.SpelExpression;
 import org.springframework.expression.spel.standard.SpelExpressionParser;
 
-/** The {@link Locked#key} of a method. Thread-safe. */
+/** The parsed SpEL expression of a method's {@link Locked#key}. Thread-safe. */
 final class KeyExpression {
 
-    /** The text of an object without a {@code toString}, or of an array, within a longer key. */
+    /**
+     * Matches the default {@code toString} of an object or array, such as {@code com.example.Order@1b6d3586}, anywhere
+     * in a key.
+     */
     private static final Pattern IDENTITY = Pattern.compile("[.\\[][A-Z][\\w$]*+;?@[0-9a-f]{5,8}(?![\\w.-])");
 
     private final ParameterNameDiscoverer names = new DefaultParameterNameDiscoverer();
     private final Method method;
     private final SpelExpression expression;
 
-    /** @throws IllegalArgumentException if the text is no expression of the method's parameters */
+    /**
+     * Parses and validates the expression.
+     *
+     * @throws IllegalArgumentException if the text is not a valid SpEL expression over the method's parameters
+     */
     KeyExpression(String text, Method method) {
         this.method = method;
         try {
@@ -38,7 +45,10 @@ final class KeyExpression {
         check(expression.getAST());
     }
 
-    /** SpEL reads an unknown variable as null, which would give all calls one key. */
+    /**
+     * Rejects references to anything but the method's parameters. SpEL evaluates an unknown variable as null, which
+     * would give all calls the same key.
+     */
     private void check(SpelNode node) {
         String text = node.toStringAST();
         if (node instanceof PropertyOrFieldReference) {
@@ -53,7 +63,7 @@ final class KeyExpression {
             throw new IllegalArgumentException(
                     "it has no parameter " + text + "; correct the key, compile with -parameters, or write #p0");
         }
-        // The later parts of a.b.c refer to the earlier ones.
+        // In a.b.c, only a must be a parameter. The other parts are its properties.
         for (int i = 0; i < (node instanceof CompoundExpression ? 1 : node.getChildCount()); i++) {
             check(node.getChild(i));
         }
@@ -65,7 +75,12 @@ final class KeyExpression {
                 || (name.matches("[ap]\\d{1,3}") && Integer.parseInt(name.substring(1)) < method.getParameterCount());
     }
 
-    /** @throws IllegalArgumentException if the value has no text that is the same in all pods */
+    /**
+     * Evaluates the key for the arguments of one call.
+     *
+     * @throws IllegalArgumentException if the value is null, empty, a collection or an array, or its string form would
+     *     differ between pods
+     */
     String of(Object[] arguments) {
         Object value = expression.getValue(new MethodBasedEvaluationContext(method, method, arguments, names));
         String problem = "the key " + expression.getExpressionString() + " of " + method.getName();

@@ -1,6 +1,6 @@
 package dev.holdfast.spring;
 
-/** A {@link Locked} method has not run, because another caller held its key for the whole wait. */
+/** Thrown when a {@link Locked} method did not run, because another caller held its key for the whole wait. */
 public final class KeyHeldException extends RuntimeException {
 
     KeyHeldException(String message) {

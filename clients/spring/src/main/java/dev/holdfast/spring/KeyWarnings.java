@@ -11,7 +11,10 @@ import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
-/** Warns, once for each lock, if a key of a {@link Holdfast} bean does not cover the reads and the commit of its work. */
+/**
+ * Logs a warning if a key of a {@link Holdfast} bean is acquired after JPA has loaded entities, or is released before
+ * its transaction commits. Either can cause a lost update. Each warning is logged once per lock.
+ */
 final class KeyWarnings implements BeanPostProcessor, KeyListener {
 
     private static final Logger LOG = System.getLogger(KeyWarnings.class.getName());
@@ -36,7 +39,10 @@ final class KeyWarnings implements BeanPostProcessor, KeyListener {
         }
     }
 
-    /** Only the commit shows the mistake. A release in {@code afterCommit} also finds a transaction, and is right. */
+    /**
+     * Warns if the current transaction commits after this release. The warning is deferred until that commit, because a
+     * release in {@code afterCommit} also sees an active transaction, but is correct.
+     */
     @Override
     public void releasing(Lease lease) {
         if (TransactionSynchronizationManager.isActualTransactionActive()

@@ -7,18 +7,22 @@ import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 
 /**
- * Runs a method of a bean only while this process leads. In a standby, a call returns at once. The method must be void.
- * Only the first run of a task with a fixed rate or delay waits for the first election, for one lease at most.
+ * Runs a bean method only while this process is the leader. In a standby, a call returns immediately without running
+ * the method, which must therefore be void. The one exception is the first run of a fixed-rate or fixed-delay task,
+ * which waits up to one lease duration for the first election.
  *
- * <p>A hand-over waits for calls that have begun, until the lock's {@code handOverTimeout}, 30 seconds by default.
- * If the lock is lost, their threads are interrupted.
- * {@link CurrentLease} has the fencing token. The application does not start if Spring's proxy cannot guard the method.
+ * <p>A hand-over waits for calls in progress, up to the lock's {@code handOverTimeout}, 30 seconds by default. If the
+ * lock is lost, their threads are interrupted. {@link CurrentLease} provides the fencing token. Startup fails if
+ * Spring's proxy cannot intercept the method.
  */
 @Documented
 @Retention(RetentionPolicy.RUNTIME)
 @Target({ElementType.METHOD, ElementType.ANNOTATION_TYPE})
 public @interface LeaderOnly {
 
-    /** A DistributedLock of mode Leader, which this pod names. It may have placeholders. The default is {@code holdfast.leader}. */
+    /**
+     * The name of a DistributedLock of mode Leader that is listed in this pod's annotation. It may contain property
+     * placeholders. Defaults to the property {@code holdfast.leader}.
+     */
     String value() default "";
 }

@@ -4,15 +4,19 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * A bean that says whether this process leads. It never blocks. A hand-over does not wait for code that has only asked, so
- * guard work with {@link LeaderOnly}. Thread-safe.
+ * A bean that reports whether this process is the leader. It never blocks. A hand-over does not wait for code that has
+ * merely checked this status, so use {@link LeaderOnly} to guard work. Thread-safe.
  */
 public final class LeaderStatus {
 
     private final JoinedElections elections;
     private final Optional<String> configured;
 
-    /** @param configured the lock of {@code holdfast.leader} */
+    /**
+     * Creates the bean, and joins the election of the configured lock.
+     *
+     * @param configured the lock that the property {@code holdfast.leader} names, if any
+     */
     LeaderStatus(JoinedElections elections, Optional<String> configured) {
         this.elections = elections;
         this.configured = configured;
@@ -20,7 +24,8 @@ public final class LeaderStatus {
     }
 
     /**
-     * Returns whether this process leads the lock of {@code holdfast.leader}, or else the only one of {@link LeaderOnly}.
+     * Returns whether this process is the leader of the default lock. That is the lock that {@code holdfast.leader}
+     * names, or else the only lock that {@link LeaderOnly} methods use.
      *
      * @throws IllegalStateException if there is no such lock
      */

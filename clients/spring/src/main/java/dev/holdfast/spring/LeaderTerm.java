@@ -12,10 +12,15 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
-/** One term of this process, and the threads that run {@link LeaderOnly} methods in it. Thread-safe. */
+/**
+ * One leadership term of this process, which tracks the {@link LeaderOnly} calls that are running in it. Thread-safe.
+ */
 final class LeaderTerm {
 
-    /** The schedulers of two pods do not fire at the same instant. A successor that came sooner could repeat a short run. */
+    /**
+     * The minimum time from the start of the latest run to the end of the term. The schedulers of two pods do not fire
+     * at the same instant, so a successor that took over sooner could repeat a short run.
+     */
     private static final Duration SHORTEST_RUN = Duration.ofMillis(500);
 
     private static final long POLL_MILLISECONDS = 20;
@@ -28,10 +33,18 @@ final class LeaderTerm {
     private final Set<Thread> interrupted = new HashSet<>();
     private long lastRunAt = System.nanoTime() - SHORTEST_RUN.toNanos();
 
-    /** @param begunAt a reading of {@link System#nanoTime} */
+    /**
+     * One running call of a {@link LeaderOnly} method.
+     *
+     * @param begunAt the {@link System#nanoTime} at which the call started
+     */
     private record Run(Method method, long begunAt) {}
 
-    /** @param onLongRun is called again and again for a run that a hand-over would not wait for */
+    /**
+     * Creates a term for a newly acquired lease.
+     *
+     * @param onLongRun called repeatedly for each method that has been running longer than the hand-over timeout
+     */
     LeaderTerm(Lease lease, Leader leader, Consumer<Method> onLongRun) {
         this.lease = lease;
         this.leader = leader;
@@ -46,7 +59,7 @@ final class LeaderTerm {
         return ended.getCount() > 0 && lease.isHeld();
     }
 
-    /** Lets no further run begin. */
+    /** Marks the term as ended, so that no new run can start. Does not wait for runs in progress. */
     void end() {
         ended.countDown();
     }
@@ -68,7 +81,10 @@ final class LeaderTerm {
         return System.nanoTime() - begunAt > handOverTimeout().toNanos();
     }
 
-    /** Returns whether the calling thread may begin a run. Then it must call {@link #leave}. */
+    /**
+     * Registers a run on the calling thread if the term is active. If this returns true, the caller must call
+     * {@link #leave}.
+     */
     synchronized boolean enter(Method method) {
         if (!isLeader()) {
             return false;
@@ -91,7 +107,10 @@ final class LeaderTerm {
         notifyAll();
     }
 
-    /** Ends the term, and returns when its runs have ended. Interrupts them once the lease no longer covers them. */
+    /**
+     * Ends the term, and waits for its runs to finish. Interrupts them if the lease is lost or the hand-over timeout
+     * passes.
+     */
     synchronized void finish() {
         end();
         long begun = System.nanoTime();
@@ -103,7 +122,8 @@ final class LeaderTerm {
             try {
                 wait(POLL_MILLISECONDS);
             } catch (InterruptedException e) {
-                // The next pod would lead if this returned. ElectionRunner repeats the interrupt that stops it.
+                // Keep waiting, because returning would let the next pod lead. If the interrupt was meant to stop the
+                // election, ElectionRunner repeats it.
             }
         }
     }

@@ -13,12 +13,15 @@ import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.core.env.Environment;
 
-/** Compares the locks that the application names with those of its sidecar, at the start and for the health. Thread-safe. */
+/**
+ * Verifies that the sidecar has each lock that the application uses, in the right mode. Runs at startup and for the
+ * health indicator. Thread-safe.
+ */
 final class LockCheck implements SmartInitializingSingleton {
 
     private static final Logger LOG = System.getLogger(LockCheck.class.getName());
 
-    // Only these states show a mode. Others, such as Stopping, occur in all modes.
+    // The lock states that reveal a lock's mode. Other states, such as Stopping, occur in all modes.
     private static final Set<String> OF_LEADERS = Set.of("Leading", "Following");
     private static final Set<String> OF_OTHERS = Set.of("Serving", "OtherShardCount");
 
@@ -36,10 +39,18 @@ final class LockCheck implements SmartInitializingSingleton {
         this.elections = elections;
     }
 
-    /** @param details for each lock, its state or its mistake */
+    /**
+     * The outcome of a health check.
+     *
+     * @param details the state of each lock, or its configuration error, by lock name
+     */
     record Result(boolean isUp, Map<String, String> details) {}
 
-    /** @throws HoldfastException if the sidecar does not respond */
+    /**
+     * Queries the sidecar for the health indicator. The result is down if a lock is misconfigured or has no quorum.
+     *
+     * @throws HoldfastException if the sidecar does not respond
+     */
     Result check(Holdfast holdfast) {
         Map<String, String> details = new TreeMap<>(holdfast.states());
         Map<String, String> mistakes = holdfast.isInMemory() ? Map.of() : mistakes(details);
@@ -76,7 +87,11 @@ final class LockCheck implements SmartInitializingSingleton {
         return withProperty(locks, StarterProperties.SHEDLOCK_MIGRATION, OptionalLibrary.SHEDLOCK);
     }
 
-    /** Without its library, the application may read the property itself, and mean something else. */
+    /**
+     * Returns the locks plus the one that a property names, if the property's library is present and
+     * {@code holdfast.url} is set. Without the library, the application may be using the property for a purpose of its
+     * own.
+     */
     private List<String> withProperty(List<String> locks, String property, OptionalLibrary library) {
         List<String> all = new ArrayList<>(locks);
         if (library.isPresent()

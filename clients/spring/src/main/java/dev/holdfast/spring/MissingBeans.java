@@ -10,8 +10,8 @@ import org.springframework.context.ApplicationContext;
 import org.springframework.util.ClassUtils;
 
 /**
- * Reports properties whose beans do not exist. Otherwise the pod would hold its lock, and its application would wait for
- * an event that never comes.
+ * Warns at startup about {@code holdfast.*} properties that have no effect, because they are unknown or their beans
+ * were not created. Otherwise the pod could hold its lock while the application waits for an event that never comes.
  */
 final class MissingBeans implements SmartInitializingSingleton {
 

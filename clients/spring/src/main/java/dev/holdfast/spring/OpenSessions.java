@@ -11,14 +11,18 @@ import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
- * The persistence contexts that this thread has outside a transaction, as with open-in-view. Their entities were read before
- * a key was acquired, and JPA would return them again without reading the database.
+ * Handles the JPA persistence contexts that the current thread has open outside a transaction, as with open-in-view.
+ * Their entities were loaded before a key was acquired, and JPA would return those stale copies without querying the
+ * database.
  */
 final class OpenSessions {
 
     private static final String ADVICE = "set spring.jpa.open-in-view=false";
 
-    /** The thread has this resource from {@link #beforeWait} to {@link #afterWait}. */
+    /**
+     * The key of a thread-bound resource that marks a pending refresh. It is bound from {@link #beforeWait} to
+     * {@link #afterWait}.
+     */
     private static final String WILL_REFRESH = OpenSessions.class.getName();
 
     private OpenSessions() {}
@@ -34,7 +38,9 @@ final class OpenSessions {
         return OptionalLibrary.HIBERNATE.isPresent() && entities.getDelegate() instanceof SessionImplementor;
     }
 
-    /** JPA itself cannot list them. */
+    /**
+     * Returns the entities in a persistence context. This uses Hibernate's SPI, because JPA has no way to list them.
+     */
     private static List<Object> entitiesOf(EntityManager entities) {
         return Stream.of(entities.unwrap(SessionImplementor.class)
                         .getPersistenceContext()
@@ -43,7 +49,7 @@ final class OpenSessions {
                 .toList();
     }
 
-    /** Returns whether Hibernate has entities that nothing will refresh. */
+    /** Whether this thread has a Hibernate session with loaded entities, and no refresh is pending for them. */
     static boolean haveStaleEntities() {
         return !TransactionSynchronizationManager.hasResource(WILL_REFRESH)
                 && all().stream()
@@ -51,10 +57,11 @@ final class OpenSessions {
     }
 
     /**
-     * Returns their connections to the pool. Otherwise callers that wait for a key could have all connections, while its
-     * holder needs one.
+     * Prepares this thread's sessions for the wait for a key, by returning their connections to the pool. Otherwise
+     * waiting callers could exhaust the pool while the key's holder needs a connection.
      *
-     * @throws IllegalStateException if {@link #refresh} would lose changes, or cannot list the entities
+     * @throws IllegalStateException if {@link #refresh} would lose unsaved changes, or the JPA provider is not
+     *     Hibernate
      */
     static void beforeWait(Method method) {
         for (EntityManager entities : all()) {
@@ -68,7 +75,7 @@ final class OpenSessions {
             }
             session.getJdbcCoordinator()
                     .getLogicalConnection()
-                    .manualDisconnect(); // It gets another when it needs one.
+                    .manualDisconnect(); // The session reconnects on demand.
         }
         TransactionSynchronizationManager.bindResource(WILL_REFRESH, true);
     }
@@ -77,13 +84,16 @@ final class OpenSessions {
         TransactionSynchronizationManager.unbindResourceIfPossible(WILL_REFRESH);
     }
 
-    /** Reads all entities again. Detaching them would be cheaper, but a change of one would then be lost in silence. */
+    /**
+     * Reloads all entities of this thread's sessions. Detaching them would be cheaper, but a later change to a detached
+     * entity would be silently lost.
+     */
     static void refresh() {
         afterWait();
         for (EntityManager entities : all()) {
             for (Object entity : entitiesOf(entities)) {
                 try {
-                    if (entities.contains(entity)) { // The refresh of its parent may have removed it.
+                    if (entities.contains(entity)) { // Refreshing its parent may have removed it from the session.
                         entities.refresh(entity);
                     }
                 } catch (EntityNotFoundException deleted) {

@@ -15,7 +15,10 @@ final class OpenTransactions {
 
     private OpenTransactions() {}
 
-    /** Spring would only log the refusal of each event. */
+    /**
+     * Rejects a transactional event listener that would join the transaction of its event. This is checked at startup,
+     * because at run time Spring would only log the failure for each event.
+     */
     static void checkListener(Method method) {
         if (AnnotatedElementUtils.hasAnnotation(method, TransactionalEventListener.class)
                 && !isAsync(method)
@@ -25,9 +28,12 @@ final class OpenTransactions {
     }
 
     /**
-     * Returns whether the thread still has a transaction that has ended, which the method will suspend.
+     * Checks that the method would not join a transaction of the calling thread.
      *
-     * @throws IllegalStateException if it has any other
+     * @return true if the thread still has a completed transaction, which the method will suspend, or false if it has
+     *     none
+     * @throws IllegalStateException if the thread has an open transaction, or a completed one that the method would
+     *     join
      */
     static boolean check(Method method) {
         if (!TransactionSynchronizationManager.isActualTransactionActive()) {
@@ -46,7 +52,10 @@ final class OpenTransactions {
         return true;
     }
 
-    /** That is so while Spring calls the listeners of a commit or a rollback. */
+    /**
+     * Whether the thread's transaction has completed but is still bound to the thread. That is the case while Spring
+     * calls the listeners of a commit or a rollback.
+     */
     static boolean hasEnded() {
         return TransactionSynchronizationManager.isActualTransactionActive()
                 && !TransactionSynchronizationManager.isSynchronizationActive();

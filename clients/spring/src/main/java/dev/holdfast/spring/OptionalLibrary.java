@@ -3,7 +3,7 @@ package dev.holdfast.spring;
 import java.util.stream.Stream;
 import org.springframework.util.ClassUtils;
 
-/** The libraries that an application may lack. Check one before the first use of its classes. */
+/** The optional dependencies of the starter. Check that one is present before using any of its classes. */
 enum OptionalLibrary {
     INTEGRATION("org.springframework.integration.support.locks.LockRegistry"),
     TRANSACTIONS("org.springframework.transaction.support.TransactionSynchronizationManager"),
@@ -19,7 +19,10 @@ enum OptionalLibrary {
                 Stream.of(classes).allMatch(name -> ClassUtils.isPresent(name, OptionalLibrary.class.getClassLoader()));
     }
 
-    /** A program on the module path may leave these libraries on the class path, which a named module does not read by itself. */
+    /**
+     * Makes this module read the unnamed module. An application on the module path may leave the optional libraries on
+     * the class path, which a named module cannot access by default.
+     */
     static void readClassPath() {
         OptionalLibrary.class
                 .getModule()

@@ -20,14 +20,18 @@ import org.springframework.scheduling.config.Task;
 import org.springframework.util.ClassUtils;
 
 /**
- * Finds the {@link LeaderOnly} methods whose schedule counts from the start of the process. Their first run would come before
- * any election. A run by a cron expression must not wait, because the last leader may have done it already. Thread-safe.
+ * Tracks the first run of each {@link LeaderOnly} method that is scheduled relative to startup, as with a fixed rate or
+ * delay. That run would come before any leader is elected, so it has to wait for the election. Cron tasks are excluded,
+ * because the previous leader may already have done the run. Thread-safe.
  */
 final class Schedules implements SmartInitializingSingleton {
 
     private static final Logger LOG = System.getLogger(Schedules.class.getName());
 
-    /** Applications are rarely deployed more often, so a task with a shorter period still runs between two rollouts. */
+    /**
+     * The task period from which a warning says that rollouts can starve the task. Applications are rarely deployed
+     * more often than this, so a task with a shorter period still runs between two rollouts.
+     */
     private static final Duration LONG_PERIOD = Duration.ofHours(1);
 
     private final ListableBeanFactory beans;
@@ -35,8 +39,10 @@ final class Schedules implements SmartInitializingSingleton {
     private final Map<Method, FirstRun> pending = new ConcurrentHashMap<>();
 
     /**
-     * @param delay from the start of the scheduler
-     * @param period until the second run
+     * The timing of a scheduled task's first run.
+     *
+     * @param delay the time from the start of the scheduler to the first run
+     * @param period the time from the first run to the second
      */
     record FirstRun(Duration delay, Duration period) {}
 
@@ -45,7 +51,10 @@ final class Schedules implements SmartInitializingSingleton {
         this.guards = guards;
     }
 
-    /** Has a result only for the first call of such a method. */
+    /**
+     * Removes and returns the method's pending first run. The result is empty for later calls and for untracked
+     * methods.
+     */
     Optional<FirstRun> takeFirstRun(Method method) {
         return Optional.ofNullable(pending.remove(method));
     }
@@ -69,7 +78,10 @@ final class Schedules implements SmartInitializingSingleton {
         }
     }
 
-    /** A task has the name of its method, as Actuator shows it. With a proxy of the JDK, that is the method of an interface. */
+    /**
+     * Whether the scheduled task invokes the method. It compares the task's string form, which is the qualified method
+     * name that Actuator shows. With a JDK proxy, that name is qualified by an interface.
+     */
     private static boolean calls(Task task, Method method) {
         Class<?> type = method.getDeclaringClass();
         return Stream.concat(Stream.of(type), ClassUtils.getAllInterfacesForClassAsSet(type).stream())

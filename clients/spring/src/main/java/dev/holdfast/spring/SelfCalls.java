@@ -23,15 +23,19 @@ import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * Finds calls that a bean makes to its own guarded methods, which do not pass its proxy. A call counts only if its method
- * has no other object of that class, because that one could be the proxy.
+ * Scans a bean's bytecode for self-invocations of its guarded methods, which bypass the proxy. A call is reported only
+ * if the calling method uses no other instance of the same class, because that instance could be the proxy.
  */
 final class SelfCalls extends ClassVisitor {
 
     private final String owner;
     private final Map<String, Guard> guards;
 
-    /** @param guards by the name and the descriptor of each method that leads to one */
+    /**
+     * Creates a visitor for one class of the bean's hierarchy.
+     *
+     * @param guards the guarded methods, keyed by name plus JVM descriptor, including those of their bridge methods
+     */
     private SelfCalls(Class<?> type, Map<String, Guard> guards) {
         super(SpringAsmInfo.ASM_VERSION);
         this.owner = Type.getInternalName(type);
@@ -39,15 +43,17 @@ final class SelfCalls extends ClassVisitor {
     }
 
     /**
-     * @param isExempt tells the supertypes whose calls pass the proxy
-     * @throws IllegalStateException for the first such call
+     * Checks that neither the bean's class nor a supertype calls one of the guarded methods on {@code this}.
+     *
+     * @param isExempt selects the supertypes whose self-invocations do go through the proxy
+     * @throws IllegalStateException for the first self-invocation found
      */
     static void refuse(Class<?> bean, List<Guard> found, Predicate<Class<?>> isExempt) {
         if (found.isEmpty()) {
             return;
         }
         Map<String, Guard> guards = new HashMap<>();
-        // A generic base class calls the bridge to a method.
+        // Include bridge methods, because a generic base class calls the bridge instead of the guarded method.
         for (Method method : ReflectionUtils.getAllDeclaredMethods(bean)) {
             found.stream()
                     .filter(guard -> guard.method().getName().equals(method.getName())
@@ -72,7 +78,9 @@ final class SelfCalls extends ClassVisitor {
         return (access & (Opcodes.ACC_BRIDGE | Opcodes.ACC_STATIC)) == 0 ? new CallingMethod(name, descriptor) : null;
     }
 
-    /** Leaves out the interfaces of Java and Spring, whose default methods are mostly never called. */
+    /**
+     * Returns a type and its supertypes, except for JDK and Spring interfaces, whose default methods are rarely called.
+     */
     private static Stream<Class<?>> hierarchy(@Nullable Class<?> type) {
         if (type == null
                 || type == Object.class
@@ -125,7 +133,9 @@ final class SelfCalls extends ClassVisitor {
             }
         }
 
-        /** Finds {@code this::method}. Such a reference is created from one object, unlike {@code Type::method}. */
+        /**
+         * Detects {@code this::method}. A bound method reference captures one argument, unlike {@code Type::method}.
+         */
         @Override
         public void visitInvokeDynamicInsn(String method, String descriptor, Handle factory, Object... arguments) {
             for (Object argument : arguments) {

@@ -22,7 +22,10 @@ final class ShedLockMigration implements BeanPostProcessor, SmartInitializingSin
 
     private final ApplicationContext application;
 
-    /** Set while a thread is in a replaced bean. One bean may delegate to another, which must not take Holdfast's lock again. */
+    /**
+     * Set while a thread is inside a wrapped provider. One provider bean may delegate to another, which must not take
+     * Holdfast's lock a second time.
+     */
     private final ThreadLocal<Boolean> isLocking = new ThreadLocal<>();
 
     ShedLockMigration(ApplicationContext application) {
@@ -71,7 +74,10 @@ final class ShedLockMigration implements BeanPostProcessor, SmartInitializingSin
                 || provider instanceof Replacement;
     }
 
-    /** Empty without the settings, because a build with Spring AOT always has this bean. */
+    /**
+     * Returns a provider for the migration lock, or empty if migration is not configured. That can happen because a
+     * Spring AOT build always includes this bean.
+     */
     private Optional<HoldfastLockProvider> holdfastProvider() {
         return read(StarterProperties.SHEDLOCK_MIGRATION)
                 .flatMap(lock -> Optional.ofNullable(
@@ -84,6 +90,7 @@ final class ShedLockMigration implements BeanPostProcessor, SmartInitializingSin
         return StarterProperties.read(application.getEnvironment(), property);
     }
 
+    /** Wraps one provider bean. It takes both locks, or only the previous one when called from another wrapped bean. */
     private final class Replacement implements ExtensibleLockProvider {
 
         private final LockProvider both;

@@ -9,7 +9,7 @@ import org.springframework.core.env.ConfigurableEnvironment;
 import org.springframework.core.env.EnumerablePropertySource;
 import org.springframework.core.env.Environment;
 
-/** The starter's properties. */
+/** The names of the starter's configuration properties, and the rules for reading them. */
 final class StarterProperties {
 
     static final String URL = "holdfast.url";
@@ -20,7 +20,10 @@ final class StarterProperties {
 
     private StarterProperties() {}
 
-    /** Leaves out environment variables, because the pod has others with that prefix. */
+    /**
+     * Returns the {@code holdfast.*} properties that the starter does not recognize. Environment variables are ignored,
+     * because the pod has unrelated ones with the prefix {@code HOLDFAST_}.
+     */
     static List<String> unknown(Environment environment) {
         if (!(environment instanceof ConfigurableEnvironment configurable)) {
             return List.of();
@@ -36,7 +39,10 @@ final class StarterProperties {
                 .toList();
     }
 
-    /** Returns whether the properties take effect. An application's own client of a sidecar is not enough for that. */
+    /**
+     * Whether the starter's properties take effect: either {@code holdfast.url} is set, or the client is an in-memory
+     * one and that property is not {@code false}. A sidecar client that the application declares itself is not enough.
+     */
     static boolean isOn(Environment environment, @Nullable Holdfast holdfast) {
         return read(environment, URL).isPresent()
                 || (holdfast != null && holdfast.isInMemory() && !isSwitchedOff(environment));
@@ -46,7 +52,7 @@ final class StarterProperties {
         return environment.getProperty(URL, "").strip().equalsIgnoreCase("false");
     }
 
-    /** Returns empty if the property is absent or blank, or if it is {@code false}, which switches its beans off. */
+    /** Returns a property's value, or empty if it is absent, blank or {@code false}, which disables its beans. */
     static Optional<String> read(Environment environment, String property) {
         return Optional.ofNullable(environment.getProperty(property))
                 .map(String::strip)

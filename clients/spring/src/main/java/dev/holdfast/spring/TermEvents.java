@@ -26,14 +26,15 @@ import org.springframework.core.ResolvableType;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * Publishes the two events of one term. Spring's own publisher ends at the first listener that throws, and does not say when
- * asynchronous ones have returned. So this asks the application's multicaster for its listeners, and calls them itself.
+ * Publishes the granted and revoked events of one leadership term. Spring's own publishing stops at the first listener
+ * that throws, and does not report when asynchronous listeners have finished. So this class gets the listeners from the
+ * application's event multicaster, and invokes them itself.
  */
 final class TermEvents implements ElectionRunner.Listener {
 
     private static final Logger LOG = System.getLogger(HoldfastLeaderInitiator.class.getName());
 
-    // Spring offers these two only to subclasses, and the application chooses the multicaster.
+    // These two methods are protected, and the application chooses the multicaster, so they are called by reflection.
     private static final Method LISTENERS = method(
             AbstractApplicationEventMulticaster.class,
             "getApplicationListeners",
@@ -65,7 +66,7 @@ final class TermEvents implements ElectionRunner.Listener {
         return method;
     }
 
-    /** An error of a listener ends the term. */
+    /** Publishes the granted event. An exception from a synchronous listener propagates, and ends the term. */
     @Override
     public void granted() {
         publish(publisher, granted, grants, Runnable::run);
@@ -77,7 +78,9 @@ final class TermEvents implements ElectionRunner.Listener {
         grants.forEach(AsyncCall::cancel);
         boolean isGranting = !grants.stream().allMatch(AsyncCall::isDone);
         revoke(deadline);
-        if (isGranting) { // Such a listener may start its work after the others have stopped it.
+        // A granted listener that is still running may start its work after the revoked listeners have run, so wait for
+        // it and publish the revocation again.
+        if (isGranting) {
             grants.forEach(call -> call.await(deadline));
             revoke(deadline);
         }
@@ -85,7 +88,7 @@ final class TermEvents implements ElectionRunner.Listener {
 
     private void revoke(long deadline) {
         publish(publisher, revoked.get(), revocations, TermEvents::logFailure);
-        for (int i = 0; i < revocations.size(); i++) { // A call may add another.
+        for (int i = 0; i < revocations.size(); i++) { // Indexed, because a running call may append another.
             AsyncCall call = revocations.get(i);
             logFailure(call::runUnlessStarted);
             call.await(deadline);
@@ -110,8 +113,10 @@ final class TermEvents implements ElectionRunner.Listener {
     }
 
     /**
-     * @param pending gets the calls that other threads make
-     * @param caller runs each listener that is not asynchronous
+     * Delivers an event to the listeners of the publisher and of its parent contexts.
+     *
+     * @param pending collects the asynchronous listener calls
+     * @param caller runs the synchronous part of each delivery, and decides how an exception is handled
      */
     private static void publish(
             ApplicationEventPublisher to, ApplicationEvent event, List<AsyncCall> pending, Consumer<Runnable> caller) {
@@ -150,7 +155,9 @@ final class TermEvents implements ElectionRunner.Listener {
         }
     }
 
-    /** Calls a listener as Spring does, which skips a lambda of another type of event. */
+    /**
+     * Exposes Spring's protected {@code invokeListener}, which skips a lambda listener that expects another event type.
+     */
     private static final class Invoker extends SimpleApplicationEventMulticaster {
 
         void invoke(ApplicationListener<?> listener, ApplicationEvent event) {
@@ -158,6 +165,7 @@ final class TermEvents implements ElectionRunner.Listener {
         }
     }
 
+    /** Registers the reflectively called multicaster methods for GraalVM native images. */
     static final class Hints implements RuntimeHintsRegistrar {
 
         @Override
