@@ -1,7 +1,8 @@
 /*
  * A lock provider for ShedLock.
  *
- * Released programs know this jar as an automatic module. So it keeps that name, and is open to reflection.
+ * Earlier releases of this jar were automatic modules. For compatibility, the module keeps that name and stays open to
+ * reflection.
  */
 open module holdfast.shedlock {
     requires transitive holdfast.client;

@@ -17,10 +17,11 @@ import net.javacrumbs.shedlock.core.SimpleLock;
 import net.javacrumbs.shedlock.support.LockException;
 
 /**
- * Stores the locks of ShedLock as keys of a DistributedLock of mode Mutex. Thread-safe.
+ * A ShedLock provider that stores each lock as a key of a DistributedLock of mode Mutex. Thread-safe.
  *
- * <p>A task that runs in another pod is skipped at once. If a pod dies, its locks are free after the {@code leaseDuration} of the DistributedLock, not only after
- * {@code lockAtMostFor}. A running task that loses its lock reacquires it, but not beyond {@code lockAtMostFor} or the lock's {@code maxHold}.
+ * <p>A task that is running in another pod is skipped without waiting. If a pod dies, its locks become free after the
+ * {@code leaseDuration} of the DistributedLock, even if {@code lockAtMostFor} is longer. A running task that loses its
+ * lock reacquires it, but not beyond {@code lockAtMostFor} or the lock's {@code maxHold}.
  */
 public final class HoldfastLockProvider implements ExtensibleLockProvider {
 
@@ -38,8 +39,8 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
     /**
      * Creates a provider whose locks are keys of one DistributedLock.
      *
-     * @param lock the name of a DistributedLock of mode Mutex, which this pod names. If it allows several holders, a task
-     *     can run in that many pods at once, and the provider logs one warning.
+     * @param lock the name of a DistributedLock of mode Mutex that is listed in this pod's annotation. If it allows
+     *     several holders, a task can run in that many pods at once, and the provider logs one warning.
      */
     public HoldfastLockProvider(Holdfast holdfast, String lock) {
         this.holdfast = holdfast;
@@ -78,7 +79,10 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
         /** Completes when the lock is unlocked or extended. */
         private final CompletableFuture<Void> isOver = new CompletableFuture<>();
 
-        /** Completes with {@link #isOver}, or when lockAtMostFor has passed and the key is released. */
+        /**
+         * Completes when {@link #isOver} does, or after {@code lockAtMostFor} has expired and the key has been
+         * released.
+         */
         private final CompletableFuture<Void> end;
 
         Held(TaskKey key, LockConfiguration terms) {
@@ -112,14 +116,14 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
 
         @Override
         protected Optional<SimpleLock> doExtend(LockConfiguration terms) {
-            // The timer may be late, so the clock decides.
+            // Compare the elapsed time too, because the expiry timer may fire late.
             boolean isExtended = key.awaitHeld(EXTEND_TIMEOUT)
                     && held().compareTo(lockConfiguration.getLockAtMostFor()) < 0
                     && isOver.complete(null);
             if (isExtended) {
                 return Optional.of(new Held(key, terms));
             }
-            // ShedLock refuses to unlock after extend, so nothing else would end the reacquisition.
+            // ShedLock forbids unlock after extend, so unlock here, or nothing would stop the reacquisition.
             doUnlock();
             end.join();
             return Optional.empty();

@@ -12,16 +12,21 @@ import net.javacrumbs.shedlock.support.KeepAliveLockProvider;
 import net.javacrumbs.shedlock.support.LockException;
 
 /**
- * Runs a task only while it has both Holdfast's lock and that of the application's previous provider. Roll it out
- * between the previous provider and {@link HoldfastLockProvider}, in either direction, so that any two pods that run at
- * the same time share a lock. Thread-safe if the previous provider is.
+ * A lock provider for migrations, which runs a task only while it holds both Holdfast's lock and the lock of the
+ * application's previous provider. Deploy it as an intermediate step between the previous provider and
+ * {@link HoldfastLockProvider}, in either direction, so that any two pods that run at the same time have a lock in
+ * common. Thread-safe if the previous provider is.
  *
- * <p>Every pod takes Holdfast's lock first, so two pods never take one lock each. That lock gets its {@code lockAtLeastFor}
- * only when both are held, so it is free at once if the previous provider refuses or throws.
+ * <p>Every pod takes Holdfast's lock first, so two pods never end up with one lock each. {@code lockAtLeastFor} is
+ * applied to Holdfast's lock only once both are held, so it is released immediately if the previous provider refuses or
+ * throws.
  */
 public final class MigratingLockProvider implements ExtensibleLockProvider {
 
-    /** How long the previous provider may take, if {@code lockAtMostFor} is shorter. Pools commonly wait 30 s for a connection. */
+    /**
+     * The minimum time for which Holdfast's lock is held while the previous provider acquires its lock, even if
+     * {@code lockAtMostFor} is shorter. Connection pools commonly wait 30 s for a connection.
+     */
     private static final Duration PREVIOUS_LOCK_TIMEOUT = Duration.ofMinutes(1);
 
     private static final Duration UNLIMITED = Duration.ofDays(36_500);
@@ -73,7 +78,8 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
         if (old.isEmpty()) {
             return Optional.empty();
         }
-        // Both durations now count from after the previous lock's start, so Holdfast's lock is the last to become free.
+        // Extending restarts both durations after the previous provider's lock began, so Holdfast's lock is the last to
+        // become free.
         Optional<SimpleLock> ours = provisional.get().extend(atMost, terms.getLockAtLeastFor());
         if (ours.isEmpty()) {
             LockException lost = new LockException("cannot lock " + terms.getName()
@@ -88,12 +94,18 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
         return Optional.of(new BothLocks(ours.get(), old.get(), terms));
     }
 
-    /** A {@link KeepAliveLockProvider} holds its lock beyond {@code lockAtMostFor}, so Holdfast's lock must not expire either. */
+    /**
+     * Returns the {@code lockAtMostFor} of Holdfast's lock. A {@link KeepAliveLockProvider} holds its lock beyond the
+     * configured value, so in that case Holdfast's lock must not expire either.
+     */
     private Duration holdfastLimit(LockConfiguration terms) {
         return previous instanceof KeepAliveLockProvider ? UNLIMITED : terms.getLockAtMostFor();
     }
 
-    /** Unlocks the previous provider's lock without its {@code lockAtLeastFor}, which only an extension can remove. */
+    /**
+     * Releases the previous provider's lock for a task that will not run. It first extends the lock, if that is
+     * supported, because only an extension can clear its {@code lockAtLeastFor}.
+     */
     private static void releaseUnused(SimpleLock old, LockConfiguration terms) {
         Optional<SimpleLock> extended;
         try {
@@ -125,7 +137,10 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
             }
         }
 
-        /** If the previous provider throws, both locks stay as they were. If either refuses, the other is unlocked. */
+        /**
+         * Extends both locks. If the previous provider throws, both stay as they were. If either extension is refused,
+         * the other lock is released.
+         */
         @Override
         protected Optional<SimpleLock> doExtend(LockConfiguration terms) {
             Optional<SimpleLock> nextOld = old.extend(terms.getLockAtMostFor(), terms.getLockAtLeastFor());

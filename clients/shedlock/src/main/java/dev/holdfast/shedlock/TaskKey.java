@@ -12,13 +12,16 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The key of one run of a task, which is reacquired after every loss until it is closed. Thread-safe.
+ * The Holdfast key that is held for one run of a ShedLock task. If its lease is lost, the key is reacquired, until this
+ * object is closed. Thread-safe.
  *
- * <p>ShedLock cannot stop a task, and its other providers keep their locks through an outage or a pause. A reacquisition
- * is an ordinary wait for the key, so it displaces neither another pod's run nor that run's {@code lockAtLeastFor}.
+ * <p>Reacquiring is needed because ShedLock cannot stop a running task, and its other providers keep their locks
+ * through an outage or a process pause. A reacquisition waits for the key like any other caller, so it preempts neither
+ * another pod's run nor that run's {@code lockAtLeastFor}.
  *
- * <p>The sidecar counts {@code maxHold} for each lease, so this class counts it from the first one. An older sidecar does
- * not report the limit, but only that it has ended a lease. With such a sidecar, each reacquisition restarts the count.
+ * <p>The sidecar applies {@code maxHold} to each lease separately, so this class enforces it from the first
+ * acquisition. An older sidecar does not report the limit, but only that it has ended a lease. With such a sidecar,
+ * each reacquisition restarts the count.
  */
 final class TaskKey {
 
@@ -27,7 +30,7 @@ final class TaskKey {
     private static final Duration ACQUIRE_TIMEOUT = Duration.ofSeconds(10);
     private static final Duration RETRY_DELAY = Duration.ofMillis(500);
 
-    /** The sidecar refuses a shorter {@code keepFor}. */
+    /** The shortest {@code keepFor} that the sidecar accepts when a key is released. */
     private static final Duration MIN_KEEP_FOR = Duration.ofSeconds(1);
 
     private final Holdfast holdfast;
@@ -67,8 +70,9 @@ final class TaskKey {
     }
 
     /**
-     * Keeps other pods from acquiring the key for at most 24 more hours. The Redis nodes do that, even if this pod exits.
-     * If the delay is too short for them, or the lease is lost, this process holds or reacquires the key instead.
+     * Releases the key, but keeps other pods from acquiring it for the given delay of at most 24 hours. The Redis nodes
+     * enforce the delay, even if this pod exits. If the delay is below {@link #MIN_KEEP_FOR}, or the lease is lost,
+     * this process holds or reacquires the key until the delay has passed.
      */
     void closeAfter(Duration delay) {
         long deadline = System.nanoTime() + delay.toNanos();
@@ -111,7 +115,8 @@ final class TaskKey {
         lease = next;
         reacquirer = null;
         notifyAll();
-        next.onClientClose(() -> {}); // The task's scheduler may wait for it.
+        // Keep the lease while the client closes, because the scheduler may wait for the task.
+        next.onClientClose(() -> {});
         next.lost().thenAccept(reason -> {
             LOG.log(Level.WARNING, "the lock of {0} was lost, so another pod may run it now: {1}", key, reason);
             startReacquiring(next);
@@ -170,7 +175,10 @@ final class TaskKey {
         throw new InterruptedException();
     }
 
-    /** Closes the key when {@code maxHold} has passed since the first acquisition. The limit may change until then. */
+    /**
+     * Closes the key once {@code maxHold} has passed since the first acquisition. The limit is read again when the
+     * timer fires, because it may have changed.
+     */
     private void enforceMaxHold() {
         lease().maxHold().ifPresent(limit -> {
             long leftNanos = TimeUnit.NANOSECONDS.convert(limit) - (System.nanoTime() - acquiredNanos);
