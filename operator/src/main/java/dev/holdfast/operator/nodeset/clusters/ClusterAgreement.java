@@ -15,15 +15,21 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * The condition {@code ClustersAgree} of a shared set: whether all clusters reach the same servers. It only explains. The
- * engine decides which servers vote.
+ * The {@code ClustersAgree} condition of a node set that several clusters share: whether all clusters reach the same
+ * Redis servers. The comparison is only diagnostic. The lock engine decides which servers vote.
  */
 public record ClusterAgreement(String reason, String message) {
 
-    /** On a shared set: the identity of the cluster whose name this one takes over. */
+    /**
+     * Annotation on a shared node set that lets this cluster take over the name of a former cluster. Its value is the
+     * identity of that cluster.
+     */
     static final String REPLACES_ANNOTATION = "holdfast.dev/replaces-cluster";
 
-    /** An operator reports every few seconds. This is enough for its restart. */
+    /**
+     * The age up to which a cluster's report counts as current. Operators report every few seconds, so this leaves time
+     * for an operator restart.
+     */
     static final Duration RECENT = Duration.ofMinutes(1);
 
     private static final String AGREED = "SameServers";
@@ -33,22 +39,33 @@ public record ClusterAgreement(String reason, String message) {
     private static final String OTHER_SERVER = "OtherServer";
     private static final String OTHER_LEASE = "OtherMaxLease";
 
-    /** A mistake comes before what may only be late. */
+    /**
+     * The failure reasons in order of precedence. Misconfigurations come first, because an unreached node may be
+     * temporary.
+     */
     private static final List<String> ORDER = List.of(OTHER_LEASE, OTHER_SERVER, NOT_REACHED);
 
-    /** A report names the servers of the round before it. */
+    /**
+     * How far the server IDs in a report may lag behind the report, which lists those of the previous polling round.
+     */
     private static final Duration ROUND = Duration.ofSeconds(10);
 
     public boolean isAgreed() {
         return reason.equals(AGREED);
     }
 
-    /** Whether the pods of this cluster must not use the set. */
+    /**
+     * Whether this cluster's pods must not use the node set, because its cluster name is not listed or is already
+     * taken.
+     */
     public boolean keepsThisClusterOut() {
         return reason.equals(NAME_MISSING) || reason.equals(NAME_TAKEN);
     }
 
-    /** The set does not list the name of this cluster, which may be empty. */
+    /**
+     * Returns the condition for a cluster whose name is empty or is not listed in the node set's
+     * {@code external.clusters}.
+     */
     public static ClusterAgreement withoutName(String cluster, RedisNodeSet set) {
         String listed = "external.clusters of RedisNodeSet \""
                 + set.getMetadata().getName() + "\" (" + String.join(", ", NodeSetNames.clusters(set)) + ')';
@@ -60,7 +77,9 @@ public record ClusterAgreement(String reason, String message) {
                                 + "; add it there in all clusters, or correct clusterName of the chart");
     }
 
-    /** The operator has no reading of the nodes. */
+    /**
+     * Returns a {@code NotReached} condition, for Redis nodes that this or another cluster has not been able to read.
+     */
     static ClusterAgreement unread(String why) {
         return new ClusterAgreement(NOT_REACHED, why);
     }
@@ -135,7 +154,7 @@ public record ClusterAgreement(String reason, String message) {
         }
         return here.filter(server -> !server.id().equals(there))
                 .map(server -> server.uptime().compareTo(report.age().plus(ROUND)) < 0
-                        ? notReached(cluster, address) // The server may have restarted since.
+                        ? notReached(cluster, address) // The server may have restarted since the report.
                         : new ClusterAgreement(
                                 OTHER_SERVER, "cluster " + cluster + " reaches another server at " + address));
     }

@@ -22,15 +22,15 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The entry of {@code external.nodes} that this cluster runs, and its objects. They are those of the operator's other
- * nodes, but open to other clusters.
+ * The Redis node that this cluster runs for a multi-cluster node set, as listed in {@code external.nodes}. Builds the
+ * node's Kubernetes objects, which are like those of other managed nodes but are exposed to other clusters.
  *
- * @param name of the node, and of this cluster
- * @param place of the node in its set
+ * @param name the name of the node, which is also the name of this cluster
+ * @param place the index of the node in its set
  */
 record LocalNode(RedisNodeSet set, String name, int place, NamedNode entry) {
 
-    /** Empty unless the operator of this cluster runs a node of the set. */
+    /** Returns the Redis node that this cluster's operator runs for the set, or empty if it runs none. */
     static Optional<LocalNode> of(RedisNodeSet set, String cluster) {
         Map<String, NamedNode> nodes = NodeSetNames.namedNodes(set);
         return Optional.ofNullable(nodes.get(cluster))
@@ -43,7 +43,7 @@ record LocalNode(RedisNodeSet set, String name, int place, NamedNode entry) {
         return NodeSetNames.of(set);
     }
 
-    /** The name of its StatefulSet and of its Service. */
+    /** The name of the node's StatefulSet and Service. */
     String objectName() {
         return names().node(place);
     }
@@ -52,7 +52,7 @@ record LocalNode(RedisNodeSet set, String name, int place, NamedNode entry) {
         return Endpoint.parse(entry.address());
     }
 
-    /** The spec of a set with this node alone. */
+    /** Returns the spec of an equivalent managed node set that contains only this node. */
     RedisNodeSetSpec spec() {
         RedisNodeSetSpec spec = set.getSpec();
         return new RedisNodeSetSpec(
@@ -71,10 +71,13 @@ record LocalNode(RedisNodeSet set, String name, int place, NamedNode entry) {
                 spec.podDisruptionBudget());
     }
 
-    /** It leads to the pod before that is Ready, because the node votes only after all clusters have reached it. */
+    /**
+     * Builds the node's Service. It routes to the pod even before the pod is Ready, because the node votes only after
+     * all clusters have reached it.
+     */
     Service service() {
         Service service = resources("").service(place);
-        // The SDK changes this map when it compares the Service.
+        // Use a mutable copy, because the operator SDK modifies this map when it compares the Service.
         service.getMetadata().setAnnotations(new HashMap<>(entry.serviceAnnotations()));
         service.getSpec().setClusterIP(null);
         service.getSpec().setType(entry.serviceType().name());
@@ -87,7 +90,10 @@ record LocalNode(RedisNodeSet set, String name, int place, NamedNode entry) {
         return service;
     }
 
-    /** Admits everybody to the port, because no selector can name the pods of another cluster. */
+    /**
+     * Builds a NetworkPolicy that opens the Redis port to all sources, because no selector can match the pods of
+     * another cluster.
+     */
     NetworkPolicy networkPolicy() {
         NetworkPolicy policy = resources("").networkPolicy("", false, List.of());
         policy.getSpec().getIngress().getFirst().setFrom(List.of());
@@ -99,12 +105,15 @@ record LocalNode(RedisNodeSet set, String name, int place, NamedNode entry) {
     }
 
     /**
-     * @param fingerprint of {@link LocalNodeFiles}
+     * Builds the node's StatefulSet.
+     *
+     * @param fingerprint the hash of the node's files, from {@link LocalNodeFiles#write}
      * @param assignsUsers see {@link NodeSetResources#statefulSets}
      * @param present the existing StatefulSet, if there is one
      */
     StatefulSet statefulSet(String fingerprint, boolean assignsUsers, Collection<StatefulSet> present) {
-        // The cluster has no other node to keep apart from, so a change of scheduling.spread restarts nothing.
+        // This cluster runs only one node, so there is nothing to spread. With a fixed rule, changing scheduling.spread
+        // does not restart the pod.
         return resources(fingerprint).statefulSet(place, assignsUsers, present, SpreadRule.SKEW_PREFERRED);
     }
 

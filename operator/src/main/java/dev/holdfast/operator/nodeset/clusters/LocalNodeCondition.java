@@ -6,7 +6,7 @@ import dev.holdfast.operator.api.Conditions;
 import dev.holdfast.operator.api.NodeSetNames;
 import java.util.List;
 
-/** The condition {@code LocalNodeReady}: whether the node that this cluster runs answers at its address. */
+/** The {@code LocalNodeReady} condition: whether the Redis node that this cluster runs is reachable at its address. */
 public record LocalNodeCondition(String reason, String message) {
 
     private static final String ANSWERS = "NodeAnswers";

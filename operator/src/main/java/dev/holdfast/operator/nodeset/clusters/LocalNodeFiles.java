@@ -20,15 +20,24 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** What a {@link LocalNode} reads when it starts, made from the set's credentials. The CA's key is not among it. */
+/**
+ * Generates the configuration, ACL file and TLS certificate that a {@link LocalNode} loads at startup, from the node
+ * set's credentials Secret. The CA's private key is not passed to the node.
+ */
 final class LocalNodeFiles {
 
-    /** A key of the credentials. The node accepts this password too, and nobody logs in with it. */
+    /**
+     * Key in the credentials Secret for an additional password. The Redis node accepts it, but no client logs in with
+     * it.
+     */
     private static final String SECOND_PASSWORD = "second-password";
 
     private static final String AUTHORITY_KEY = "ca.key";
 
-    /** A key of the node's Secret. It keeps the hash in the pod's annotation from revealing a weak password. */
+    /**
+     * Key in the node's Secret for a random salt. The salt prevents the hash in the pod's annotation from revealing a
+     * weak password.
+     */
     private static final String SALT = "salt";
 
     private static final Pattern USER = Pattern.compile("[A-Za-z0-9:._-]{1,128}");
@@ -43,7 +52,7 @@ final class LocalNodeFiles {
         this.authority = authority;
     }
 
-    /** No node can run with these credentials. The message says what to do. */
+    /** Thrown if a Redis node cannot run with the credentials in the Secret. The message says how to fix them. */
     static final class UnusableCredentialsException extends Exception {
         private static final long serialVersionUID = 1;
 
@@ -66,7 +75,7 @@ final class LocalNodeFiles {
         if (credentials.password().isEmpty()) {
             throw new UnusableCredentialsException(where + "the password is empty; write a long random one");
         }
-        // Sorted, so that no node restarts when the two passwords change places.
+        // Sort the hashes, so that swapping the two passwords does not restart the node.
         List<String> hashes = Stream.of(
                         credentials.password(), login.value(SECOND_PASSWORD).strip())
                 .filter(password -> !password.isEmpty())
@@ -91,7 +100,7 @@ final class LocalNodeFiles {
     /**
      * Writes the node's Secrets, and renews its certificate if that is due.
      *
-     * @return a fingerprint, which changes whenever the node must start again to load them
+     * @return a fingerprint of the files, which changes whenever the node must restart to load them
      */
     String write(SecretStore store, Instant now) {
         NodeSetNames names = node.names();
@@ -99,7 +108,7 @@ final class LocalNodeFiles {
         Optional<Secret> before = store.find(names.namespace(), names.nodeFiles());
         String salt = value(before, SALT).isEmpty() ? NodeFiles.newPassword() : value(before, SALT);
         String users = NodeUser.file(List.of(user));
-        // The user may not configure the node, so the limit is in the file.
+        // The ACL user may not change the node's configuration at run time, so set the connection limit in the file.
         String configuration = RedisConfiguration.text(node.spec()) + "maxclients "
                 + RedisConfiguration.maxClients(node.spec()) + '\n';
         write(
@@ -110,11 +119,12 @@ final class LocalNodeFiles {
         return NodeUser.hash(salt + configuration + users + certificate);
     }
 
-    /** See {@link ProvidedAuthority#nearExpiry}. */
+    /** Returns the CA's expiry time if it expires soon. See {@link ProvidedAuthority#nearExpiry}. */
     Optional<Instant> nearExpiry(Instant now) {
         return authority.flatMap(it -> it.nearExpiry(now));
     }
 
+    /** Issues or renews the node's certificate if necessary, stores it in its Secret, and returns the PEM chain. */
     private String certify(ProvidedAuthority signer, SecretStore store, Instant now) {
         NodeSetNames names = node.names();
         Optional<Secret> before = store.find(names.namespace(), names.certificates());

@@ -20,16 +20,24 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * Replaces the pod of a {@link LocalNode} after its template has changed. The same change reaches all clusters at once,
- * and no disruption budget spans them. So a voting node is replaced only while all nodes vote, and while this cluster
- * has the {@link RestartTurn}. Thread-safe.
+ * Replaces the pod of a {@link LocalNode} after its pod template has changed.
+ *
+ * <p>The same change reaches all clusters at once, and no PodDisruptionBudget spans clusters. To keep the quorum, a
+ * voting node is therefore replaced only while all nodes vote and this cluster holds the {@link RestartTurn}, a
+ * cross-cluster restart lock. Thread-safe.
  */
 final class LocalNodeRestart {
 
-    /** The rest of the turn is for the eviction, and for the next reconciliation, which extends it. */
+    /**
+     * How long after requesting the restart lock the eviction may still start. The rest of the lock's duration is
+     * reserved for the eviction and for the next reconciliation, which extends the lock.
+     */
     private static final Duration LATEST_EVICTION = RestartTurn.LENGTH.dividedBy(2);
 
-    /** How Redis refuses a login, and how Java refuses a certificate of another CA or an expired one. */
+    /**
+     * Substrings of errors that show that a node runs with outdated credentials: Redis rejects the login, or Java
+     * rejects a certificate that has expired or comes from another CA.
+     */
     private static final List<String> MISFITS =
             List.of("WRONGPASS", "certification path", "Path does not chain", "Signature does not match", "NotAfter:");
 
@@ -41,7 +49,10 @@ final class LocalNodeRestart {
         this.replacement = replacement;
     }
 
-    /** The plan counts only the node of this cluster. */
+    /**
+     * Updates the readiness of the local node's pod, and evicts the pod if it is outdated and that is safe. The
+     * returned plan counts only this cluster's node.
+     */
     ReplacementPlan advance(Applied applied, Credentials credentials, List<Node> seen, ApplyErrors errors) {
         LocalNode node = applied.node();
         if (applied.statefulSet().isEmpty()) {
@@ -81,8 +92,10 @@ final class LocalNodeRestart {
     }
 
     /**
-     * A running node that this operator does not reach may still vote for the other clusters. One that does not fit the
-     * credentials any more needs its new files first: no turn could be taken on such nodes.
+     * Whether the local node can be restarted without the restart lock. That is the case if it is quarantined, is not
+     * running, or no longer matches the credentials. In the last case it needs its new files first, because the lock
+     * cannot be acquired on such nodes. A running node that is merely unreachable from this operator may still vote for
+     * other clusters.
      */
     static boolean hasNoVote(Node own, Pod pod) {
         String reason = Objects.requireNonNullElse(own.reason(), "");
@@ -107,13 +120,17 @@ final class LocalNodeRestart {
                 .map(node -> "Redis node " + node.name() + " votes again");
     }
 
-    /** @return what must happen first; empty if the node may stop now */
+    /**
+     * Acquires the cross-cluster restart lock, and checks again that all nodes vote.
+     *
+     * @return what the restart must wait for, or empty if the node may be stopped now
+     */
     private Optional<String> takeTurn(LocalNode node, Credentials credentials) {
         long began = System.nanoTime();
         if (!onTurn(node, credentials, RestartTurn::take)) {
             return Optional.of("another cluster has replaced its Redis node");
         }
-        // The cluster that had the turn before may have stopped its node since the last look.
+        // Inspect again, because the previous holder of the restart lock may have stopped its node in the meantime.
         return missingVote(nodes.inspect(node.set(), credentials).nodes())
                 .or(() -> Optional.of("the Redis nodes answer faster")
                         .filter(_ -> System.nanoTime() - began > LATEST_EVICTION.toNanos()));

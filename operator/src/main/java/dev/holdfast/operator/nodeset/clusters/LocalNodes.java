@@ -21,7 +21,10 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 
-/** Runs this cluster's node of each set that clusters share. Thread-safe. */
+/**
+ * Creates, updates and restarts the Redis node that this cluster contributes to each multi-cluster node set.
+ * Thread-safe.
+ */
 public final class LocalNodes {
 
     private final String cluster;
@@ -31,15 +34,20 @@ public final class LocalNodes {
     private final LocalNodeRestart restart;
 
     /**
-     * A node after its objects were applied, and before the nodes are inspected. Otherwise a pod that is replaced in
-     * between would seem to vote.
+     * A snapshot of the local node's StatefulSet and pod. It is taken after the objects are applied and before the
+     * Redis nodes are inspected. In the opposite order, a pod that is replaced in between would appear to vote.
      *
-     * @param defect of the credentials; the node's files and its template then stay as they are
+     * @param defect why the credentials are unusable, if they are; the node's files and pod template are then left
+     *     unchanged
      */
     public record Applied(
             LocalNode node, Optional<String> defect, Optional<StatefulSet> statefulSet, Optional<Pod> pod) {}
 
-    /** @param cluster the name of this cluster; empty if it has none */
+    /**
+     * Creates the manager of this cluster's Redis nodes.
+     *
+     * @param cluster the name of this cluster; empty if it has none
+     */
     public LocalNodes(
             String cluster,
             Clock wallClock,
@@ -54,7 +62,10 @@ public final class LocalNodes {
         this.restart = new LocalNodeRestart(nodes, replacement);
     }
 
-    /** Creates and updates the objects of this cluster's node. Empty if it runs none of the set. */
+    /**
+     * Creates or updates the Kubernetes objects of this cluster's Redis node. Returns empty if this cluster runs no
+     * node of the set.
+     */
     public Optional<Applied> apply(
             RedisNodeSet set,
             ExternalLogin login,
@@ -83,7 +94,10 @@ public final class LocalNodes {
         });
     }
 
-    /** Kubernetes drops an Event after an hour, and the next reconciliation then records it again. */
+    /**
+     * Records a warning Event that the CA expires soon. Kubernetes drops Events after an hour, and the next
+     * reconciliation then records it again.
+     */
     private void warnOfExpiry(RedisNodeSet set, ExternalLogin login, Instant end) {
         events.warning(
                 set,
@@ -105,7 +119,10 @@ public final class LocalNodes {
                 .findAny();
     }
 
-    /** Shows the node's vote on its pod, and replaces a pod with an old template if that is safe now. */
+    /**
+     * Sets the readiness of the local node's pod from its voting state, and replaces the pod if its template is
+     * outdated and that is safe now.
+     */
     public ReplacementPlan advance(
             Applied applied, NodeClient.Credentials credentials, List<Node> seen, ApplyErrors errors) {
         return restart.advance(applied, credentials, seen, errors);

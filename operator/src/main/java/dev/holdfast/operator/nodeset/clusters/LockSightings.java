@@ -10,10 +10,16 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
-/** What successive readings of one lock show, and a single one does not. Not thread-safe. */
+/**
+ * Combines successive reads of one multi-cluster lock to find what a single read cannot show: whether the lease is
+ * still being renewed, and which pods are candidates. Not thread-safe.
+ */
 final class LockSightings {
 
-    /** A pod leaves the queue for a moment after it has handed over. */
+    /**
+     * How long a pod still counts as a candidate after it was last seen. A pod briefly leaves the wait queue after a
+     * hand-over.
+     */
     private static final Duration ABSENCE = Duration.ofSeconds(5);
 
     private final Map<String, Long> lastSeen = new HashMap<>();
@@ -21,13 +27,18 @@ final class LockSightings {
     private long unchangedSince;
     private Set<String> pausing = Set.of();
 
-    /** @param now of a monotonic clock, in nanoseconds */
+    /**
+     * Records a read of the lock, and returns its active lease and its candidates.
+     *
+     * @param now the time of a monotonic clock, in nanoseconds
+     */
     Contest add(LockCensus census, long now) {
         if (!census.lease().equals(lease)) {
             lease = census.lease();
             unchangedSince = now;
         }
-        // The entry of a holder that has vanished stays until another pod takes the lock over.
+        // Ignore a lease that has not changed for its whole duration. The entry of a vanished holder stays in Redis
+        // until another pod takes over the lock.
         Optional<Renewed> renewed = lease.filter(
                         it -> now - unchangedSince <= it.length().toNanos())
                 .map(it -> new Renewed(it.holder().pod(), it.holder().token()));
@@ -38,7 +49,7 @@ final class LockSightings {
         return new Contest(renewed, Set.copyOf(lastSeen.keySet()));
     }
 
-    /** The clusters that paused the lock in the last reading. */
+    /** The clusters that were pausing the lock at the last read. */
     Set<String> pausing() {
         return pausing;
     }

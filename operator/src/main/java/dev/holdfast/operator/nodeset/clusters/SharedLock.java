@@ -7,16 +7,18 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * What the nodes of a shared set showed of one lock, a few seconds ago at most.
+ * A snapshot of one multi-cluster lock, read from the Redis nodes at most a few seconds ago. A <em>note</em> is the
+ * text that a cluster's operator publishes about a lock for the other clusters.
  *
- * @param refusal why this cluster may not use the set
- * @param hasName whether a quorum of nodes knows this cluster under its name, and had its note on the lock before {@code notes} were read
- * @param notes what the operator of each other cluster has said about the lock, however long ago; an empty text for
- *     nothing. A cluster that has never reported is absent
- * @param silent the other clusters that have not reported lately
- * @param pausing the clusters that pause the lock, when a quorum of nodes last answered
- * @param hasStrayBar whether a node has a bar that this cluster has set, or that no listed cluster has
- * @param pods absent if too few nodes have answered
+ * @param refusal why this cluster may not use the node set, if it may not
+ * @param hasName whether a quorum of nodes has registered this cluster under its name, and stored its note on the lock
+ *     before {@code notes} were read
+ * @param notes the latest note of each other cluster on the lock, however old, or an empty string if it has none. A
+ *     cluster that has never reported is absent
+ * @param silent the other clusters without a recent report
+ * @param pausing the clusters that were pausing the lock when a quorum of nodes last responded
+ * @param hasStrayBar whether a node has a pause marker that was set by this cluster, or by no listed cluster
+ * @param pods the holder and the candidates; empty if too few nodes responded
  */
 public record SharedLock(
         Sharing sharing,
@@ -29,14 +31,14 @@ public record SharedLock(
         Optional<Contest> pods) {
 
     /**
-     * The pods of all clusters, by their names on the nodes.
+     * The pods of all clusters that compete for a lock, by their holder names in Redis.
      *
-     * @param lease absent if no pod renews one
-     * @param candidates with the holder
+     * @param lease the active lease; empty if no pod is renewing one
+     * @param candidates the waiting pods and the holder
      */
     public record Contest(Optional<Renewed> lease, Set<String> candidates) {}
 
-    /** A lease that its holder renews. Each later lease has a greater token. */
+    /** A lease that its holder is still renewing. Each later lease has a greater fencing token. */
     public record Renewed(String holder, long token) {
 
         public String cluster() {
@@ -44,12 +46,12 @@ public record SharedLock(
         }
     }
 
-    /** The lease that a pod of any cluster renews. */
+    /** Returns the lock's active lease, whichever cluster its holder is in. */
     public Optional<Renewed> lease() {
         return pods.flatMap(Contest::lease);
     }
 
-    /** The other clusters that pause the lock, in the order of the set. */
+    /** Returns the other clusters that pause the lock, in the order in which the node set lists them. */
     public List<String> pausingElsewhere() {
         return sharing.others().stream().filter(pausing::contains).toList();
     }

@@ -10,20 +10,20 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Remembers the names of the locks that clusters share. Each has an empty Secret without an owner, so that it outlasts the set.
- * Calls block for the API server. Thread-safe.
+ * Records which lock names have been shared between clusters. Each record is an empty Secret without an owner
+ * reference, so that it survives the deletion of the node set. Calls block on the API server. Thread-safe.
  */
 public record SharedLockRecords(KubernetesClient client) {
     public static String secretOf(String lock) {
         return "holdfast-" + lock + "-shared";
     }
 
-    /** Returns false if another try may succeed. */
+    /** Creates the record for a lock unless it exists. Returns false if that failed and should be retried. */
     boolean write(String namespace, String set, String lock) {
         try {
             if (setOf(namespace, lock).isEmpty()) {
                 client.resource(SecretStore.secret(set, namespace, secretOf(lock), Map.of())
-                                // Argo CD could prune an object with this label.
+                                // Remove the instance label, because Argo CD could prune an object that has it.
                                 .editMetadata()
                                 .removeFromLabels(Labels.INSTANCE)
                                 .endMetadata()
@@ -36,7 +36,7 @@ public record SharedLockRecords(KubernetesClient client) {
         }
     }
 
-    /** The set on which clusters have shared a lock of this name. */
+    /** Returns the name of the node set on which clusters have shared a lock of this name, if any. */
     public Optional<String> setOf(String namespace, String lock) {
         return SecretView.CACHED
                 .read(client, namespace, secretOf(lock))

@@ -28,8 +28,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Takes part in one shared set for this cluster: it reports on the nodes, and reads what the other clusters do. It also
- * runs an engine, so that the set starts and recovers while this cluster has no sidecar. Thread-safe.
+ * A background thread that represents this cluster in one multi-cluster node set. In each polling round it writes this
+ * cluster's report to the Redis nodes, and reads the other clusters' reports and the state of the locks. It also runs a
+ * lock engine, so that the set can start and recover while this cluster has no sidecar. Thread-safe.
  */
 final class SharedSetWatch implements AutoCloseable {
 
@@ -48,10 +49,13 @@ final class SharedSetWatch implements AutoCloseable {
     private volatile Map<String, ClusterReport> reports = Map.of();
     private volatile boolean over;
 
-    /** The notes that a quorum had before {@link #reports} was read. Of two clusters that wait for that, one sees the other's. */
+    /**
+     * This cluster's notes that were stored on a quorum before {@link #reports} was read. If two clusters both wait
+     * until their note is in this map, at least one of them sees the other's note.
+     */
     private volatile Map<String, String> published = Map.of();
 
-    // Only the thread uses these fields.
+    // The following fields are confined to the polling thread.
     private final Map<String, LockSightings> sightings = new HashMap<>();
     private final Set<String> recorded = new HashSet<>();
     private Map<String, String> written = Map.of();
@@ -60,9 +64,11 @@ final class SharedSetWatch implements AutoCloseable {
     private @Nullable Signing signing;
 
     /**
-     * @param identity of this cluster; blocks for a call to the API server
-     * @param set as it is now; empty ends the watch
-     * @param onChange runs when {@link #agreement} has changed
+     * The inputs and callbacks of the polling thread.
+     *
+     * @param identity returns the unique ID of this cluster; blocks on the API server
+     * @param set returns the current node set, or empty to stop the thread
+     * @param onChange called when {@link #agreement} has changed
      */
     record Surroundings(
             String cluster,
@@ -72,7 +78,7 @@ final class SharedSetWatch implements AutoCloseable {
             SharedLockRecords records,
             Runnable onChange) {}
 
-    /** An engine, and what it logs in with. */
+    /** An open lock engine and the credentials that it was opened with. */
     private record Signing(Redlock engine, NodeClient.Credentials credentials) {}
 
     SharedSetWatch(NodeClient nodes, Surroundings surroundings, NodeClient.Credentials credentials) {
@@ -115,11 +121,11 @@ final class SharedSetWatch implements AutoCloseable {
 
     private void run() {
         try {
-            // The first round only reads, so the second one follows at once.
+            // The first round only reads, so the second one follows without a delay.
             surroundings.set.get().ifPresent(this::tryRound);
             for (var set = surroundings.set.get(); set.isPresent() && !over; set = surroundings.set.get()) {
                 tryRound(set.get());
-                // A new lock waits until its note is published.
+                // Poll faster while a note is not yet published, because a new lock waits for that.
                 Thread.sleep(published.keySet().containsAll(written.keySet()) ? PAUSE : PAUSE.dividedBy(10));
             }
         } catch (InterruptedException _) {
@@ -208,7 +214,10 @@ final class SharedSetWatch implements AutoCloseable {
         return Optional.ofNullable(published.get(lock));
     }
 
-    /** Only after the report, so that the other clusters know this one's locks before the set starts. */
+    /**
+     * Keeps a lock engine open while this cluster owns its name, and reopens it if the credentials change. Call it only
+     * after writing the report, so that the other clusters know this cluster's locks before the node set starts.
+     */
     private void sign(NodeSet set, NodeClient.Credentials login, Name name) {
         if (name instanceof Name.Taken || (signing != null && !signing.credentials.equals(login))) {
             stopSigning();

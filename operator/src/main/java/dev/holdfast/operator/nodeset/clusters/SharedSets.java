@@ -16,44 +16,55 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The node sets that this cluster shares with others. Each has a {@link SharedSetWatch} with a thread of its own, so a
- * lost cluster's silent node delays no reconciliation of a lock. No call blocks. Thread-safe.
+ * Tracks the node sets that this cluster shares with other clusters. Each set is polled by its own
+ * {@link SharedSetWatch} thread, so that the unresponsive Redis node of a failed cluster does not delay the
+ * reconciliation of locks. No method blocks. Thread-safe.
  */
 public final class SharedSets implements AutoCloseable {
 
     private final KubernetesClient client;
     private final NodeClient nodes;
     private final String cluster;
-    /** By the uid of the resource. */
+    /** The watch of each shared node set, by the UID of its RedisNodeSet. */
     private final Map<String, SharedSetWatch> watches = new ConcurrentHashMap<>();
 
-    // Set when event sources are prepared, which is before the first reconciliation.
+    // These fields are set when the event sources are prepared, before the first reconciliation.
     private volatile Function<ResourceID, Optional<RedisNodeSet>> sets = _ -> Optional.empty();
     private volatile Consumer<ResourceID> onSetChange = _ -> {};
     private volatile @Nullable LocalLocks locks;
 
     private volatile boolean closed;
 
-    /** @param cluster the name of this cluster; empty if it has none */
+    /**
+     * Creates an instance that watches no node set yet.
+     *
+     * @param cluster the name of this cluster; empty if it has none
+     */
     public SharedSets(KubernetesClient client, NodeClient nodes, String cluster) {
         this.client = client;
         this.nodes = nodes;
         this.cluster = cluster;
     }
 
-    /** The locks of this cluster. Calls read only caches, and come from any thread. */
+    /**
+     * Gives the polling threads access to this cluster's locks. Implementations read only caches, and are called from
+     * any thread.
+     */
     public interface LocalLocks {
 
-        /** The names of the locks on a set. */
+        /** Returns the names of this cluster's locks that use the node set. */
         Set<String> on(RedisNodeSet set);
 
-        /** What the other clusters must know of the locks in the set's namespace, by their names; without spaces. */
+        /**
+         * Returns the note to publish to the other clusters for each lock in the set's namespace, by lock name. A note
+         * must not contain spaces.
+         */
         Map<String, String> notes(RedisNodeSet set);
 
-        /** The names of the locks that these notes show on the set. */
+        /** Returns the names of the locks that use the shared node set according to these notes. */
         Set<String> sharedIn(Map<String, String> notes);
 
-        /** {@link #find} has another result for this lock now. */
+        /** Called when the result of {@link #find} for this lock has changed. */
         void changed(ResourceID lock);
     }
 
@@ -61,13 +72,19 @@ public final class SharedSets implements AutoCloseable {
         locks = local;
     }
 
-    /** Reads the sets from this cache, and calls {@code onChange} when {@link #agreement} has another result. */
+    /**
+     * Sets the cache from which node sets are read, and the callback to run when the result of {@link #agreement}
+     * changes.
+     */
     public void follow(Function<ResourceID, Optional<RedisNodeSet>> cache, Consumer<ResourceID> onChange) {
         sets = cache;
         onSetChange = onChange;
     }
 
-    /** Watches a set with these credentials, for as long as it exists and lists this cluster. */
+    /**
+     * Starts polling a node set, or updates the credentials if it is already polled. Polling continues while the set
+     * exists and lists this cluster.
+     */
     public void watch(RedisNodeSet set, NodeClient.Credentials credentials) {
         watches.values().removeIf(SharedSetWatch::isOver);
         if (NodeSetNames.clusters(set).contains(cluster)) {
@@ -94,7 +111,10 @@ public final class SharedSets implements AutoCloseable {
         return new SharedSetWatch(nodes, surroundings, credentials).start();
     }
 
-    /** A copy of a cluster from Git or from a backup has another namespace kube-system. */
+    /**
+     * Returns the UID of the {@code kube-system} namespace as this cluster's ID. A copy of the cluster that is created
+     * from Git or a backup has a different one.
+     */
     private String identity() {
         return client.namespaces()
                 .withName("kube-system")
@@ -103,7 +123,10 @@ public final class SharedSets implements AutoCloseable {
                 .getUid();
     }
 
-    /** Absent unless clusters share the set. Absent in a witness too, which neither reports nor signs. */
+    /**
+     * Returns the {@code ClustersAgree} condition. Empty if the set is not shared between clusters, or if this cluster
+     * is only a witness, which neither writes reports nor runs a lock engine.
+     */
     public Optional<ClusterAgreement> agreement(RedisNodeSet set) {
         if (NodeSetNames.clusters(set).isEmpty() || NodeSetNames.isWitness(set, cluster)) {
             return Optional.empty();
@@ -113,17 +136,26 @@ public final class SharedSets implements AutoCloseable {
                 : Optional.of(ClusterAgreement.withoutName(cluster, set));
     }
 
-    /** Absent unless this cluster shares the set, and has read its nodes since the lock exists. */
+    /**
+     * Returns the latest snapshot of a lock. Empty unless this cluster shares the set and has polled it since the lock
+     * was created.
+     */
     public Optional<SharedLock> find(RedisNodeSet set, String lock) {
         return watchOf(set).flatMap(watch -> watch.find(lock));
     }
 
-    /** What other clusters have said about a lock of this name. Here, it may be on other nodes. */
+    /**
+     * Returns the notes that other clusters have published on a lock of this name. In this cluster, the lock may use a
+     * different node set.
+     */
     public Stream<String> notes(RedisNodeSet set, String lock) {
         return watchOf(set).stream().flatMap(watch -> watch.notes(lock));
     }
 
-    /** This cluster's note on a lock, if the other clusters could read it before their {@link #notes} were read. */
+    /**
+     * Returns this cluster's note on a lock, provided that it was visible to the other clusters before their
+     * {@link #notes} were read.
+     */
     public Optional<String> published(RedisNodeSet set, String lock) {
         return watchOf(set).flatMap(watch -> watch.published(lock));
     }

@@ -1,6 +1,6 @@
 /**
- * Node sets that several clusters share. {@code LocalNodes} runs this cluster's node of such a set. {@code SharedSets} reports to the other
- * clusters through the nodes, and reads their reports.
+ * Node sets that several Kubernetes clusters share. {@code LocalNodes} runs this cluster's Redis node of such a set.
+ * {@code SharedSets} exchanges reports with the other clusters' operators through the Redis nodes.
  */
 @NullMarked
 package dev.holdfast.operator.nodeset.clusters;
