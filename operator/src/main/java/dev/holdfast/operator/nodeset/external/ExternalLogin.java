@@ -16,22 +16,26 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** What the Secret of external nodes holds, and what is wrong with it. */
+/**
+ * The credentials Secret of an external node set. Provides its values, and diagnoses missing keys and rejected logins.
+ */
 public final class ExternalLogin {
 
     private final String name;
     private final Optional<Secret> secret;
 
     /**
-     * @param name of the Secret; empty if the set names none
-     * @param secret empty if it does not exist
+     * Wraps a Secret that has been read.
+     *
+     * @param name the name of the Secret; empty if the set names none
+     * @param secret the Secret; empty if it does not exist
      */
     ExternalLogin(String name, Optional<Secret> secret) {
         this.name = name;
         this.secret = secret;
     }
 
-    /** Reads the Secret that a set names from the API server. */
+    /** Reads the set's {@code external.credentialsSecret} from the API server. */
     public static ExternalLogin of(RedisNodeSet set, SecretStore store) {
         Optional<String> name = Optional.ofNullable(set.getSpec().external()).map(External::credentialsSecret);
         return new ExternalLogin(
@@ -39,7 +43,10 @@ public final class ExternalLogin {
                 name.flatMap(it -> store.get(set.getMetadata().getNamespace(), it, SecretView.CREDENTIALS)));
     }
 
-    /** Without white space around user and password, as sidecars read them. {@code echo} adds a line break. */
+    /**
+     * Returns the credentials. Like the sidecars, it strips white space around the username and password, such as the
+     * newline that {@code echo} appends.
+     */
     public NodeClient.Credentials credentials() {
         return new NodeClient.Credentials(
                 value(USERNAME).strip(), value(PASSWORD).strip(), value(NodeFiles.AUTHORITIES));
@@ -50,14 +57,14 @@ public final class ExternalLogin {
         return name;
     }
 
-    /** Empty if the Secret does not have the key. */
+    /** Returns the decoded value of a key in the Secret, or an empty string if it is missing. */
     public String value(String key) {
         return secret.map(it -> SecretStore.value(it, key)).orElse("");
     }
 
     /**
-     * Why no new pod can start, because the kubelet cannot mount its files. The operator may still reach the nodes, and
-     * so may the pods that run.
+     * Returns an error message if the Secret or a required key is missing. New pods then cannot start, because the
+     * kubelet cannot mount the files. The operator and running pods may still reach the Redis nodes.
      */
     public Optional<String> defect() {
         if (name.isEmpty()) {
@@ -79,7 +86,10 @@ public final class ExternalLogin {
                                 : ""));
     }
 
-    /** The same nodes. The reason of each that has refused the login begins with what the Secret has to do with that. */
+    /**
+     * Returns the inspected nodes. For each node that rejected the login, the likely problem with the Secret is
+     * prepended to its reason.
+     */
     public List<Node> explain(NodeClient.Inspection found) {
         return found.nodes().stream()
                 .map(node -> found.causes().get(node.name()) == FailureCause.PASSWORD_REFUSED

@@ -1,4 +1,7 @@
-/** The Redis nodes that somebody else runs. The operator only logs in to them. The engine decides which of them vote. */
+/**
+ * Support for external Redis nodes, which the operator does not run but only logs in to. The lock engine decides which
+ * of them vote.
+ */
 @NullMarked
 package dev.holdfast.operator.nodeset.external;
 
