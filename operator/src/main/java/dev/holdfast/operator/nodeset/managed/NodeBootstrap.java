@@ -19,11 +19,12 @@ import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
- * Admits the nodes of a set once, when all of them are new.
+ * Performs the one-time bootstrap of a new node set, which lets all its Redis nodes vote without a quarantine.
  *
- * <p>The creator of a set may admit its nodes without a quarantine only if no sidecar can have used them. So the
- * operator records that the bootstrap begins, admits the nodes, and only then gives their addresses to sidecars. If the
- * operator finds such a record of an earlier process, it leaves the nodes to their quarantine.
+ * <p>Skipping the quarantine is safe only if no sidecar can have used the nodes. The operator therefore first records
+ * in the status that the bootstrap has begun, then admits the nodes, and only then publishes their addresses to
+ * sidecars. If it finds that an earlier process began the bootstrap, it does not repeat it, and each node votes after
+ * its quarantine.
  */
 public final class NodeBootstrap {
 
@@ -32,7 +33,11 @@ public final class NodeBootstrap {
     private final EventRecorder events;
     private final Function<RedisNodeSet, RedisNodeSetStatus> begunStatus;
 
-    /** @param begunStatus gives the status of a set with {@link Progress#begun} */
+    /**
+     * Creates the bootstrap step for all node sets.
+     *
+     * @param begunStatus builds the status of a set whose progress is {@link Progress#begun}
+     */
     public NodeBootstrap(
             KubernetesClient client,
             NodeClient nodes,
@@ -44,20 +49,25 @@ public final class NodeBootstrap {
         this.begunStatus = begunStatus;
     }
 
-    /** Whether the nodes are admitted. Sidecars get their addresses only then. */
+    /**
+     * Whether the set's status shows that the bootstrap is complete. Sidecars get the node addresses only after that.
+     */
     public static boolean isAdmitted(RedisNodeSet set) {
         return Progress.recorded(set).filter(Progress::isOver).isPresent();
     }
 
-    /** Admits the nodes if that is allowed. Returns how far the bootstrap has come. */
+    /**
+     * Bootstraps the node set once all its nodes are reachable, unless that has already happened. Returns the resulting
+     * progress.
+     */
     public Progress admit(
             RedisNodeSet cached, NodeClient.Credentials credentials, PendingPods pending, ApplyErrors errors) {
         Optional<Progress> known = Progress.recorded(cached);
         if (known.filter(Progress::isOver).isPresent()) {
             return known.orElseThrow();
         }
-        // Before the bootstrap begins, a failure is harmless and the operator can try again. DNS may not know a new
-        // name yet.
+        // Check that all nodes are reachable first, because a failure can be retried only before the bootstrap begins.
+        // For example, DNS may not resolve a new Service name yet.
         Optional<Node> unreachable = known.filter(Progress::isBegun).isPresent()
                 ? Optional.empty()
                 : nodes.inspect(cached, credentials).nodes().stream()
@@ -73,7 +83,10 @@ public final class NodeBootstrap {
         return admitOnce(cached, credentials);
     }
 
-    /** External nodes may have been used before, so they vote only after a quarantine. */
+    /**
+     * Returns the progress of an external node set, which skips the bootstrap. Its nodes may have been used before, so
+     * they vote only after a quarantine.
+     */
     public static Progress external(RedisNodeSet set) {
         return Progress.recorded(set)
                 .filter(Progress::isOver)
@@ -81,7 +94,7 @@ public final class NodeBootstrap {
     }
 
     private Progress admitOnce(RedisNodeSet cached, NodeClient.Credentials credentials) {
-        // Read the set from the API server, because the cache may not show a recent record yet.
+        // Read the set from the API server, because the cache may not show a recent status update yet.
         RedisNodeSet set = client.resource(cached).get();
         if (set == null
                 || !set.getMetadata().getUid().equals(cached.getMetadata().getUid())) {
@@ -105,22 +118,26 @@ public final class NodeBootstrap {
     }
 
     /**
-     * Records that the bootstrap begins. If several processes try this, the API server accepts only one of them. The
-     * others fail and read the set again.
+     * Records in the status that the bootstrap has begun, with optimistic locking. If several processes try this, the
+     * API server accepts only one. The others fail and read the set again.
      */
     private void recordBeginning(RedisNodeSet read) {
         StatusPatch.writeIfUnchanged(client, read, begunStatus.apply(read));
     }
 
     /**
-     * The progress of the bootstrap of a set. The status is its only record, so the operator reads the conditions back.
+     * The progress of a node set's bootstrap. It is stored only in the status conditions, from which the operator reads
+     * it back.
      *
-     * @param isOver whether sidecars may have the addresses
+     * @param isOver whether the bootstrap is complete or was skipped, so that sidecars may get the node addresses
      */
     public record Progress(boolean isOver, String reason, String message) {
 
         public static final String CONDITION = "Bootstrapped";
-        /** The condition's name in format 0. An operator of that version reads it back after a rollback. */
+        /**
+         * The name of the {@code Bootstrapped} condition in format 0. It is still written, because an operator of that
+         * version reads it after a rollback.
+         */
         public static final String FORMER_CONDITION = "Admitted";
 
         private static final String STARTING = "NodesStarting";
@@ -136,7 +153,10 @@ public final class NodeBootstrap {
             return new Progress(false, REFUSED, message);
         }
 
-        /** Recorded before the first node votes. After that, no other process may treat the nodes as new. */
+        /**
+         * Returns the in-progress state, which is recorded before the first node votes. From then on, no other process
+         * may treat the nodes as new.
+         */
         public static Progress begun() {
             return new Progress(false, BOOTSTRAPPING, "all Redis nodes are ready and will vote soon");
         }
@@ -145,15 +165,19 @@ public final class NodeBootstrap {
             return new Progress(true, "Fresh", "all Redis nodes were new");
         }
 
-        /** Each node votes after its quarantine. */
+        /**
+         * Returns the final state of a bootstrap that was skipped or failed. Each node then votes after its quarantine.
+         */
         static Progress leftToSidecars(String message) {
             return new Progress(true, LEFT_TO_SIDECARS, message);
         }
 
         /**
-         * The recorded progress; empty for a set without a status. Nodes may be new only if there is no status, or if
-         * every record says that no node has voted. Otherwise sidecars may have used them, and their leases would be
-         * forgotten. So a record of another version, which this one does not understand, counts as begun.
+         * Reads the progress from the set's status, or returns empty if there is no status.
+         *
+         * <p>The nodes count as new only if there is no status, or if every condition says that no node has voted.
+         * Otherwise sidecars may have used them, and a second bootstrap would forget their leases. An unknown reason,
+         * written by another operator version, therefore counts as a bootstrap in progress.
          */
         public static Optional<Progress> recorded(RedisNodeSet set) {
             if (set.getStatus() == null) {
@@ -163,7 +187,7 @@ public final class NodeBootstrap {
                     .flatMap(type -> Conditions.find(set.getStatus().conditions(), type).stream())
                     .map(Progress::read)
                     .toList();
-            // After a rollback, only one of the conditions is up to date. That is the one that is further.
+            // After a rollback, only one of the two conditions is up to date, so use the one with the most progress.
             return Stream.<Predicate<Progress>>of(Progress::isOver, Progress::isBegun, _ -> true)
                     .flatMap(stage -> records.stream().filter(stage))
                     .findFirst()
@@ -182,7 +206,7 @@ public final class NodeBootstrap {
             return reason.equals(BOOTSTRAPPING);
         }
 
-        /** The reason for {@link #FORMER_CONDITION}. */
+        /** Returns the reason to write in the legacy condition {@link #FORMER_CONDITION}. */
         public String formerReason() {
             return isBegun() ? "Admitting" : reason;
         }

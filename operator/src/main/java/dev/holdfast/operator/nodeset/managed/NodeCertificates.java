@@ -15,18 +15,18 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The CA and the certificate of a set's nodes. Sidecars must trust a new CA for a while before nodes present a
- * certificate from it.
+ * Issues and renews the CA and the server certificate of a set's Redis nodes. A new CA must have time to reach all
+ * sidecars before a node presents a certificate that it has signed.
  */
 public final class NodeCertificates {
 
     private NodeCertificates() {}
 
     /**
-     * The present certificates. Renews them in their Secret if they are due.
+     * Returns the set's current certificates, after creating or renewing them in their Secret if necessary.
      *
-     * @param isCopy whether the set's Secrets are known to be those of another set, whose CA it must not have
-     * @param trusted each different text of CAs that sidecars may have now, the most reliable first
+     * @param isCopy whether the set's Secrets were copied from another set, whose CA must not be reused
+     * @param trusted the distinct CA bundles that sidecars may currently have, the most reliable first
      */
     public static Tls current(RedisNodeSet set, SecretStore store, boolean isCopy, List<String> trusted, Instant now) {
         NodeSetNames names = NodeSetNames.of(set);
@@ -46,7 +46,7 @@ public final class NodeCertificates {
                 texts,
                 stored.filter(_ -> isTrusted)
                         .map(Tls::trustedSince)
-                        // Sidecars do not use the nodes before the bootstrap, so they need no time to trust the CA.
+                        // Sidecars do not use the nodes before the bootstrap, so no propagation delay is needed.
                         .orElse(NodeBootstrap.isAdmitted(set) ? now : Instant.EPOCH));
         Secret wanted = tls.secret(names);
         wanted.addOwnerReference(set);
@@ -55,10 +55,10 @@ public final class NodeCertificates {
     }
 
     /**
-     * Until when the operator must not replace a node. A new pod could present a certificate that sidecars do not trust
-     * yet.
+     * Returns the time until which no Redis pod may be replaced, or empty if it has passed. Before that time, a new pod
+     * could present a certificate that sidecars do not trust yet.
      *
-     * @param propagation how long kubelets may take to bring a changed Secret to pods
+     * @param propagation how long kubelets may take to deliver a changed Secret to pods
      */
     public static Optional<Instant> heldUntil(NodeFiles files, Duration propagation, Instant now) {
         return files.tls().map(tls -> tls.trustedSince().plus(propagation)).filter(now::isBefore);

@@ -15,10 +15,13 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 
-/** The Kubernetes objects of the nodes that the operator runs, for all node sets. Thread-safe. */
+/**
+ * The dependent resources through which the operator applies the Services, StatefulSets, PodDisruptionBudgets and
+ * NetworkPolicies of Redis nodes. One instance serves all node sets. Thread-safe.
+ */
 public final class NodeObjects {
 
-    /** The API group that only OpenShift has. Every account may look for it. */
+    /** The API group whose presence identifies OpenShift. Discovering it needs no special permission. */
     private static final String SECURITY_CONTEXT_CONSTRAINTS = "security.openshift.io";
 
     public final ManagedResources<Service, RedisNodeSet> services = new ManagedResources<>(Service.class);
@@ -28,7 +31,7 @@ public final class NodeObjects {
     public final ManagedResources<NetworkPolicy, RedisNodeSet> networkPolicies =
             new ManagedResources<>(NetworkPolicy.class);
 
-    /** Whether the cluster assigns users and groups to pods and refuses fixed ones, as OpenShift does. */
+    /** Whether the cluster assigns user and group IDs to pods and rejects fixed ones, as OpenShift does. */
     public final boolean assignsUsers;
 
     public NodeObjects(KubernetesClient client) {
@@ -37,12 +40,15 @@ public final class NodeObjects {
         this.assignsUsers = client.hasApiGroup(SECURITY_CONTEXT_CONSTRAINTS, true);
     }
 
-    /** Whether a Secret was written for this set. One without an owner was restored with the set, unless that has run. */
+    /**
+     * Whether a Secret belongs to this node set. A Secret without an owner counts only if the set is already
+     * bootstrapped. Otherwise it was restored from a backup together with the set.
+     */
     public static boolean isOf(RedisNodeSet set, Secret secret) {
         return secret.hasOwnerReferenceFor(set) || (Orphans.isOrphan(secret) && NodeBootstrap.isAdmitted(set));
     }
 
-    /** The StatefulSets of a set's nodes, in order. */
+    /** Returns the cached StatefulSets of a set's Redis nodes, sorted by name. */
     public static List<StatefulSet> statefulSetsOf(RedisNodeSet set, Context<RedisNodeSet> context) {
         return context.getSecondaryResourcesAsStream(StatefulSet.class)
                 .filter(node -> NodeSetNames.isNode(set, node.getMetadata().getName()))
@@ -50,7 +56,7 @@ public final class NodeObjects {
                 .toList();
     }
 
-    /** Whether the disruption budget allows an eviction now, or the set has switched it off. */
+    /** Whether the set's PodDisruptionBudget currently allows an eviction, or is disabled. */
     public static boolean allowsEviction(RedisNodeSet set, Context<RedisNodeSet> context) {
         return !set.getSpec().wantsDisruptionBudget()
                 || context.getSecondaryResourcesAsStream(PodDisruptionBudget.class)

@@ -12,9 +12,11 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Keeps the pod of a node on Linux, and out of service meshes, whose proxies its NetworkPolicy would block.
+ * Adds pod template settings that schedule a Redis pod on Linux and opt it out of service meshes, whose proxies its
+ * NetworkPolicy would block.
  *
- * <p>A changed template costs a restart. So a node of an older version gets these settings only with another change.
+ * <p>Changing the template restarts the pod. A node that an older operator created therefore gets these settings only
+ * together with another change.
  */
 final class NodePlatform {
 
@@ -27,7 +29,7 @@ final class NodePlatform {
     private NodePlatform() {}
 
     /**
-     * Adds the settings to a node, unless they alone would restart it.
+     * Adds the settings to a node's StatefulSet, unless they would be the only reason to restart its pod.
      *
      * @param present the existing StatefulSets of the set's nodes
      */
@@ -42,7 +44,11 @@ final class NodePlatform {
         template.getSpec().setNodeSelector(join(MACHINES, template.getSpec().getNodeSelector()));
     }
 
-    /** The cache may lack any part of the template of an incomplete object. */
+    /**
+     * Whether {@code known} is this node's existing StatefulSet, lacks the platform settings, and needs no other
+     * restart. A cached object that is marked as incomplete cannot be compared, because any part of its template may be
+     * missing.
+     */
     private static boolean staysWithout(StatefulSet known, StatefulSet wanted) {
         return known.getMetadata().getName().equals(wanted.getMetadata().getName())
                 && !Trimmed.isIncomplete(known)
@@ -50,7 +56,10 @@ final class NodePlatform {
                 && essentials(known).equals(essentials(wanted));
     }
 
-    /** Parts of a template that the API server stores as they are written. */
+    /**
+     * Returns the pod template fields that are compared to detect a restart. The API server stores these fields
+     * unchanged.
+     */
     private static List<Object> essentials(StatefulSet node) {
         PodTemplateSpec template = node.getSpec().getTemplate();
         Container redis = template.getSpec().getContainers().getFirst();

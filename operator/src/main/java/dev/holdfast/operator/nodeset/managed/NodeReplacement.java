@@ -30,10 +30,13 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Replaces the pod of a node after its template has changed. It evicts the pod, so the disruption budget applies. */
+/**
+ * Performs the rolling update of a set's Redis pods after their template has changed. It uses the Eviction API, so the
+ * PodDisruptionBudget applies.
+ */
 public final class NodeReplacement implements NodeSpread.Evictor {
 
-    /** The label of a pod that shows from which template of its StatefulSet it was created. */
+    /** The pod label that identifies the StatefulSet revision from which the pod was created. */
     private static final String REVISION = "controller-revision-hash";
 
     private static final int GONE = 404;
@@ -41,19 +44,23 @@ public final class NodeReplacement implements NodeSpread.Evictor {
     private final KubernetesClient client;
     private final EventRecorder events;
 
-    /** @param client must not repeat an eviction that was refused, because another node may be down by then */
+    /**
+     * Creates the rolling update step for all node sets.
+     *
+     * @param client must not retry a rejected eviction, because another node may be down by then
+     */
     public NodeReplacement(KubernetesClient client, EventRecorder events) {
         this.client = client;
         this.events = events;
     }
 
     /**
-     * Replaces the next node with an old template, if that is safe now.
+     * Evicts the next Redis pod with an outdated template, if that is safe now.
      *
      * @param before the set's StatefulSets, read before the nodes were inspected
-     * @param heldUntil no node may be replaced before this time, because sidecars may not trust its new certificate yet
-     * @param lookAgain inspects the nodes again, because a pod that answered before may have been deleted since
-     * @param errors gets a refused eviction, for example if two disruption budgets include the pod
+     * @param heldUntil no pod is replaced before this time, because sidecars may not trust its new certificate yet
+     * @param lookAgain inspects the nodes again, because a pod that responded earlier may have been deleted since
+     * @param errors collects a rejected eviction, for example if two disruption budgets select the pod
      */
     public ReplacementPlan advance(
             RedisNodeSet set,
@@ -79,7 +86,9 @@ public final class NodeReplacement implements NodeSpread.Evictor {
         return plan;
     }
 
-    /** Whether a node's pod is being deleted. It may still answer, but soon has no vote. */
+    /**
+     * Whether any of these nodes has a terminating pod. Such a pod may still respond, but is about to lose its vote.
+     */
     @Override
     public boolean isUnderWay(List<StatefulSet> nodes) {
         return nodes.stream()
@@ -87,14 +96,14 @@ public final class NodeReplacement implements NodeSpread.Evictor {
                 .anyMatch(pod -> pod.getMetadata().getDeletionTimestamp() != null);
     }
 
-    /** The only pod of a node's StatefulSet. */
+    /** Returns the API resource of the single pod of a node's StatefulSet. */
     private PodResource pod(ObjectMeta node) {
         return client.pods().inNamespace(node.getNamespace()).withName(NodeSetNames.pod(node.getName()));
     }
 
     /**
-     * Makes a node's pod Ready while the node votes, because the disruption budget counts Ready pods. Changes nothing
-     * for an unreachable node, because perhaps only the operator cannot reach it.
+     * Sets each Redis pod's readiness gate to whether the node votes, because the PodDisruptionBudget counts Ready
+     * pods. Unreachable nodes are left unchanged, because they may be unreachable only from the operator.
      *
      * @param before the set's StatefulSets, read before the nodes were inspected
      */
@@ -104,8 +113,8 @@ public final class NodeReplacement implements NodeSpread.Evictor {
             if (seen.isEmpty()
                     && isReady(set)
                     && ReplacementPlan.Member.of(set, ReplacementPlan.Vote.NONE).isOutdated()) {
-                // Before the bootstrap, this is a pod of an earlier set. It has other passwords, and would wait for the
-                // others' votes.
+                // Before the bootstrap, a Ready but outdated pod belongs to an earlier node set and has other
+                // passwords. Mark it as not voting, or its replacement would wait for the other nodes to vote.
                 showVote(set, false);
             }
             State needless = isReady(set) ? State.Voting : State.Quarantined;
@@ -137,16 +146,16 @@ public final class NodeReplacement implements NodeSpread.Evictor {
                 && Objects.requireNonNullElse(node.getStatus().getReadyReplicas(), 0) > 0;
     }
 
-    /** Evicts the pod of a node if it has an old template. The caller decides whether that is safe. */
+    /** Evicts a node's pod if its template is outdated. The caller must have checked that this is safe. */
     public void replace(RedisNodeSet set, StatefulSet node) {
         Pod pod = pod(node.getMetadata()).get();
         if (pod == null || pod.getMetadata().getDeletionTimestamp() != null) {
-            return; // It is gone or being deleted.
+            return; // The pod is already deleted or terminating.
         }
         if (Objects.equals(
                 node.getStatus().getUpdateRevision(),
                 pod.getMetadata().getLabels().get(REVISION))) {
-            return; // The cache is behind.
+            return; // The pod is up to date, and the cached StatefulSet is stale.
         }
         if (evict(pod)) {
             events.normal(
@@ -164,21 +173,21 @@ public final class NodeReplacement implements NodeSpread.Evictor {
     }
 
     /**
-     * The next node to replace, if any. Has no side effects.
+     * The state of a rolling update, and the node to replace next, if any. Computing it has no side effects.
      *
-     * <p>A voting node is replaced only while all others vote. So every lease and every fencing token keeps its quorum.
-     * A node without a vote can be replaced at any time, and perhaps the new template repairs it. If the operator
-     * cannot see whether nodes vote, it replaces one of them and then waits until that node votes. So an operator that
-     * is cut off from all nodes removes one at most.
+     * <p>A voting node is replaced only while all other nodes vote, so that every lease and fencing token keeps its
+     * quorum. A non-voting node can be replaced at any time, and the new template may even repair it. If the operator
+     * cannot tell whether nodes vote, it replaces one and waits until that node votes. An operator that is cut off from
+     * all nodes therefore takes down at most one.
      *
-     * @param size how many nodes there are
-     * @param upToDate how many run the present template
+     * @param size the number of nodes
+     * @param upToDate the number of nodes that run the current template
      * @param next the StatefulSet whose pod is replaced next
      * @param waitsUntil what must happen before the next replacement
      */
     public record ReplacementPlan(int size, int upToDate, Optional<String> next, Optional<String> waitsUntil) {
 
-        /** Plans from the StatefulSets and the inspected nodes. */
+        /** Computes the plan from the StatefulSets and the inspected node states. */
         static ReplacementPlan of(int size, List<StatefulSet> sets, List<Node> seen) {
             Map<String, State> states = seen.stream().collect(Collectors.toMap(Node::name, Node::state));
             return of(
@@ -202,11 +211,11 @@ public final class NodeReplacement implements NodeSpread.Evictor {
         }
 
         /**
-         * Plans from the members of the set.
+         * Computes the plan from the update state of each node.
          *
-         * @param size how many nodes there should be; while one has no StatefulSet, none is replaced
-         * @param members in order, read before the nodes were inspected. A pod that is replaced in between then still
-         *     counts as the old one
+         * @param size the desired number of nodes; no node is replaced while one lacks a StatefulSet
+         * @param members the nodes in order. Their StatefulSets must be read before the nodes are inspected, so that a
+         *     pod that is replaced in between still counts as the old one
          */
         static ReplacementPlan of(int size, List<Member> members) {
             if (members.size() < size) {
@@ -229,7 +238,7 @@ public final class NodeReplacement implements NodeSpread.Evictor {
             return members.stream().filter(predicate).findFirst().map(Member::node);
         }
 
-        /** The same plan, but without a replacement for now. */
+        /** Returns this plan with its next replacement postponed. {@code what} describes what it waits for. */
         ReplacementPlan heldUntil(String what) {
             return next.isEmpty() ? this : new ReplacementPlan(size, upToDate, Optional.empty(), Optional.of(what));
         }
@@ -248,24 +257,24 @@ public final class NodeReplacement implements NodeSpread.Evictor {
                                     .orElse("");
         }
 
-        /** Whether a node has a vote. */
+        /** Whether a Redis node votes, as far as the operator can tell. */
         public enum Vote {
             HAS,
             /**
-             * Its pod is Ready, but the operator cannot reach it. It is replaced like a voting node, because perhaps it
-             * votes.
+             * The pod is Ready, but the operator cannot reach it. It may be voting, so it is replaced as carefully as a
+             * voting node.
              */
             UNKNOWN,
             NONE
         }
 
         /**
-         * One node.
+         * The update state of one Redis node, taken from its StatefulSet's status.
          *
-         * @param node its StatefulSet
-         * @param pods how many pods it has, as its controller last saw
-         * @param updated how many of them have the present template
-         * @param seen whether its controller has seen the present template
+         * @param node the name of the StatefulSet
+         * @param pods the number of pods that the StatefulSet controller last reported
+         * @param updated how many of those pods have the current template
+         * @param seen whether the controller has observed the StatefulSet's current generation
          */
         public record Member(String node, Vote vote, int pods, int updated, boolean seen) {
 

@@ -49,24 +49,25 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Builds the objects of a node set from {@code resources/manifests} and the set's spec. Each node has its own
- * StatefulSet with one pod, so that each node can be changed alone.
+ * Builds the desired Kubernetes objects of a node set from the templates in {@code resources/manifests} and the set's
+ * spec. Each Redis node has its own single-pod StatefulSet, so that it can be updated independently.
  */
 public final class NodeSetResources {
 
     /**
-     * An annotation of the pod template. A node reads its files only when it starts, so changed files must change the
-     * template.
+     * The pod template annotation that holds a hash of the node's configuration files. Redis reads them only at
+     * startup, so a change to them must change the template.
      */
     static final String LOADED = "holdfast.dev/configuration";
 
     private static final Map<String, String> REQUESTS = Map.of("cpu", "50m", "memory", "64Mi");
     /**
-     * In seconds. Longer than without TLS, because a node with TLS logs each connection that ends without a handshake.
+     * The readiness probe period with TLS. It is longer than without TLS, because Redis logs every connection that
+     * closes without a handshake.
      */
     private static final int TLS_PROBE_PERIOD = 10;
 
-    // Change only copies of these objects.
+    // These templates are shared. Copy them before making changes.
     private static final StatefulSet NODE =
             Serialization.unmarshal(RedisConfiguration.manifest("redis-node.yaml"), StatefulSet.class);
     private static final Service SERVICE =
@@ -76,7 +77,10 @@ public final class NodeSetResources {
     private static final NetworkPolicy NETWORK =
             Serialization.unmarshal(RedisConfiguration.manifest("redis-network.yaml"), NetworkPolicy.class);
 
-    /** Without its comments, because each change of the template restarts the nodes. */
+    /**
+     * The startup script of a node with storage. Comments are stripped, because any change to the pod template restarts
+     * the nodes.
+     */
     private static final String STORAGE_SCRIPT = RedisConfiguration.manifest("redis-storage.sh")
             .lines()
             .filter(line -> !line.isBlank() && !line.strip().startsWith("#"))
@@ -87,13 +91,17 @@ public final class NodeSetResources {
     private final Loaded files;
 
     /**
-     * What nodes load when they start, besides their users.
+     * Describes the files that Redis nodes load at startup, apart from the ACL file.
      *
-     * @param fingerprint changes whenever the nodes must start again to load it
+     * @param fingerprint changes whenever the nodes must restart to load the files
      */
     public record Loaded(String fingerprint, boolean hasFunctions, boolean hasCertificate) {}
 
-    /** @param files what nodes load when they start */
+    /**
+     * Creates a builder for a node set whose nodes load {@code files} at startup.
+     *
+     * @param files the nodes' users, functions and certificates
+     */
     public NodeSetResources(RedisNodeSet set, NodeFiles files) {
         this(
                 set.getSpec(),
@@ -110,12 +118,15 @@ public final class NodeSetResources {
         this.files = files;
     }
 
-    /** One for each node. */
+    /** Builds one headless Service for each Redis node. */
     public List<Service> services() {
         return IntStream.range(0, spec.nodes()).mapToObj(this::service).toList();
     }
 
-    /** See {@link PodContract#clusterIpService}. The headless Services stay, because older operators cannot change that field back. */
+    /**
+     * Builds an additional ClusterIP Service for each Redis node; see {@link PodContract#clusterIpService}. The
+     * headless Services are not converted, because an older operator could not change their {@code clusterIP} back.
+     */
     public List<Service> clusterIpServices() {
         List<Service> services = services();
         for (Service service : services) {
@@ -136,12 +147,12 @@ public final class NodeSetResources {
     }
 
     /**
-     * One for each node.
+     * Builds one StatefulSet for each Redis node.
      *
-     * @param assignsUsers whether the cluster assigns users and groups to pods and refuses fixed ones, as OpenShift
+     * @param assignsUsers whether the cluster assigns user and group IDs to pods and rejects fixed ones, as OpenShift
      *     does
      * @param present the existing StatefulSets
-     * @param spread returns the rule for a node, by its name
+     * @param spread returns the scheduling rule for a node name
      */
     public List<StatefulSet> statefulSets(
             boolean assignsUsers, Collection<StatefulSet> present, Function<String, SpreadRule> spread) {
@@ -150,7 +161,7 @@ public final class NodeSetResources {
                 .toList();
     }
 
-    /** The set's disruption budget, or none if the spec switches it off. */
+    /** Builds the set's PodDisruptionBudget, or returns an empty list if the spec disables it. */
     public List<PodDisruptionBudget> budgets() {
         if (!spec.wantsDisruptionBudget()) {
             return List.of();
@@ -164,11 +175,12 @@ public final class NodeSetResources {
     }
 
     /**
-     * Allows sidecars and the operator to reach the nodes.
+     * Builds the NetworkPolicy that lets sidecars and the operator reach the Redis nodes.
      *
      * @param operatorNamespace where the operator runs
      * @param isForAll whether injected pods of all namespaces may reach them
-     * @param operatorCidrs the addresses of an operator on the host's network, which most network plugins match by no label
+     * @param operatorCidrs the source addresses of an operator that uses the host network, which most network plugins
+     *     cannot match by label
      */
     public NetworkPolicy networkPolicy(String operatorNamespace, boolean isForAll, List<String> operatorCidrs) {
         Map<String, String> labels = Labels.ofNodeSet(names.set());
@@ -190,7 +202,7 @@ public final class NodeSetResources {
         StatefulSet node = new StatefulSetBuilder(NODE)
                 .withMetadata(metadata(names.node(slot), labels))
                 .build();
-        // Admission policies often demand the same labels of a workload as of its pods.
+        // Admission policies often require the same labels on a workload as on its pods.
         spec.podLabels().forEach(node.getMetadata().getLabels()::putIfAbsent);
         node.getSpec().setServiceName(names.node(slot));
         node.getSpec().setSelector(selector(labels));
@@ -236,7 +248,7 @@ public final class NodeSetResources {
                 .toList());
     }
 
-    /** The command of a node's container. */
+    /** Returns the command of the Redis container. */
     static List<String> command(boolean hasStorage) {
         List<String> command = new ArrayList<>(NODE.getSpec()
                 .getTemplate()
@@ -280,8 +292,8 @@ public final class NodeSetResources {
     }
 
     /**
-     * The size in an existing StatefulSet, because it never changes. The API server may write it in another form, such
-     * as 1Gi for 1024Mi, which would look like a change.
+     * Returns the volume size, preferring the value in the existing StatefulSet, since it never changes. The API server
+     * may normalize it, such as 1024Mi to 1Gi, which would otherwise look like a change.
      */
     private static Quantity size(StatefulSet node, Storage storage, Collection<StatefulSet> present) {
         return present.stream()
@@ -293,7 +305,10 @@ public final class NodeSetResources {
                 .orElseGet(() -> new Quantity(storage.size()));
     }
 
-    /** The files that nodes mount. The operator's password and the key of the CA are not among them. */
+    /**
+     * Returns the projected volume sources that Redis pods mount. They exclude the operator's password and the CA's
+     * private key.
+     */
     private List<VolumeProjection> files() {
         List<VolumeProjection> sources = new ArrayList<>();
         sources.add(

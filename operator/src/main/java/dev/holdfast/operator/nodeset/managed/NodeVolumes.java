@@ -19,13 +19,18 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 
-/** Keeps the data of nodes out of backups, and nodes off restored data. Calls block for the API server. Thread-safe. */
+/**
+ * Excludes the volumes of Redis nodes from backups, and prevents nodes from starting on restored data. Calls block on
+ * the API server. Thread-safe.
+ */
 public record NodeVolumes(KubernetesClient client) {
 
     /**
-     * Labels the pods and the claims themselves, because a claim template is immutable, and a changed pod template restarts
-     * the node. Velero copies the files of a volume when it backs up its pod. A refusal is only logged, because the nodes work
-     * without the label.
+     * Adds the backup exclusion label to the Redis pods and their PersistentVolumeClaims. Pods need it too, because
+     * Velero copies a volume's files when it backs up the pod.
+     *
+     * <p>The objects are patched directly, because a claim template is immutable and a changed pod template restarts
+     * the node. A rejected patch is only logged, because the nodes work without the label.
      */
     public void excludeFromBackups(List<StatefulSet> nodes, Collection<Pod> pods) {
         PatchContext merge = PatchContext.of(PatchType.JSON_MERGE);
@@ -45,9 +50,10 @@ public record NodeVolumes(KubernetesClient client) {
     }
 
     /**
-     * A StatefulSet mounts any claim that has the right name. One that a user has prepared lacks the operator's labels.
+     * Checks that a new StatefulSet would not mount a claim from a backup or an earlier node set, since it mounts any
+     * claim with the matching name. A claim that a user has prepared lacks the operator's labels, and is accepted.
      *
-     * @param node does not exist yet, or has no owner
+     * @param node a StatefulSet that does not exist yet, or has no owner
      * @throws IllegalArgumentException if the node would get the volume of another set
      */
     void checkNotRestored(RedisNodeSet set, StatefulSet node) {

@@ -12,14 +12,17 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Explains Redis nodes whose pods have not started. The Service of such a node has no address, so the failure of the connection
- * would point to DNS.
+ * Explains why a Redis node is unreachable when its pod is still Pending. The node's Service then has no address, so
+ * the connection error alone would wrongly suggest a DNS problem.
  *
- * @param pods those of one node set
+ * @param pods the Redis pods of one node set
  */
 public record PendingPods(Collection<Pod> pods) {
 
-    /** The same node. If it is unreachable and its pod is Pending, its reason says so. */
+    /**
+     * Returns the node's status, with the reason replaced by the pod's if the node is unreachable and its pod is
+     * Pending.
+     */
     public Node explain(Node node) {
         return pods.stream()
                 .filter(pod -> node.state() == State.Unreachable && isPendingPodOf(node, pod))
@@ -50,7 +53,10 @@ public record PendingPods(Collection<Pod> pods) {
                 .findAny();
     }
 
-    /** Why a container cannot start. One that is only being created has a reason, but no message. */
+    /**
+     * Returns the kubelet's message on why a container cannot start. A container that is merely being created has no
+     * message, and is skipped.
+     */
     private static Optional<String> kubeletMessage(Pod pod) {
         return pod.getStatus().getContainerStatuses().stream()
                 .flatMap(container -> Stream.ofNullable(container.getState())

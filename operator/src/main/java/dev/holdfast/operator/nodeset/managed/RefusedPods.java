@@ -11,12 +11,18 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 
-/** Finds out why a node has no pod. Only the Events of its StatefulSet say that a quota or a policy refuses it. Thread-safe. */
+/**
+ * Finds out why a Redis node's StatefulSet has no pod. A rejection by a quota or an admission policy shows only in the
+ * StatefulSet's Events. Thread-safe.
+ */
 public record RefusedPods(KubernetesClient client) {
 
-    /** Adds the refusal of the first node without a pod. Blocks for the API server, but only if there is such a node. */
+    /**
+     * Adds to {@code errors} the latest {@code FailedCreate} message of the first StatefulSet without a pod. Calls the
+     * API server only if there is such a StatefulSet.
+     */
     public void addTo(ApplyErrors errors, List<StatefulSet> nodes) {
-        // Without the right to list Events, the status only says that the node cannot be reached.
+        // Ignore failures to list Events. Without that permission, the status only says that the node is unreachable.
         new ApplyErrors()
                 .collect(
                         "Event",

@@ -1,4 +1,7 @@
-/** The Redis nodes that the operator runs: their Kubernetes objects, their first admission, their certificates, and the replacement of their pods. */
+/**
+ * Managed Redis nodes, which the operator runs itself: their Kubernetes objects, bootstrap, certificates and rolling
+ * updates.
+ */
 @NullMarked
 package dev.holdfast.operator.nodeset.managed;
 
