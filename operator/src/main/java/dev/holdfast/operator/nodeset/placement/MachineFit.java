@@ -13,8 +13,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whether the scheduler would put a Redis node on a machine, as far as the machine's object tells. It does not tell
- * whether there is room.
+ * Predicts from a Kubernetes Node object whether the scheduler would place a Redis pod on it. Free CPU and memory are
+ * not considered.
  */
 final class MachineFit {
 
@@ -23,7 +23,10 @@ final class MachineFit {
 
     private MachineFit() {}
 
-    /** A taint with PreferNoSchedule counts too, because it weighs more with the scheduler than the spread does. */
+    /**
+     * Whether a Kubernetes node is Ready, is not cordoned, does not run Windows, and has only tolerated taints.
+     * {@code PreferNoSchedule} taints count too, because the scheduler weighs them higher than the spread preference.
+     */
     static boolean takesPods(Node machine, List<Toleration> tolerations) {
         return !Boolean.TRUE.equals(machine.getSpec().getUnschedulable())
                 && !"windows".equals(machine.getMetadata().getLabels().get("kubernetes.io/os"))
@@ -35,7 +38,7 @@ final class MachineFit {
                         .allMatch(taint -> tolerations.stream().anyMatch(toleration -> tolerates(toleration, taint)));
     }
 
-    /** Whether a machine is reserved for the control plane. */
+    /** Whether a Kubernetes node has a control plane taint. */
     static boolean isReserved(Node machine) {
         return machine.getSpec().getTaints().stream().map(Taint::getKey).anyMatch(CONTROL_PLANE::contains);
     }
@@ -51,12 +54,15 @@ final class MachineFit {
         return Objects.requireNonNullElse(text, "");
     }
 
-    /** Whether a volume is a folder or a disk of one machine. Another machine may have other data at the same path. */
+    /**
+     * Whether a volume is a {@code hostPath} or {@code local} volume. Another Kubernetes node may have different data
+     * at the same path.
+     */
     static boolean isLocal(PersistentVolumeSpec volume) {
         return volume.getHostPath() != null || volume.getLocal() != null;
     }
 
-    /** Whether a machine can mount a volume that is not local. */
+    /** Whether a Kubernetes node satisfies the node affinity of a non-local volume, and so can mount it. */
     static boolean reaches(Node machine, PersistentVolumeSpec volume) {
         return volume.getNodeAffinity() == null
                 || volume.getNodeAffinity().getRequired() == null
@@ -66,7 +72,7 @@ final class MachineFit {
 
     private static boolean matches(NodeSelectorTerm term, Node machine) {
         Map<String, String> labels = machine.getMetadata().getLabels();
-        // The name is the only field that a term can ask for. A term that asks for nothing matches nothing.
+        // matchFields supports only the node's name. An empty term matches nothing.
         return !(term.getMatchExpressions().isEmpty() && term.getMatchFields().isEmpty())
                 && term.getMatchExpressions().stream().allMatch(asked -> matches(asked, labels.get(asked.getKey())))
                 && term.getMatchFields().stream()
@@ -80,7 +86,7 @@ final class MachineFit {
             case "NotIn" -> !isListed;
             case "Exists" -> value != null;
             case "DoesNotExist" -> value == null;
-            default -> false; // In doubt, the node stays where it is.
+            default -> false; // For other operators, assume no match, so that the pod is not moved.
         };
     }
 }

@@ -18,13 +18,15 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Looks for a machine that can take a node. It keeps no cache, because a cluster may have thousands of machines, and
- * nodes rarely share one.
+ * Searches for a Kubernetes node to which a co-located Redis node could move. It lists nodes on demand instead of
+ * caching them, because a cluster may have thousands and Redis nodes rarely share one.
  */
 final class Machines {
 
     private static final long PAGE_SIZE = 50;
-    /** The operator looks again and again while nodes share a machine, so each look must be cheap. */
+    /**
+     * Limits the cost of one search, because the search is repeated for as long as Redis nodes share a Kubernetes node.
+     */
     private static final int MOST_PAGES = 20;
 
     private final KubernetesClient client;
@@ -33,16 +35,18 @@ final class Machines {
         this.client = client;
     }
 
-    /** What can be done about nodes that share a machine. */
+    /** The result of the search: whether a Redis node that shares its Kubernetes node can be moved. */
     sealed interface Remedy {
 
-        /** Another machine can take this node. */
+        /** The named Redis node can move to another Kubernetes node. */
         record Move(String node) implements Remedy {}
 
-        /** The API server did not show the machines or the volumes. */
+        /**
+         * The Kubernetes nodes or the volumes could not be read. {@code status} is the API server's HTTP status code.
+         */
         record Unknown(int status) implements Remedy {}
 
-        /** No node moves. */
+        /** The reasons why no Redis node is moved. */
         enum Stay implements Remedy {
             NOT_SHARED,
             ONLY_MACHINE,
@@ -53,9 +57,10 @@ final class Machines {
     }
 
     /**
-     * Calls the API server only if nodes share a machine.
+     * Decides whether a Redis node can be moved, and which. Calls the API server only if Redis nodes share a Kubernetes
+     * node.
      *
-     * @param areReady whether the pods of all nodes are Ready
+     * @param areReady whether all Redis pods are Ready
      */
     Remedy find(RedisNodeSet set, Placement placement, boolean areReady) {
         if (placement.shared().isEmpty()) {
@@ -71,7 +76,10 @@ final class Machines {
         }
     }
 
-    /** A cordoned or lost machine counts, because the cluster is meant to have it. */
+    /**
+     * Whether the cluster has no Kubernetes node apart from the shared one and the control plane. Cordoned and failed
+     * nodes count as existing, because the cluster is meant to have them.
+     */
     private boolean hasOnlyOneMachine(Placement placement) {
         String used = placement.shared().getFirst();
         return placement.machineOf().values().stream().allMatch(used::equals)
@@ -123,7 +131,10 @@ final class Machines {
         return machine.getMetadata().getName();
     }
 
-    /** The volumes of a set's nodes. Each is read once, and only if there is a machine for its node. */
+    /**
+     * Lazily reads and caches the PersistentVolumes of a set's Redis nodes. A volume is read only once a target
+     * Kubernetes node has been found for its pod.
+     */
     private final class Volumes {
 
         private final RedisNodeSet set;

@@ -7,15 +7,18 @@ import java.time.temporal.ChronoUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How often the operator has moved nodes of a set lately. The scheduler may put a node back where it was, and each move
- * costs a vote for a while. So the pauses grow, and the moves end.
+ * Counts the recent evictions that were made to spread a set's Redis nodes. The scheduler may put a pod back where it
+ * was, and each move costs a vote for a while, so moves use exponential backoff and are limited in number.
  *
- * @param count since the set was last at rest
+ * @param count the number of moves since the placement was last stable
  * @param last when the last move began
  */
 record Moves(int count, Instant last) {
 
-    /** On the StatefulSet of a set's first node, so that the next operator knows it too. */
+    /**
+     * The annotation that stores the move history on the set's first StatefulSet, so that it survives an operator
+     * restart.
+     */
     static final String ANNOTATION = "holdfast.dev/moves";
 
     static final Moves NONE = new Moves(0, Instant.EPOCH);
@@ -23,10 +26,13 @@ record Moves(int count, Instant last) {
     private static final Duration FIRST_PAUSE = Duration.ofMinutes(2);
     private static final int MOST_DOUBLINGS = 5;
     private static final Duration REMEMBERED = Duration.ofHours(1);
-    /** A set needs at most one move less than it has nodes. So at least three may be in vain. */
+    /**
+     * The move limit is the number of Redis nodes plus this value. Spreading n nodes takes at most n - 1 moves, so at
+     * least three moves may fail.
+     */
     private static final int MORE_THAN_NODES = 2;
 
-    /** Reads the annotation. A text that this version does not understand counts as no move. */
+    /** Parses the annotation. A missing or unrecognized value is treated as no moves. */
     static Moves parse(@Nullable String text) {
         String[] words = text == null ? new String[0] : text.split(" ", -1);
         try {
@@ -50,14 +56,17 @@ record Moves(int count, Instant last) {
         return count >= nodes + MORE_THAN_NODES;
     }
 
-    /** No node moves before this time. */
+    /** Returns the earliest time for the next move. */
     Instant pauseEnds() {
         return count == 0
                 ? Instant.EPOCH
                 : last.plus(FIRST_PAUSE.multipliedBy(1L << Math.min(count - 1, MOST_DOUBLINGS)));
     }
 
-    /** Whether a set that needs no move starts anew. Not at once, because another program may pack the nodes again. */
+    /**
+     * Whether the last move is old enough to reset the history of a set that needs no move. It is not reset at once,
+     * because another controller may co-locate the pods again.
+     */
     boolean mayBeForgotten(Instant now) {
         return count > 0 && !now.isBefore(last.plus(REMEMBERED));
     }

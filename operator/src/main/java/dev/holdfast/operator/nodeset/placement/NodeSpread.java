@@ -23,12 +23,16 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Moves nodes that share a machine, one at a time. Kubernetes never does, so they would stay together after a drain. The
- * operator only evicts the pod, and the scheduler chooses the machine.
+ * Moves Redis nodes that share a Kubernetes node apart, one at a time. Kubernetes does not rebalance running pods, so
+ * they would otherwise stay together after a drain. The operator only evicts a pod, and the scheduler chooses where it
+ * goes.
  */
 public final class NodeSpread {
 
-    /** An object has changed or is gone since the cache saw it. The next reconciliation looks again. */
+    /**
+     * The HTTP status codes that mean that the cached object was deleted or modified. They are ignored, and the next
+     * reconciliation retries.
+     */
     private static final Set<Integer> OUTDATED = Set.of(404, 409);
 
     private final KubernetesClient client;
@@ -45,20 +49,20 @@ public final class NodeSpread {
         this.wallClock = wallClock;
     }
 
-    /** Evicts the pods of nodes. */
+    /** Evicts Redis pods. */
     public interface Evictor {
 
-        /** Whether the pod of one of these nodes is being deleted. */
+        /** Whether any of these StatefulSets has a terminating pod. */
         boolean isUnderWay(List<StatefulSet> nodes);
 
-        /** Returns false if the disruption budget refuses. */
+        /** Evicts a pod. Returns false if the PodDisruptionBudget does not allow it. */
         boolean evict(Pod pod);
     }
 
     /**
-     * Where the nodes of a set run, and what can be done about it.
+     * The current placement of a set's Redis pods, and whether one of them can be moved.
      *
-     * @param isAdmitted whether sidecars may use the set already
+     * @param isAdmitted whether the set is bootstrapped, so that sidecars may use it
      * @param present the existing StatefulSets of its nodes
      */
     public record Survey(
@@ -74,7 +78,7 @@ public final class NodeSpread {
         }
     }
 
-    /** Writes nothing. */
+    /** Determines where the Redis pods run and whether one can be moved. Changes nothing. */
     public Survey survey(
             RedisNodeSet set, List<StatefulSet> present, Collection<Pod> pods, boolean isAdmitted, boolean areReady) {
         Placement placement = Placement.of(set, pods);
@@ -82,12 +86,12 @@ public final class NodeSpread {
     }
 
     /**
-     * Moves the next node, if that is safe and due.
+     * Evicts the next Redis pod to move, if that is safe and the backoff has elapsed.
      *
      * @param nodes the set's StatefulSets in order, read before the nodes were inspected
      * @param isSafe whether the set can spare a vote now; it may inspect the nodes again
-     * @param errors gets what the API server refused
-     * @return the condition; empty for a set of one node
+     * @param errors collects the requests that the API server rejected
+     * @return the {@code NodesSpread} condition; empty for a single-node set
      */
     public Optional<SpreadCondition> advance(
             Survey survey, List<StatefulSet> nodes, BooleanSupplier isSafe, ApplyErrors errors) {
@@ -109,7 +113,10 @@ public final class NodeSpread {
         return Optional.of(SpreadCondition.of(survey, moves, wallClock.instant()));
     }
 
-    /** A node of an older version gets a new template instead, and moves when its pod is replaced. */
+    /**
+     * Whether the node's pod template has a rule that keeps Redis pods apart. A node with a legacy rule is not evicted
+     * here. It gets a new template, and moves in the rolling update.
+     */
     private static boolean keepsApart(List<StatefulSet> nodes, String node) {
         return nodes.stream()
                 .anyMatch(it -> it.getMetadata().getName().equals(node)
@@ -130,7 +137,7 @@ public final class NodeSpread {
                 .filter(it -> it.getMetadata().getName().equals(NodeSetNames.pod(node)))
                 .findAny()
                 .orElseThrow();
-        // Before the eviction, so that no move goes uncounted.
+        // Record the move before the eviction, so that none goes uncounted.
         note(nodes.getFirst(), moves.andOneAt(wallClock.instant()).text());
         if (evictor.evict(pod)) {
             String machine = pod.getSpec().getNodeName();
@@ -144,9 +151,10 @@ public final class NodeSpread {
     }
 
     /**
-     * The API server refuses this if the cache is behind, so a move never counts on an old record.
+     * Writes the move history annotation. The patch includes the resource version, so it fails if the cache is stale,
+     * and a move is never based on an outdated history.
      *
-     * @param moves null removes the record
+     * @param moves the new value, or null to remove the annotation
      */
     private void note(StatefulSet first, @Nullable String moves) {
         String version = first.getMetadata().getResourceVersion();

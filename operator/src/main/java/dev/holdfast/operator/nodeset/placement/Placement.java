@@ -12,10 +12,10 @@ import java.util.Optional;
 import java.util.stream.IntStream;
 
 /**
- * On which machines the nodes of a set run.
+ * Maps the Redis nodes of a set to the Kubernetes nodes that they run on.
  *
- * @param nodes all nodes of the set, in order
- * @param machineOf by node; without nodes whose pod is missing, not scheduled or being deleted
+ * @param nodes the names of all Redis nodes, in order
+ * @param machineOf the Kubernetes node of each Redis node; omits those whose pod is missing, unscheduled or terminating
  */
 public record Placement(List<String> nodes, Map<String, String> machineOf) {
 
@@ -33,20 +33,20 @@ public record Placement(List<String> nodes, Map<String, String> machineOf) {
         return new Placement(nodes, Map.copyOf(machineOf));
     }
 
-    /** Empty for a pod that is not scheduled, or is being deleted. */
+    /** Returns the name of the pod's Kubernetes node, or empty if the pod is unscheduled or terminating. */
     public static Optional<String> machineOf(Pod pod) {
         return Optional.ofNullable(pod.getSpec().getNodeName())
                 .filter(_ -> pod.getMetadata().getDeletionTimestamp() == null);
     }
 
-    /** The nodes on a machine, in order. */
+    /** Returns the Redis nodes that run on a Kubernetes node, in order. */
     List<String> on(String machine) {
         return nodes.stream()
                 .filter(node -> machine.equals(machineOf.get(node)))
                 .toList();
     }
 
-    /** The machines with several nodes, the fullest first. */
+    /** Returns the Kubernetes nodes that run more than one Redis node, those with the most first. */
     List<String> shared() {
         return machineOf.values().stream()
                 .distinct()
@@ -60,17 +60,22 @@ public record Placement(List<String> nodes, Map<String, String> machineOf) {
         return nodes.stream().filter(node -> !machineOf.containsKey(node)).toList();
     }
 
-    /** Whether each node has a machine of its own. */
+    /** Whether each Redis node runs on its own Kubernetes node. */
     boolean isSpread() {
         return shared().isEmpty() && unscheduled().isEmpty();
     }
 
-    /** Whether the loss of one shared machine ends the quorum. */
+    /**
+     * Whether several Redis nodes that form a majority share one Kubernetes node, whose failure would lose the quorum.
+     */
     boolean hasMajorityOnOneMachine() {
         return shared().stream().anyMatch(machine -> on(machine).size() > nodes.size() / 2);
     }
 
-    /** The nodes that would have fewer neighbours on this machine, those with the most neighbours first. */
+    /**
+     * Returns the Redis nodes that would share a Kubernetes node with fewer others if they moved to the given one.
+     * Those on the most crowded Kubernetes node come first.
+     */
     List<String> betterOffOn(String machine) {
         return shared().stream()
                 .map(this::on)

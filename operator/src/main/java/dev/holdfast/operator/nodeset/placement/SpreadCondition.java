@@ -11,9 +11,10 @@ import java.util.List;
 import java.util.stream.Collectors;
 
 /**
- * The condition that shows whether each node of a set has a machine of its own.
+ * The {@code NodesSpread} condition: whether each Redis node of a set runs on its own Kubernetes node.
  *
- * @param awaitsMachine whether the quorum depends on one machine until another one is there; no event shows that
+ * @param awaitsMachine whether a majority shares one Kubernetes node and no other is available. The reconciler then
+ *     polls, because it gets no event when one becomes available
  */
 public record SpreadCondition(String reason, String message, boolean awaitsMachine) {
 
@@ -54,7 +55,7 @@ public record SpreadCondition(String reason, String message, boolean awaitsMachi
                 reason.equals(MAJORITY) && survey.remedy() == Remedy.Stay.NO_MACHINE);
     }
 
-    /** Names a machine and its nodes. */
+    /** Returns a message that lists the Redis nodes on one Kubernetes node. */
     static String neighbours(Placement placement, String machine) {
         return "Kubernetes node " + machine + " runs " + String.join(", ", placement.on(machine));
     }
@@ -88,7 +89,10 @@ public record SpreadCondition(String reason, String message, boolean awaitsMachi
         conditions.set(TYPE, reason.equals(SPREAD), reason, message);
     }
 
-    /** Whether the status of a set says that its quorum depends on one of several machines. */
+    /**
+     * Whether the set's status reports that a majority of its Redis nodes shares one Kubernetes node, in a cluster that
+     * has several.
+     */
     public static boolean showsMajorityOnOneMachine(RedisNodeSet set) {
         return set.getStatus() != null
                 && Conditions.find(set.getStatus().conditions(), TYPE)

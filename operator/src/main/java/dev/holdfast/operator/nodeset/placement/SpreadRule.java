@@ -15,28 +15,37 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What the template of a node asks of the scheduler.
+ * The scheduling constraint in a Redis pod's template that spreads the pods across Kubernetes nodes.
  *
- * <p>A changed template costs a restart. So a node of an older version keeps its rule until it needs another one.
+ * <p>Changing the template restarts the pod, so a node that an older operator created keeps its legacy rule until it
+ * needs a different one.
  */
 public enum SpreadRule {
-    /** Preferred in older versions. The scheduler ignores it on machines without the label of a zone. */
+    /**
+     * The legacy rule for {@code spread: Preferred}: a soft topology spread constraint. The scheduler ignores it on
+     * Kubernetes nodes without a zone label.
+     */
     SKEW_PREFERRED,
-    /** Required in older versions. It allows a second node on a machine as soon as each machine has one. */
+    /**
+     * The legacy rule for {@code spread: Required}: a hard topology spread constraint. It allows a second Redis pod on
+     * a Kubernetes node once every Kubernetes node has one.
+     */
     SKEW_REQUIRED,
-    /** The scheduler prefers the machine with the fewest nodes of the set. */
+    /** Soft pod anti-affinity: the scheduler prefers the Kubernetes node with the fewest Redis pods of the set. */
     APART_PREFERRED,
-    /** The pod waits for a machine without another node of the set. */
+    /**
+     * A hard constraint: the pod stays Pending until there is a Kubernetes node without another Redis pod of the set.
+     */
     APART_REQUIRED;
 
     private static final String HARD = "DoNotSchedule";
     private static final int HIGHEST_WEIGHT = 100;
 
     /**
-     * The rule that a node gets now.
+     * Chooses the rule for a Redis node's pod template.
      *
      * @param present the existing StatefulSets of the set's nodes
-     * @param isToMove whether another machine can take this node
+     * @param isToMove whether this Redis node is the next to move to another Kubernetes node
      */
     public static SpreadRule choose(
             RedisNodeSet set,
@@ -62,8 +71,9 @@ public enum SpreadRule {
     }
 
     /**
-     * Nodes that share a machine may have no other. With the hard rule, each of them that restarts would stay away, until
-     * the quorum is gone. So a set in use gets that rule only when each node has a machine of its own, and then keeps it.
+     * Whether it is safe to apply {@link #APART_REQUIRED}. Co-located Redis pods may have nowhere else to go, so under
+     * the hard rule each one that restarts would stay Pending until the quorum is lost. A set in use therefore gets the
+     * rule only once it is fully spread, and then keeps it.
      */
     private static boolean mayRequire(boolean isAdmitted, Collection<StatefulSet> present, Placement placement) {
         return present.stream().anyMatch(node -> of(node) == APART_REQUIRED)
@@ -71,7 +81,7 @@ public enum SpreadRule {
                 || (!isAdmitted && placement.shared().isEmpty());
     }
 
-    /** The rule in the template of a node. */
+    /** Returns the rule that a StatefulSet's pod template currently has. */
     public static SpreadRule of(StatefulSet node) {
         PodSpec pod = node.getSpec().getTemplate().getSpec();
         Optional<TopologySpreadConstraint> hard = pod.getTopologySpreadConstraints().stream()
@@ -85,12 +95,12 @@ public enum SpreadRule {
                 : APART_PREFERRED;
     }
 
-    /** Whether the scheduler looks for another machine after an eviction. */
+    /** Whether this rule makes the scheduler look for a different Kubernetes node after an eviction. */
     boolean keepsApart() {
         return this == APART_PREFERRED || this == APART_REQUIRED;
     }
 
-    /** Writes this rule into a pod from {@code redis-node.yaml}. */
+    /** Applies this rule to a pod spec that was copied from {@code redis-node.yaml}. */
     public void applyTo(PodSpec pod, String set, int nodes) {
         LabelSelector others = new LabelSelector(List.of(), Labels.ofNodeSet(set));
         pod.getTopologySpreadConstraints().forEach(spread -> spread.setLabelSelector(others));
@@ -111,7 +121,8 @@ public enum SpreadRule {
                         .build());
             case APART_REQUIRED -> {
                 machines.setWhenUnsatisfiable(HARD);
-                // The skew is the difference to the emptiest machine. With too few machines, that now counts as empty.
+                // Skew is measured against the Kubernetes node with the fewest pods. If there are fewer than minDomains
+                // Kubernetes nodes, that minimum counts as 0, so none gets a second pod.
                 machines.setMinDomains(nodes);
             }
         }

@@ -1,6 +1,6 @@
 /**
- * Keeps the Redis nodes of a set on different machines. {@code SpreadRule} is what their pods ask of the scheduler. {@code
- * NodeSpread} evicts a pod that shares its machine, if {@code Machines} finds another one for it.
+ * Keeps the Redis nodes of a set on different Kubernetes nodes. {@code SpreadRule} is the scheduling constraint of
+ * their pods. {@code NodeSpread} evicts a co-located pod if {@code Machines} finds another Kubernetes node for it.
  */
 @NullMarked
 package dev.holdfast.operator.nodeset.placement;
