@@ -9,19 +9,32 @@ import java.net.InetAddress;
 import java.util.LinkedHashMap;
 import java.util.Optional;
 
-/** Lets the operator reach its Redis nodes without DNS. Otherwise it would report no quorum while sidecars have one. Thread-safe. */
+/**
+ * Lets the operator reach managed Redis nodes by their ClusterIPs when DNS fails. Otherwise it would report a lost
+ * quorum while the sidecars still have one. Thread-safe.
+ */
 final class ClusterIpResolver {
 
-    /** Deleted sets leave their entries behind. Each use of a set makes its entries the newest. */
+    /**
+     * The size limit of the ClusterIP cache, which is needed because entries of deleted sets are not removed. The least
+     * recently used entry is evicted.
+     */
     private static final int MOST = 4096;
 
-    /** By host. */
+    /** The ClusterIP of each Redis host name, least recently used first. */
     private final LinkedHashMap<String, String> clusterIps = new LinkedHashMap<>();
 
-    /** A set's status has its ClusterIPs only after the bootstrap, so they cannot show which names are those of Services. */
+    /**
+     * The resolver for managed nodes, which treats every host as a Service name. It cannot infer that from the known
+     * ClusterIPs, because a set's status lists them only after the bootstrap.
+     */
     private final NodeResolver resolver = NodeResolver.ofServices(this::clusterIp);
 
-    /** A team's set gets no fallback host; see docs/decisions.md, 66. */
+    /**
+     * Caches the ClusterIP of a managed node, and returns its endpoint. Only nodes of the default node set also get a
+     * fallback host. On other sets, the operator would then reach a replaced node before older sidecars do, and evict
+     * the next one too early; see decision 66 in docs/decisions.md.
+     */
     Endpoint addTo(Endpoint node, RedisNodeSet set) {
         if (set.getSpec().external() != null) {
             return node;
@@ -39,7 +52,7 @@ final class ClusterIpResolver {
         return node.withFallback(PodContract::fallbackHost);
     }
 
-    /** Empty for external nodes, which have no known addresses. */
+    /** Returns the resolver for a managed node set, or empty for an external set, which has no known ClusterIPs. */
     Optional<NodeResolver> of(RedisNodeSet set) {
         return set.getSpec().external() != null ? Optional.empty() : Optional.of(resolver);
     }

@@ -19,7 +19,11 @@ import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 
-/** Makes the nodes refuse suspended locks, as {@link LockBar} says, frees the locks of ended pods, marks unreachable ones, and reads entries. Calls block for round trips. Thread-safe. */
+/**
+ * The operator's administrative operations on locks in Redis: pausing and resuming a lock (see {@link LockBar}),
+ * releasing the leases of terminated pods, marking holders as unreachable, and reading lock entries. Calls block on
+ * Redis unless stated otherwise. Thread-safe.
+ */
 public final class NodeBars {
 
     private final NodeClient nodes;
@@ -32,21 +36,30 @@ public final class NodeBars {
     }
 
     /**
-     * What the nodes show of a lock.
+     * The state of a lock on the Redis nodes after an attempt to pause it.
      *
-     * @param isBarred whether no pod holds a slot or can acquire one
-     * @param hasQuorum whether enough nodes have answered and vote
-     * @param greatestToken if the lock is barred, no holder on these nodes had a greater fencing token
-     * @param leases those that may still run
-     * @param faults why nodes do not count, for people
+     * @param isBarred whether the lock is fully paused: no pod holds a slot or can acquire one
+     * @param hasQuorum whether a quorum of nodes responded and votes
+     * @param greatestToken if the lock is paused, an upper limit for the fencing tokens of all its holders on these
+     *     nodes
+     * @param leases the leases that may still be valid
+     * @param faults a readable explanation for each node that did not count
      */
     public record Finding(
             boolean isBarred, boolean hasQuorum, long greatestToken, List<RunningLease> leases, List<String> faults) {}
 
-    /** A lease that may still run. If it is displaced, the nodes no longer renew it. A pod elsewhere is pod.cluster. */
+    /**
+     * A lease that may still be valid.
+     *
+     * @param pod the holder's pod name, or {@code pod.cluster} for a pod of another cluster
+     * @param isDisplaced whether the Redis nodes refuse to renew the lease
+     */
     public record RunningLease(String pod, long token, boolean isDisplaced) {}
 
-    /** The bar of one lock. It remembers for how long it has watched leases, so only one thread at a time may use it. */
+    /**
+     * Pauses one lock by setting pause markers on its slots. Not thread-safe, because it tracks how long it has
+     * observed each lease.
+     */
     public final class Bar {
         private final LockBar bar;
 
@@ -55,14 +68,15 @@ public final class NodeBars {
         }
 
         /**
-         * Bars the slots that are free.
+         * Sets pause markers on the slots that are free, and returns the resulting state.
          *
-         * @param told the set itself, or a logical set on its nodes
+         * @param told the nodes as given in the lock file: the set itself, or a logical set on its nodes
          * @param displaced the pods of this cluster whose leases the nodes must no longer renew
          * @param watchFor how long to wait for releases
          */
         public Finding advance(RedisNodeSet set, LockFile.Nodes told, Set<String> displaced, Duration watchFor) {
-            // Only its own operator knows whether a pod would go on without the lock.
+            // Displace only this cluster's pods. Only a pod's own operator knows whether it would keep working without
+            // the lock.
             Set<String> holders = told.sharing()
                     .map(sharing -> displaced.stream()
                             .map(pod -> Sharing.holder(pod, sharing.cluster()))
@@ -75,7 +89,7 @@ public final class NodeBars {
                         credentials.apply(set),
                         it -> bar.advance(nodesOf(it, told), it.resolver(), holders::contains, watchFor));
             } catch (IllegalArgumentException e) {
-                // A stored set may have an address that newer definitions refuse.
+                // A set that was stored earlier may have an address that the current CRD would reject.
                 return new Finding(false, false, 0, List.of(), List.of(String.valueOf(e.getMessage())));
             }
             return new Finding(
@@ -99,7 +113,7 @@ public final class NodeBars {
         return told.sharing().map(sharing -> set.sharedBy(sharing.ownFirst())).orElse(set);
     }
 
-    /** Changes nothing on the nodes yet. */
+    /** Creates the object that pauses a lock. This call does not access Redis. */
     public Bar of(String lock, boolean hasShards) {
         String successor = PodContract.SUSPENDING_SUCCESSOR;
         return new Bar(
@@ -107,8 +121,9 @@ public final class NodeBars {
     }
 
     /**
-     * See {@link EndedLeases#release}. The next holder waits for {@code lockDelay}, because a query may still rely on a validity that the
-     * sidecar could not wait for. Returns at once, because a silent node must not delay the next holder's Service.
+     * Releases the leases of a terminated pod; see {@link EndedLeases#release}. The next holder still waits for
+     * {@code lockDelay}, because a query of the old pod may rely on a validity that its sidecar could not wait out.
+     * Runs asynchronously, so that an unresponsive Redis node does not delay updating the Service for the next holder.
      */
     public void release(RedisNodeSet set, LockFile.Nodes told, String lock, String pod, Map<Integer, Long> tokens) {
         String holder = holder(told, pod);
@@ -119,7 +134,10 @@ public final class NodeBars {
                 .start(() -> EndedLeases.release(on, shared.resolver(), lock, holder, tokens, true));
     }
 
-    /** See {@link UnreachableHolder#mark}. Returns at once, because one Redis node is often as unreachable as the pod. */
+    /**
+     * Marks a lock's holder as unreachable; see {@link UnreachableHolder#mark}. Runs asynchronously, because one of the
+     * Redis nodes is often unreachable along with the pod.
+     */
     public void markUnreachable(RedisNodeSet set, LockFile.Nodes told, String lock, String pod, Duration stays) {
         SharedNodes shared = nodes.shared(set, credentials.apply(set), Function.identity());
         NodeSet on = nodesOf(shared, told);
@@ -134,18 +152,18 @@ public final class NodeBars {
                 .orElse(pod);
     }
 
-    /** See {@link NodeClient#entries}. */
+    /** Reads the Redis entries of locks. See {@link NodeClient#entries}. */
     public NodeEntries entries(RedisNodeSet set, Map<String, Map<String, Integer>> slots) {
         return nodes.entries(set, credentials.apply(set), slots);
     }
 
-    /** Lets pods acquire a lock again. Returns whether all nodes have confirmed that. */
+    /** Removes a lock's pause markers, so that pods can acquire it again. Returns whether all nodes confirmed that. */
     public boolean lift(RedisNodeSet set, LockFile.Nodes told, String lock) {
         try {
             return nodes.shared(
                     set, credentials.apply(set), it -> LockBar.lift(nodesOf(it, told), it.resolver(), lock));
         } catch (IllegalArgumentException _) {
-            return false; // The set's status says what is wrong with it.
+            return false; // The set's status already reports the invalid configuration.
         }
     }
 }

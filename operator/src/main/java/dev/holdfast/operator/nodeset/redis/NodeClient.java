@@ -16,27 +16,31 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
- * Access to the nodes of node sets. Calls block for round trips, and for some seconds if a node does not answer.
- * Thread-safe.
+ * The operator's client for the Redis nodes of any node set. Calls block on Redis, for several seconds if a node is
+ * unresponsive. Thread-safe.
  */
 public interface NodeClient {
 
     /**
-     * Admits all nodes of a new set at once, without a quarantine. Only the creator of the set may do this, and only
-     * once. Record the beginning before this call, so that no other process repeats it.
+     * Bootstraps a new set: lets all its nodes vote at once, without a quarantine. Only the creator of the set may do
+     * this, and only once. Record that the bootstrap has begun before this call, so that no other process repeats it.
      *
-     * @return why it failed; the sidecars then admit each node after its quarantine
+     * @return the reason for a failure, or empty on success; after a failure, the sidecars admit each node after its
+     *     quarantine
      */
     Optional<String> admitFresh(RedisNodeSet set, Credentials credentials);
 
-    /** The present state of each node. */
+    /** Queries each Redis node for whether it is voting, quarantined or unreachable. */
     Inspection inspect(RedisNodeSet set, Credentials credentials);
 
-    /** Works on the nodes' users and functions, and on the node sets of namespaces. */
+    /**
+     * Runs {@code work} with administrative access to the set's Redis nodes: their ACL users, their functions, and the
+     * logical sets of namespaces.
+     */
     <T> T shared(RedisNodeSet set, Credentials operator, Function<SharedNodes, T> work);
 
     /**
-     * Reads the entries of locks. It is not for the thread of a reconciliation.
+     * Reads the Redis entries of locks. Do not call it from a reconciliation thread.
      *
      * @param slots see {@link LockEntries#read}
      */
@@ -46,12 +50,13 @@ public interface NodeClient {
     }
 
     /**
-     * Lets nodes that lost their memory vote again after their quarantine. Every sidecar does the same, but a node set
-     * may have no sidecar now. Returns at once, and continues for two minutes after the last call.
+     * Monitors quarantined Redis nodes in the background, and lets them vote again when their quarantine ends. Sidecars
+     * do the same, but a node set may have no running sidecar. Returns at once, and monitoring continues for two
+     * minutes after the last call.
      *
-     * @param uids the sets on these nodes that lack a vote; this set itself, and those of namespaces
-     * @param early what ends the quarantine of a set early, by its uid
-     * @return by uid, when the sets that lack a quorum will probably have one
+     * @param uids the sets on which a node does not vote: this set itself, or logical sets on its nodes
+     * @param early returns the policy that may end a set's quarantine early, by UID
+     * @return the expected time of a quorum for each set that lacks one, by UID
      */
     Map<String, Instant> watchQuarantine(
             RedisNodeSet set,
@@ -60,31 +65,31 @@ public interface NodeClient {
             Credentials credentials);
 
     /**
-     * How often {@link #watchQuarantine} has let a node vote while too few others could be read, so that the order of
-     * fencing tokens depends on wall clocks. External nodes do not count, because each new set of them begins so. Never
-     * blocks.
+     * Returns how often {@link #watchQuarantine} has readmitted a node while too few other nodes were readable, so that
+     * the order of fencing tokens depends on wall clocks. External nodes are not counted, because every new external
+     * set starts that way. Never blocks.
      */
     default long clockRecoveries() {
         return 0;
     }
 
     /**
-     * What the operator has found on the nodes of a set.
+     * The result of querying the Redis nodes of a set.
      *
-     * @param nodes in the order of the set
-     * @param causes why nodes do not vote, by their names; most failures have no cause
+     * @param nodes the state of each node, in the order of the set
+     * @param causes the classified reason why a node does not vote, by node name; most failures have no entry
      */
     record Inspection(List<Node> nodes, Map<String, FailureCause> causes) {}
 
     /**
-     * What the operator logs in with.
+     * The operator's credentials for the Redis nodes of a set.
      *
      * @param password empty if the operator does not log in
      * @param certificateAuthority PEM of the nodes' CA; empty without TLS
      */
     record Credentials(String user, String password, String certificateAuthority) {
 
-        /** For nodes without a login. */
+        /** The credentials for nodes that need no authentication. */
         public static final Credentials NONE = new Credentials("", "", "");
 
         @Override
@@ -93,12 +98,17 @@ public interface NodeClient {
         }
     }
 
-    /** Lets other reconciliations continue while one waits. */
+    /**
+     * Runs a blocking call without the caller's concurrency permit, so that other reconciliations can run meanwhile.
+     */
     interface Yielding {
         <T> T whileOthersGoOn(Supplier<T> waiting);
     }
 
-    /** Lets other reconciliations continue during each call. A node that does not answer delays only its own set. */
+    /**
+     * A decorator that gives up the reconciliation's concurrency permit during each blocking call, so that an
+     * unresponsive Redis node delays only its own node set.
+     */
     record YieldingClient(NodeClient nodes, Yielding patience) implements NodeClient {
 
         @Override
@@ -116,7 +126,7 @@ public interface NodeClient {
             return patience.whileOthersGoOn(() -> nodes.shared(set, operator, work));
         }
 
-        /** The caller has no place among the reconciliations that it could give up. */
+        /** Delegates directly, because the caller is not a reconciliation and so has no permit to give up. */
         @Override
         public NodeEntries entries(RedisNodeSet set, Credentials operator, Map<String, Map<String, Integer>> slots) {
             return nodes.entries(set, operator, slots);

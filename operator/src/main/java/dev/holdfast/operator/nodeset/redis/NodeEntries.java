@@ -3,7 +3,10 @@ package dev.holdfast.operator.nodeset.redis;
 import dev.holdfast.redlock.redis.LockEntries;
 import java.util.Optional;
 
-/** What the nodes of one set show of some locks, for packages that do not use the engine. Immutable. */
+/**
+ * A snapshot of the Redis entries of some locks on one node set. It wraps the engine's type for packages that do not
+ * depend on the engine. Immutable.
+ */
 public final class NodeEntries {
 
     private final LockEntries entries;
@@ -12,28 +15,28 @@ public final class NodeEntries {
         this.entries = entries;
     }
 
-    /** What a quorum of voting nodes shows of the slots or shards of one lock. */
+    /** The state of one lock's slots or shards, according to a quorum of voting nodes. */
     public interface OfLock {
 
-        /** See {@link LockEntries#hasEnded}. */
+        /** Whether the pod's term with this fencing token has ended. See {@link LockEntries#hasEnded}. */
         boolean hasEnded(int slot, String pod, long token);
 
-        /** Its holder may have vanished. */
+        /** Returns the lease that is stored for a slot. Its holder may no longer be running. */
         Optional<StoredLease> lease(int slot);
     }
 
     /**
-     * A lease on a quorum of nodes.
+     * A lease that is stored on a quorum of Redis nodes.
      *
-     * @param holder the pod, or pod.cluster if clusters share the nodes
-     * @param operation rises with each renewal
+     * @param holder the pod name, or {@code pod.cluster} on a multi-cluster node set
+     * @param operation a sequence number that increases with each renewal
      */
     public record StoredLease(String holder, long operation) {}
 
     /**
-     * Empty without a quorum.
+     * Returns the entries of one lock, or empty if its set has no quorum.
      *
-     * @param uid of the set itself, or of a logical set on its nodes
+     * @param uid the UID of the node set itself, or of a logical set on its nodes
      */
     public Optional<OfLock> of(String uid, String lock) {
         if (!entries.hasQuorum(uid)) {

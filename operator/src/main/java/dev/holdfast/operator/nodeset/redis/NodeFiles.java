@@ -18,10 +18,11 @@ import java.util.Optional;
 import java.util.TreeMap;
 
 /**
- * What the nodes of a set read when they start. The nodes' Secret is the record of their users.
+ * The ACL users, functions and certificates that a set's Redis nodes load at startup. The Secret that stores them is
+ * the source of truth for the users.
  *
- * @param password of the operator's own user
- * @param users all other users
+ * @param password the password of the operator's own ACL user
+ * @param users all other ACL users
  * @param functions the file with the nodes' functions, in Base64; empty if sidecars send scripts
  * @param tls the CA and the nodes' certificate, if the nodes use TLS
  */
@@ -33,7 +34,7 @@ public record NodeFiles(String password, List<NodeUser> users, String functions,
     public static final String CERTIFICATE = "tls.crt";
     public static final String KEY = "tls.key";
 
-    /** Nodes do not mount it. */
+    /** The Secret key of the operator's password. Redis pods do not mount this key. */
     private static final String PASSWORD = "operator-password";
 
     private static final String OPERATOR = "operator";
@@ -45,10 +46,10 @@ public record NodeFiles(String password, List<NodeUser> users, String functions,
     }
 
     /**
-     * Certificates and keys as PEM.
+     * The TLS certificates and private keys of a node set.
      *
-     * @param texts by file: {@code ca.crt}, {@code ca.key}, {@code tls.crt}, {@code tls.key}
-     * @param trustedSince since when the Secrets of all sidecars have these CAs
+     * @param texts the PEM contents by file name: {@code ca.crt}, {@code ca.key}, {@code tls.crt}, {@code tls.key}
+     * @param trustedSince since when the Secrets of all sidecars have contained these CAs
      */
     public record Tls(Map<String, String> texts, Instant trustedSince) {
         public Tls {
@@ -73,7 +74,7 @@ public record NodeFiles(String password, List<NodeUser> users, String functions,
                     .build();
         }
 
-        /** Keeps the keys out of logs. */
+        /** Omits the private keys, so that they are never logged. */
         @Override
         public String toString() {
             return "Tls[" + trustedSince + ']';
@@ -81,8 +82,8 @@ public record NodeFiles(String password, List<NodeUser> users, String functions,
     }
 
     /**
-     * Reads the nodes' Secret. Creates a password if it is missing. The nodes do not know the new password, so the
-     * operator replaces them.
+     * Parses the Redis nodes' Secret, and generates the operator's password if it is missing. Running nodes do not know
+     * a new password, so the operator then replaces their pods.
      */
     public static NodeFiles read(Optional<Secret> nodes) {
         String password =
@@ -96,17 +97,17 @@ public record NodeFiles(String password, List<NodeUser> users, String functions,
         return new NodeFiles(password.isEmpty() ? newPassword() : password, users, functions, Optional.empty());
     }
 
-    /** False for a Secret that somebody has emptied. */
+    /** Whether the Secret still has the operator's password and the ACL file. False if someone has emptied it. */
     public static boolean isIntact(Secret nodes) {
         return nodes.getData().keySet().containsAll(List.of(PASSWORD, USERS));
     }
 
-    /** The same with other users and functions. */
+    /** Returns a copy with the given users and functions. */
     public NodeFiles with(List<NodeUser> otherUsers, String otherFunctions) {
         return new NodeFiles(password, otherUsers, otherFunctions, tls);
     }
 
-    /** The Secret that nodes mount. */
+    /** Builds the Secret that the Redis pods mount. */
     public Secret nodes(RedisNodeSet set) {
         NodeSetNames names = NodeSetNames.of(set);
         SecretBuilder secret = SecretStore.secret(
@@ -123,7 +124,7 @@ public record NodeFiles(String password, List<NodeUser> users, String functions,
         if (!functions.isEmpty()) {
             secret.addToData(FUNCTIONS, functions);
         }
-        // A copy in case the Secret with the certificates is lost. Nodes do not read it.
+        // Keep a copy of the CA in case the certificate Secret is lost. Redis does not read it.
         tls.ifPresent(files -> secret.addToData(AUTHORITIES, SecretStore.encode(files.authorities())));
         return secret.build();
     }
@@ -138,19 +139,25 @@ public record NodeFiles(String password, List<NodeUser> users, String functions,
         return new NodeUser(OPERATOR, Rights.EVERYTHING, "", List.of(NodeUser.hash(password)));
     }
 
-    /** What the operator logs in with. */
+    /** Returns the operator's credentials for the Redis nodes. */
     public NodeClient.Credentials credentials() {
         return new NodeClient.Credentials(
                 OPERATOR, password, tls.map(Tls::authorities).orElse(""));
     }
 
-    /** The same from the nodes' Secret, of which a cache may have no more than these values. */
+    /**
+     * Reads the operator's credentials from the Redis nodes' Secret. It also works on a cached Secret that has been
+     * trimmed to these values.
+     */
     public static NodeClient.Credentials credentials(Secret nodes) {
         return new NodeClient.Credentials(
                 OPERATOR, SecretStore.value(nodes, PASSWORD), SecretStore.value(nodes, AUTHORITIES));
     }
 
-    /** A hash of the secrets that a running node cannot load. If it changes, the nodes are replaced. */
+    /**
+     * Returns a hash of the operator's password and the server certificate, which a running node cannot reload. A
+     * change triggers a rolling update.
+     */
     public String fingerprint() {
         return NodeUser.hash(
                 password + tls.map(files -> files.texts().get(CERTIFICATE)).orElse(""));
@@ -162,7 +169,7 @@ public record NodeFiles(String password, List<NodeUser> users, String functions,
         return Base64.getUrlEncoder().withoutPadding().encodeToString(bytes);
     }
 
-    /** Keeps the password out of logs. */
+    /** Omits the password, so that it is never logged. */
     @Override
     public String toString() {
         return "NodeFiles" + users.stream().map(NodeUser::name).toList();

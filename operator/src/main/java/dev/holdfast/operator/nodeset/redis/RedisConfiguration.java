@@ -22,27 +22,31 @@ public final class RedisConfiguration {
 
     public static final String FILE = "redis.conf";
 
-    /** Where nodes mount it, with the users, functions and certificates. */
+    /** The directory in which Redis pods mount the configuration, ACL file, functions and certificates. */
     private static final String FOLDER = "/etc/holdfast-redis/";
 
     private static final String COMMON = manifest(FILE);
 
-    /** The memory for Redis itself and its locks. */
+    /** The base of the default memory limit, for Redis itself and the lock data. */
     private static final int MEBIBYTES = 28;
-    /** A new connection takes 40 kB, and the pod's old connection may still exist. */
+    /**
+     * How many client pods one additional MiB of memory supports. A connection takes 40 kB, and a pod's previous
+     * connection may still be open.
+     */
     private static final int PODS_PER_MEBIBYTE = 10;
 
     /**
-     * A sidecar has one connection. When it connects again, a node may not have noticed the end of the old connection.
+     * Connections to allow for each client pod. A sidecar uses one, but when it reconnects, Redis may not have noticed
+     * yet that the old one is closed.
      */
     private static final int CONNECTIONS_OF_A_POD = 2;
 
-    /** Connections of the operator. */
+    /** Additional connections to allow for the operator. */
     private static final int OTHER_CONNECTIONS = 200;
 
     private RedisConfiguration() {}
 
-    /** How many connections a node accepts. */
+    /** Returns the {@code maxclients} setting of a Redis node. */
     public static int maxClients(RedisNodeSetSpec spec) {
         return CONNECTIONS_OF_A_POD * spec.pods() + OTHER_CONNECTIONS;
     }
@@ -50,18 +54,21 @@ public final class RedisConfiguration {
     public static String text(RedisNodeSetSpec spec) {
         List<String> lines = new ArrayList<>(SharedNodes.SETTINGS);
         lines.addAll(spec.tls() == Tls.On ? tls() : List.of("port " + NodeSetNames.PORT));
-        // Without storage, a node writes nothing. It only reads its functions from this folder, if it has any.
+        // Without storage, Redis writes nothing, and uses this directory only to load its functions.
         lines.add("dir " + (spec.storage() == null ? FOLDER : "/data"));
         lines.add("appendonly " + (spec.storage() == null ? "no" : "yes"));
         if (spec.storage() != null) {
-            // Redis, Valkey and their versions cannot read each other's snapshots, but all read commands.
+            // Store only commands in the AOF. Snapshots are not compatible between Redis, Valkey and their versions.
             lines.add("aof-use-rdb-preamble no");
         }
         lines.add("maxmemory " + maxMemory(spec));
         return COMMON + String.join("\n", lines) + '\n';
     }
 
-    /** Sidecars log in with a password, so they need no client certificate. */
+    /**
+     * Returns the TLS lines of {@code redis.conf}. Client certificates are not required, because sidecars log in with a
+     * password.
+     */
     private static List<String> tls() {
         return List.of(
                 "port 0",
@@ -73,13 +80,13 @@ public final class RedisConfiguration {
                 "tls-protocols \"TLSv1.2 TLSv1.3\"");
     }
 
-    /** The resource limits of a node's container. */
+    /** Returns the resource limits of the Redis container. */
     public static Map<String, Quantity> limits(RedisNodeSetSpec spec) {
         String memory = MEBIBYTES + spec.pods() / PODS_PER_MEBIBYTE + "Mi";
         return quantities(Map.of("memory", memory), spec.resources().limits());
     }
 
-    /** Merges amounts by the name of their resource. Those that were asked for override the defaults. */
+    /** Merges two maps of resource quantities. The values in {@code asked} override the defaults. */
     public static Map<String, Quantity> quantities(Map<String, String> defaults, Map<String, String> asked) {
         Map<String, Quantity> merged = new HashMap<>();
         defaults.forEach((name, amount) -> merged.put(name, new Quantity(amount)));
@@ -87,7 +94,10 @@ public final class RedisConfiguration {
         return merged;
     }
 
-    /** In bytes. A quarter of the container's memory stays free for what Redis does not count. */
+    /**
+     * Returns the {@code maxmemory} setting in bytes: three quarters of the container's limit, leaving the rest for
+     * memory that Redis does not count.
+     */
     private static String maxMemory(RedisNodeSetSpec spec) {
         return Quantity.getAmountInBytes(Objects.requireNonNull(limits(spec).get("memory")))
                 .multiply(BigDecimal.valueOf(3))
@@ -96,7 +106,7 @@ public final class RedisConfiguration {
                 .toString();
     }
 
-    /** The text of a file in {@code resources/manifests}. */
+    /** Returns the contents of a file in {@code resources/manifests}. */
     public static String manifest(String file) {
         try (InputStream text = RedisConfiguration.class.getResourceAsStream("/manifests/" + file)) {
             return new String(Objects.requireNonNull(text).readAllBytes(), UTF_8);

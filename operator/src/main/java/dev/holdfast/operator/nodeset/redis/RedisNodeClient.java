@@ -30,31 +30,44 @@ import java.util.function.Function;
 import java.util.function.IntConsumer;
 import java.util.function.Supplier;
 
-/** Connects to Redis nodes with the code that sidecars use, so that the safety rules have only one implementation. */
+/**
+ * The {@link NodeClient} that connects to Redis. It uses the same lock engine as the sidecars, so that the safety rules
+ * have only one implementation.
+ */
 public final class RedisNodeClient implements NodeClient, AutoCloseable {
 
     private static final String NO_AUTHORITY =
             "TLS is enabled, and there is no ca.crt in the Secret with the credentials";
 
-    /** In characters. Users write the credentials of external nodes, and this process keeps them for a while. */
+    /**
+     * The limit on the combined length of username, password and CA. Users supply these for external nodes, and the
+     * operator keeps them in memory for a while.
+     */
     private static final int LONGEST_CREDENTIALS = 256 << 10;
 
-    /** In characters. The refusal of a script may repeat what the node has stored. */
+    /**
+     * The length at which a node's failure reason is truncated. A script error may include data that is stored on the
+     * node.
+     */
     private static final int LONGEST_REASON = 400;
 
     private final Function<String, Endpoint> endpoints;
     private final ClusterIpResolver resolver = new ClusterIpResolver();
-    /** One for each node set. */
+    /** The quarantine monitor of each node set. */
     private final Map<Reached, SharedQuarantine> watched = new HashMap<>();
 
     private final LongAdder clockRecoveries = new LongAdder();
 
-    /** Connects to the addresses that the node sets have. */
+    /** Creates a client that connects to the addresses in each node set. */
     public RedisNodeClient() {
         this(Endpoint::parse);
     }
 
-    /** @param endpoints returns the endpoint for the address of a node */
+    /**
+     * Creates a client with a custom mapping from addresses to endpoints.
+     *
+     * @param endpoints returns the endpoint for the address of a node
+     */
     public RedisNodeClient(Function<String, Endpoint> endpoints) {
         this.endpoints = endpoints;
     }
@@ -88,7 +101,7 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
         return new Inspection(List.copyOf(nodes), Map.copyOf(causes));
     }
 
-    /** A mistake in the configuration that makes every attempt fail. */
+    /** Returns a configuration error that would make every connection attempt fail, if there is one. */
     private static Optional<String> mistake(RedisNodeSet set, Credentials credentials) {
         if (NodeSetNames.usesTls(set) && credentials.certificateAuthority().isEmpty()) {
             return Optional.of(NO_AUTHORITY);
@@ -116,7 +129,10 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
         };
     }
 
-    /** Never splits a character, because the API server would store another text than the operator compares. */
+    /**
+     * Returns the node's failure reason, truncated at a code point boundary. With a split surrogate pair, the status
+     * that the API server stores would differ from the one that the operator compares it with.
+     */
     private static String reason(NodeStatus seen) {
         String text = seen.reason();
         return text.codePointCount(0, text.length()) > LONGEST_REASON
@@ -141,7 +157,7 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
                 boolean isOutdated = entry.getKey().uid().equals(nodes.uid())
                         && !entry.getKey().equals(nodes);
                 if (isOutdated) {
-                    // On another thread, because this waits for a call to a node.
+                    // Close on another thread, because closing waits for a Redis call in flight.
                     Thread.ofVirtual().name("close-nodes").start(entry.getValue()::close);
                 }
                 return isOutdated || entry.getValue().isIdle();
@@ -163,6 +179,7 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
         return clockRecoveries.sum();
     }
 
+    /** The key of a quarantine monitor. If a set's addresses or credentials change, its monitor is replaced. */
     private record Reached(String uid, List<String> addresses, Credentials credentials) {}
 
     @Override

@@ -1,4 +1,4 @@
-/** Access to the Redis nodes of any node set, and the files that a node reads when it starts. */
+/** The operator's client for managed and external Redis nodes, and the files that a Redis node loads at startup. */
 @NullMarked
 package dev.holdfast.operator.nodeset.redis;
 
