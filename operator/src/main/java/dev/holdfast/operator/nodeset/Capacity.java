@@ -5,7 +5,10 @@ import dev.holdfast.operator.api.Conditions;
 import java.util.List;
 import java.util.Optional;
 
-/** The condition {@code CapacitySufficient} of the cluster's Redis. */
+/**
+ * The {@code CapacitySufficient} condition of the default node set: whether its Redis nodes are sized for the pods that
+ * use them.
+ */
 public record Capacity(String reason, String message) {
     public static final String FULL = "NodesFull";
     public static final String NO_CONNECTIONS = "TooManyConnections";
@@ -21,13 +24,13 @@ public record Capacity(String reason, String message) {
                         "more than " + planned + " pods take part in locks; raise clusterNodeSet.pods of the chart");
     }
 
-    /** Whether the set's status has this condition, which means that an operator last reconciled it as the cluster's Redis. */
+    /** Whether the set's status has this condition, which means that it was last reconciled as the default node set. */
     public static boolean isShownBy(RedisNodeSet set) {
         return set.getStatus() != null
                 && Conditions.find(set.getStatus().conditions(), TYPE).isPresent();
     }
 
-    /** Whether the status of a set says that its nodes lack memory or connections. */
+    /** Whether the set's status reports that its Redis nodes are out of memory or connections. */
     static boolean isExhaustedIn(RedisNodeSet set) {
         return Optional.ofNullable(set.getStatus())
                 .flatMap(status -> Conditions.find(status.conditions(), TYPE))

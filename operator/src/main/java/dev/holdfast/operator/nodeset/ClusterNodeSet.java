@@ -31,28 +31,31 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Applies the chart's {@code clusterNodeSet} to the RedisNodeSet of the cluster's Redis, which all locks without a
- * {@code nodeSet} use. If the API server refuses some fields, the others are still applied.
+ * Applies the Helm chart's {@code clusterNodeSet} values to the default RedisNodeSet, which all locks without a
+ * {@code nodeSet} use. If the API server rejects some fields, the others are still applied.
  *
- * <p>This class never writes the status, because a set without one counts as new. The reconciler shows {@link #condition}.
- * One thread calls {@link #apply}, and any thread may read the condition.
+ * <p>This class never writes the status, because the bootstrap relies on a new set having none. The reconciler adds
+ * {@link #condition} to the status instead. One thread calls {@link #apply}, and any thread may read the condition.
  */
 final class ClusterNodeSet {
 
     /**
-     * The annotation with a hash of the last applied configuration. The operator does not apply it again, so that users
-     * can edit the set. After a refusal, the hash also covers the names of the refused fields, so that every version of
-     * the operator tries them again.
+     * The annotation with a hash of the last applied configuration. An unchanged configuration is not applied again, so
+     * that users can edit the set. After a partial apply, the hash also covers the names of the rejected fields, so
+     * that every operator version retries them.
      */
     private static final String APPLIED = "holdfast.dev/applied";
 
-    /** The fields that cannot be corrected later. No set is created while one of them is refused. */
+    /** The spec fields that cannot be changed after creation. The set is not created while one of them is rejected. */
     private static final Set<String> IMMUTABLE = Set.of("nodes", "tls", "maxLeaseDuration", "storage", "external");
 
-    /** The status codes with which validation and admission refuse an object. */
+    /** The HTTP status codes with which validation and admission reject an object. */
     private static final Set<Integer> REFUSAL_CODES = Set.of(400, 403, 422);
 
-    /** A server-side apply with an unknown field, or a value of the wrong type, gets this message with code 500. */
+    /**
+     * The error message of a server-side apply with an unknown field or a value of the wrong type. Its status code is
+     * 500.
+     */
     private static final String SCHEMA_MISMATCH = "failed to create typed patch object";
 
     private static final int MAX_REASON_CHARS = 400;
@@ -65,26 +68,32 @@ final class ClusterNodeSet {
     private final Map<String, Object> spec;
     private final String hash;
 
-    /** Null until the API server has accepted or refused this configuration. */
+    /** The result of the last apply. Null until the API server has accepted or rejected this configuration. */
     private volatile @Nullable Outcome outcome;
 
-    /** @param uid of the set that the condition is about */
+    /**
+     * The result of applying the configuration.
+     *
+     * @param uid the UID of the node set that the condition describes
+     */
     private record Outcome(String uid, ConfiguredCondition condition) {}
 
     /**
-     * The result of trying each field alone.
+     * The result of a dry run of each changed field.
      *
      * @param accepted the spec with all changes that the API server accepts
-     * @param refused the API server's reason for each other field, by the field's name
+     * @param refused the API server's reason for each rejected field, by field name
      */
     private record Split(Map<String, Object> accepted, SortedMap<String, String> refused) {}
 
     /**
+     * Prepares to apply one configuration.
+     *
      * @param namespace the operator's namespace
      * @param spec the fields that differ from the defaults; the API server validates them
      */
     ClusterNodeSet(KubernetesClient client, EventRecorder events, String namespace, Map<String, Object> spec) {
-        // The client would retry each SCHEMA_MISMATCH for many seconds, and the caller tries again anyway.
+        // Disable retries. The client would retry each SCHEMA_MISMATCH for many seconds, and the caller retries anyway.
         this.client = client.newClient(
                         new RequestConfigBuilder(client.getConfiguration().getRequestConfig())
                                 .withRequestRetryBackoffLimit(0)
@@ -96,7 +105,10 @@ final class ClusterNodeSet {
         this.hash = NodeUser.hash(Serialization.asJson(spec));
     }
 
-    /** The condition for the cluster's set. Until {@link #apply} has a result for that set, the former leader's stays. */
+    /**
+     * Returns the {@code Configured} condition of the default node set. Until {@link #apply} has a result for that set,
+     * this is the condition that the previous leader wrote.
+     */
     Optional<ConfiguredCondition> condition(RedisNodeSet set) {
         return Optional.ofNullable(outcome)
                 .filter(known -> known.uid.equals(set.getMetadata().getUid()))
@@ -105,8 +117,8 @@ final class ClusterNodeSet {
     }
 
     /**
-     * Creates the set if there is none, and updates it if its configuration has changed. Call it again and again, because
-     * the API server may refuse the configuration, and a user may delete the set.
+     * Creates the default node set if it is missing, and updates it if its configuration has changed. Call it
+     * periodically, because the API server may reject the configuration, and a user may delete the set.
      *
      * @return whether the {@link #condition} has changed
      */
@@ -120,7 +132,10 @@ final class ClusterNodeSet {
         return !Objects.equals(before, outcome);
     }
 
-    /** Returns null if there is still no set. */
+    /**
+     * Applies the configuration, or those fields that the API server accepts. Returns null if the set could not be
+     * created.
+     */
     private @Nullable Outcome applyTo(@Nullable GenericKubernetesResource found) {
         if (found != null && SecretStore.annotation(found, APPLIED).equals(hash)) {
             return new Outcome(found.getMetadata().getUid(), ConfiguredCondition.ACCEPTED);
@@ -152,9 +167,9 @@ final class ClusterNodeSet {
     }
 
     /**
-     * Finds the refused fields with one dry run for each change. A refused field keeps its stored value in the accepted
-     * spec, because a server-side apply would reset a field that it omits. No field counts as refused if the API server
-     * refuses even the stored spec.
+     * Finds the rejected fields with one dry run per changed field. A rejected field keeps its stored value in the
+     * accepted spec, because a server-side apply would reset an omitted field. If the API server rejects even the
+     * stored spec, no field is reported as rejected.
      */
     private Split split(@Nullable GenericKubernetesResource found) {
         Map<String, Object> accepted = new TreeMap<>(found == null ? Map.of() : found.<Map<String, Object>>get("spec"));
@@ -162,7 +177,7 @@ final class ClusterNodeSet {
         if (dryRun(found, accepted).isPresent()) {
             return new Split(accepted, refused);
         }
-        // A field that the values no longer have is a change too.
+        // Include the stored fields, because removing a field from the chart's values is also a change.
         Set<String> fields = new TreeSet<>(accepted.keySet());
         fields.addAll(spec.keySet());
         for (String field : fields) {
@@ -205,10 +220,10 @@ final class ClusterNodeSet {
     }
 
     /**
-     * The set with these fields.
+     * Builds the RedisNodeSet to apply, with the given spec fields.
      *
-     * @param found the set whose stored values are among the fields, if any. Its uid makes the apply fail after a
-     *     deletion, instead of creating the next set with the old values
+     * @param found the existing set, if {@code fields} includes some of its stored values. Its UID makes the apply fail
+     *     if the set has been deleted, instead of recreating it with the old values
      */
     private Resource<GenericKubernetesResource> resource(
             @Nullable GenericKubernetesResource found, Map<String, Object> fields, String applied) {
@@ -227,7 +242,7 @@ final class ClusterNodeSet {
                         .build());
     }
 
-    /** Returns the reason of a refusal. Any other failure, such as a timeout, says nothing about the values. */
+    /** Returns the reason if the API server rejected the values. Rethrows any other failure, such as a timeout. */
     private static String refusalOrThrow(KubernetesClientException e) {
         if (!REFUSAL_CODES.contains(e.getCode())
                 && !String.valueOf(e.getMessage()).contains(SCHEMA_MISMATCH)) {
@@ -237,7 +252,7 @@ final class ClusterNodeSet {
         return reason.length() > MAX_REASON_CHARS ? reason.substring(0, MAX_REASON_CHARS) + '…' : reason;
     }
 
-    /** The API server's explanation, without the parts that only name the set. */
+    /** Extracts the API server's error message, without the prefix that only names the object. */
     private static String reason(KubernetesClientException e) {
         Status status = e.getStatus();
         if (status == null) {

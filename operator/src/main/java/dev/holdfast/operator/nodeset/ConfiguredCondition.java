@@ -4,7 +4,10 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.Conditions;
 import java.util.Optional;
 
-/** The condition of the cluster's node set that says whether the API server has accepted the chart's {@code clusterNodeSet}. */
+/**
+ * The {@code Configured} condition of the default node set: whether the API server has accepted the Helm chart's
+ * {@code clusterNodeSet} values.
+ */
 record ConfiguredCondition(boolean isAccepted, String message) {
 
     static final String REFUSED = "ConfigurationRefused";
@@ -12,7 +15,7 @@ record ConfiguredCondition(boolean isAccepted, String message) {
 
     private static final String TYPE = "Configured";
 
-    /** The condition as the set's status has it. */
+    /** Reads the condition from the set's status. */
     static Optional<ConfiguredCondition> shownBy(RedisNodeSet set) {
         return Optional.ofNullable(set.getStatus())
                 .flatMap(status -> Conditions.find(status.conditions(), TYPE))

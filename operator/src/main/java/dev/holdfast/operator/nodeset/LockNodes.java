@@ -11,32 +11,42 @@ import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/** The nodes that the sidecars of a lock may use. */
+/**
+ * The result of resolving a lock's node set: either the Redis nodes that its sidecars may use, or the reason why they
+ * must wait.
+ */
 public sealed interface LockNodes {
 
     /**
-     * Sidecars may use these nodes.
+     * The Redis nodes that the lock's sidecars may use.
      *
-     * @param quorum whether enough of them vote
-     * @param summary for people, such as {@code 3 of 3 nodes vote}
+     * @param quorum whether a majority of the nodes votes
+     * @param summary a status message, such as {@code 3 of 3 Redis nodes vote}
      */
     record Ready(LockFile.Nodes nodes, boolean quorum, String summary) implements LockNodes {
 
-        /** Adds to the summary until when a quarantine lasts, if the lock waits for one. */
+        /**
+         * Returns a copy whose summary says when a quorum is expected, if the lock is waiting for a quarantine to end.
+         */
         public Ready withQuorumExpectedAt(@Nullable Instant at) {
             return quorum ? this : new Ready(nodes, false, summary + NodeSetStatus.expectation(at));
         }
     }
 
-    /** Sidecars cannot use any nodes yet. A condition shows the reason and the message. */
+    /**
+     * The lock's sidecars cannot use any Redis nodes yet. The reason and the message appear in a condition of the lock.
+     */
     record Waiting(String reason, String message) implements LockNodes {
 
-        /** Pods still use other nodes. Another replica reads this reason in the status, so no other reason may hide it. */
+        /**
+         * The condition reason while pods still use the lock's previous node set. Another operator replica reads it
+         * from the status, so no other reason may replace it.
+         */
         public static final String NODE_SET_REPLACED = "NodeSetReplaced";
     }
 
     /**
-     * The nodes of a node set in the lock's own namespace.
+     * Resolves the Redis nodes of a node set in the lock's own namespace.
      *
      * @param cluster the name of this cluster; empty if it has none
      */
@@ -57,9 +67,9 @@ public sealed interface LockNodes {
     }
 
     /**
-     * The nodes of a set that has been admitted.
+     * Returns the result for a node set that is bootstrapped.
      *
-     * @param uid of the set itself, or of a logical set on its nodes
+     * @param uid the UID of the set itself, or of a logical set on its nodes
      * @param functions whether sidecars call functions instead of sending scripts
      * @param voting how many nodes vote
      */

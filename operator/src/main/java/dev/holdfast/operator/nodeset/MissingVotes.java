@@ -9,17 +9,20 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Collectors;
 
-/** The nodes of a set that do not vote, in the words of its conditions. */
+/** The Redis nodes of a set that do not vote. Describes them for the set's status conditions. */
 record MissingVotes(List<Node> nodes) {
 
-    /** The condition's reason for each mistake. If several apply, the first counts. */
+    /** The condition reason for each kind of misconfiguration, in order of precedence. */
     private static final List<Map.Entry<FailureCause, String>> MISTAKES = List.of(
             Map.entry(FailureCause.SEVERAL_SERVERS, "SeveralServers"),
             Map.entry(FailureCause.REPLACED, "Replaced"),
             Map.entry(FailureCause.IN_USE, "InUse"),
             Map.entry(FailureCause.REPLICATION, "Replication"));
 
-    /** In characters. Users write the addresses, and a server may send any text. */
+    /**
+     * The length at which an address or a failure reason is truncated. Users write the addresses, and a server may send
+     * any text.
+     */
     private static final int LONGEST = 300;
 
     static MissingVotes among(List<Node> seen) {
@@ -27,7 +30,7 @@ record MissingVotes(List<Node> nodes) {
                 seen.stream().filter(node -> node.state() != State.Voting).toList());
     }
 
-    /** The condition's reason, if a known mistake keeps a node from voting. */
+    /** Returns the condition reason if a known misconfiguration keeps a node from voting. */
     Optional<String> mistake(Map<String, FailureCause> causes) {
         return MISTAKES.stream()
                 .filter(mistake -> nodes.stream().anyMatch(node -> causes.get(node.name()) == mistake.getKey()))
@@ -35,7 +38,10 @@ record MissingVotes(List<Node> nodes) {
                 .findFirst();
     }
 
-    /** The end of a message; empty if all nodes vote. It changes only when {@code status.nodes} does. */
+    /**
+     * Returns a message suffix that lists the non-voting nodes, or an empty string if all vote. It changes only when
+     * {@code status.nodes} does.
+     */
     String text() {
         return nodes.stream()
                 .map(node -> "; Redis node " + node.name() + " at " + cut(node.address()) + " does not vote: "
@@ -47,7 +53,10 @@ record MissingVotes(List<Node> nodes) {
         return Objects.requireNonNullElse(node.reason(), node.state().name());
     }
 
-    /** Never splits a character, because the API server would store another text than the operator compares. */
+    /**
+     * Truncates a text at a code point boundary. With a split surrogate pair, the status that the API server stores
+     * would differ from the one that the operator compares it with.
+     */
     private static String cut(String text) {
         return text.codePointCount(0, text.length()) > LONGEST
                 ? text.substring(0, text.offsetByCodePoints(0, LONGEST)) + '…'

@@ -17,12 +17,18 @@ import io.javaoperatorsdk.operator.processing.event.source.informer.InformerEven
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** The changes of Secrets, locks and Redis pods that start a node set's reconciliation, and their caches. */
+/**
+ * Creates the informers for Secrets, locks and Redis pods, which cache these objects and trigger node set
+ * reconciliations.
+ */
 final class NodeSetEventSources {
 
     private NodeSetEventSources() {}
 
-    /** The credentials of namespaces on the cluster's Redis belong to the cluster's set. */
+    /**
+     * Creates the informer for the operator's Secrets. A namespace's credentials for the default node set are mapped to
+     * that set, in the operator's namespace.
+     */
     static InformerEventSource<Secret, RedisNodeSet> secrets(
             EventSourceContext<RedisNodeSet> context, String operatorNamespace) {
         return new TidyEventSource<>(
@@ -44,7 +50,7 @@ final class NodeSetEventSources {
                         .withInformerListLimit(ManagedResources.PAGE_SIZE)
                         .withSecondaryToPrimaryMapper(lock -> named(
                                 lock.getSpec().nodeSet(), lock.getMetadata().getNamespace()))
-                        // Updates do not matter here, because a lock never changes its node set.
+                        // Ignore updates, because a lock's node set is immutable.
                         .withOnUpdateFilter((_, _) -> false)
                         .build(),
                 context);
@@ -57,7 +63,8 @@ final class NodeSetEventSources {
                         .withInformerListLimit(ManagedResources.PAGE_SIZE)
                         .withSecondaryToPrimaryMapper(
                                 pod -> labelledSet(pod, pod.getMetadata().getNamespace()))
-                        // Only the machine matters here. The StatefulSet shows whether a pod is Ready.
+                        // React only if the pod's Kubernetes node changes. Readiness changes arrive through the
+                        // StatefulSet.
                         .withOnUpdateFilter(
                                 (now, before) -> !Placement.machineOf(now).equals(Placement.machineOf(before)))
                         .build(),

@@ -50,7 +50,10 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** Runs the Redis nodes of each node set, and shows which of them vote. {@link NodeSetReconciliation} has the steps. */
+/**
+ * The controller for RedisNodeSets. It runs the Redis nodes of each set, and reports in the status which of them vote.
+ * The steps are in {@link NodeSetReconciliation}.
+ */
 @ControllerConfiguration(
         name = NodeSetReconciler.NAME,
         generationAwareEventProcessing = false,
@@ -65,32 +68,37 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     private final EventRecorder events;
     private final BooleanSupplier hasCurrentCaches;
 
-    /** Empty if the chart has switched the cluster's Redis off. */
+    /** Applies the default node set's configuration. Empty if the Helm chart disables that set. */
     private final Optional<ClusterNodeSet> clusterNodeSet;
 
-    /** Starts reconciliations for changes that no Kubernetes object shows. */
+    /** Triggers reconciliations for changes that produce no Kubernetes event, such as another cluster's report. */
     private final SimpleInboundEventSource<RedisNodeSet> watches = new SimpleInboundEventSource<>("other-clusters");
 
-    /** The last known credentials of each external set, for when its Secret cannot be read. */
+    /** The last known credentials of each external node set, used when its Secret cannot be read. */
     private final Map<ResourceID, KnownLogin> externalLogins = new ConcurrentHashMap<>();
 
-    /** @param version the set's uid and generation. Another spec may name servers that must not get this password */
+    /**
+     * The cached credentials of an external node set.
+     *
+     * @param version the set's UID and generation. The credentials are used only for this version, because another spec
+     *     may name servers that must not receive the password
+     */
     private record KnownLogin(String version, NodeClient.Credentials credentials) {}
 
     private final MatchingResources<RedisNodeSet> crowded =
             new MatchingResources<>(SpreadCondition::showsMajorityOnOneMachine);
     private final MatchingResources<RedisNodeSet> exhausted = new MatchingResources<>(Capacity::isExhaustedIn);
 
-    /** Null before event sources are prepared, which is before the first reconciliation. */
+    /** Access to Secrets. Null until the event sources are prepared, which happens before the first reconciliation. */
     private volatile @Nullable SecretStore store;
 
     private volatile Tenants.@Nullable Directory directory;
 
     /**
-     * Reconciles all node sets, on many threads.
+     * Creates the reconciler, which serves all node sets and is called from many threads.
      *
-     * @param openDirectory is called once, when the caches exist
-     * @param wallClock for times in a status, and for how long a changed Secret takes to reach pods
+     * @param openDirectory creates the lookup of each set's tenants; called once, when the caches exist
+     * @param wallClock for status timestamps, and for timing the propagation of changed Secrets to pods
      */
     public NodeSetReconciler(
             KubernetesClient client,
@@ -132,7 +140,10 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         return clusterNodeSet.filter(_ -> tools.settings().isForAll(set)).flatMap(it -> it.condition(set));
     }
 
-    /** See {@link ClusterNodeSet#apply}. Only the leader calls it, again and again. Blocks for the API server. */
+    /**
+     * Creates or updates the default node set; see {@link ClusterNodeSet#apply}. Only the leader calls it,
+     * periodically. Blocks on the API server.
+     */
     public void applyClusterNodeSet() {
         if (clusterNodeSet.isPresent() && clusterNodeSet.get().apply()) {
             watches.propagateEvent(new ResourceID(
@@ -157,7 +168,10 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         return sources;
     }
 
-    /** See {@link StandbyWatch}. Call it again and again. Blocks for round trips. */
+    /**
+     * Monitors the default node set's quarantines while this replica is a standby; see {@link StandbyWatch}. Call it
+     * periodically. Blocks on the API server and Redis.
+     */
     public void watchAsStandby(RedisNodeSet cluster) {
         NodeSetNames names = NodeSetNames.of(cluster);
         Objects.requireNonNull(store)
@@ -166,12 +180,15 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
                 .ifPresent(secret -> tools.standbyWatch().watch(cluster, secret));
     }
 
-    /** Another replica leads. */
+    /** Pauses the standby's quarantine monitoring, because another replica is the leader. */
     public void pauseWatch() {
         tools.standbyWatch().pause();
     }
 
-    /** These loops end, so they will never lead. */
+    /**
+     * Stops the standby's quarantine monitoring permanently, because this reconciler is shutting down and will never
+     * lead.
+     */
     public void endWatch() {
         tools.standbyWatch().end();
     }
@@ -180,19 +197,22 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         return tools.objects().assignsUsers;
     }
 
-    /** How many sets have a majority on one Kubernetes node. 0 on a standby. */
+    /**
+     * Returns the number of node sets with a majority of their Redis nodes on one Kubernetes node. Always 0 on a
+     * standby.
+     */
     public int crowdedSets() {
         return crowded.count();
     }
 
-    /** How many sets lack memory or connections. 0 on a standby. */
+    /** Returns the number of node sets that are out of memory or connections. Always 0 on a standby. */
     public int exhaustedSets() {
         return exhausted.count();
     }
 
     @Override
     public UpdateControl<RedisNodeSet> reconcile(RedisNodeSet set, Context<RedisNodeSet> context) {
-        // Only here, because the cache cannot be read before it has started.
+        // Connect the counters to the cache only now, because it cannot be read before it has started.
         crowded.follow(context.getPrimaryCache()::list);
         exhausted.follow(context.getPrimaryCache()::list);
         if (!hasCurrentCaches.getAsBoolean()) {
@@ -211,7 +231,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         });
     }
 
-    /** What the operator logs in with on the nodes of a set. May block for a call to the API server. Thread-safe. */
+    /** Returns the operator's credentials for a set's Redis nodes. May block on the API server. Thread-safe. */
     public NodeClient.Credentials credentials(RedisNodeSet set) {
         SecretStore secrets = Objects.requireNonNull(store);
         if (set.getSpec().external() != null) {

@@ -55,13 +55,16 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /**
- * One reconciliation of one node set. {@link #reconcileManagedNodes} and {@link #reconcileExternalNodes} list its steps. Their order keeps
- * three rules:
+ * One reconciliation of one node set. {@link #reconcileManagedNodes} and {@link #reconcileExternalNodes} list the
+ * steps, whose order follows three rules:
  *
  * <ul>
- *   <li>StatefulSets and pods are read before the nodes are inspected. Otherwise a pod that is replaced in between would seem to vote.
- *   <li>Kept keys are copied before a short quarantine ends, and before a pod is Ready, because the next node may be evicted then.
- *   <li>Quarantines are watched before any pod is changed, because a quarantine counts from the time at which it is first seen.
+ *   <li>StatefulSets and pods are read before the Redis nodes are inspected. Otherwise a pod that is replaced in
+ *       between would appear to vote.
+ *   <li>Keys that {@code keepFor} retains are copied to a restarted node before its quarantine ends early and before
+ *       its pod becomes Ready, because the next node may be evicted from then on.
+ *   <li>Quarantine monitoring starts before any pod is changed, because a quarantine is timed from when it is first
+ *       observed.
  * </ul>
  */
 final class NodeSetReconciliation {
@@ -69,10 +72,13 @@ final class NodeSetReconciliation {
     private static final Duration POLL_WHEN_HEALTHY = Duration.ofSeconds(30);
     private static final Duration POLL_WHEN_CROWDED = Duration.ofSeconds(10);
     private static final Duration POLL_WHEN_DEGRADED = Duration.ofSeconds(3);
-    /** No event shows that a new node runs, because its pod is not Ready before the node votes. */
+    /**
+     * The poll interval during the bootstrap, and while the default node set has no quorum. No event signals that a new
+     * Redis node is running, because its pod becomes Ready only once it votes.
+     */
     private static final Duration POLL_WHEN_STARTING = Duration.ofSeconds(1);
 
-    /** What the reconciliations of all node sets share. */
+    /** The collaborators that all node set reconciliations share. */
     record Tools(
             KubernetesClient client,
             Clock wallClock,
@@ -100,7 +106,7 @@ final class NodeSetReconciliation {
         this.context = context;
     }
 
-    /** Returns when to reconcile again. */
+    /** Reconciles the node set, and returns the delay until the next reconciliation. */
     Duration run(SecretStore secrets) {
         NodeSetStatus status =
                 set.getSpec().external() == null ? reconcileManagedNodes() : reconcileExternalNodes(secrets);
@@ -112,7 +118,7 @@ final class NodeSetReconciliation {
         return pollInterval(status);
     }
 
-    /** Runs the nodes of a set without {@code external}. */
+    /** Reconciles a set whose Redis nodes the operator runs, that is, one without {@code external}. */
     private NodeSetStatus reconcileManagedNodes() {
         Optional<NodeFiles> updated = errors.attempt("Secret", () -> tenants.updateUsers(errors));
         if (updated.isEmpty()) {
@@ -127,7 +133,7 @@ final class NodeSetReconciliation {
         new RefusedPods(tools.client).addTo(errors, statefulSets);
         PendingPods pending = new PendingPods(context.getSecondaryResources(Pod.class));
         Progress bootstrap = tools.bootstrap.admit(set, files.credentials(), pending, errors);
-        // Before the bootstrap, no node votes. So the operator can replace a node that does not start.
+        // Before the bootstrap, report no node as voting, so that a pod that fails to start can be replaced.
         Supplier<Inspection> inspect =
                 () -> bootstrap.isOver() ? inspectNodes(files, statefulSets) : new Inspection(List.of(), Map.of());
         Supplier<List<Node>> inspection = () -> inspect.get().nodes();
@@ -148,7 +154,10 @@ final class NodeSetReconciliation {
         return status;
     }
 
-    /** Inspects external nodes, and runs the one of this cluster, if clusters share the set. */
+    /**
+     * Reconciles a set with {@code external}: inspects its Redis nodes and, in a multi-cluster set, runs this cluster's
+     * node.
+     */
     private NodeSetStatus reconcileExternalNodes(SecretStore secrets) {
         ExternalLogin login = ExternalLogin.of(set, secrets);
         Credentials credentials = login.credentials();
@@ -170,7 +179,7 @@ final class NodeSetReconciliation {
         return status;
     }
 
-    /** Finds the machines of the Redis pods, because each StatefulSet gets its scheduling rule from them. */
+    /** Determines where the Redis pods run. Each StatefulSet's scheduling rule depends on that. */
     private Survey surveyPlacement() {
         List<StatefulSet> present = NodeObjects.statefulSetsOf(set, context);
         boolean areReady = present.stream().filter(NodeReplacement::isReady).count()
@@ -185,7 +194,7 @@ final class NodeSetReconciliation {
         NetworkPolicy policy = wanted.networkPolicy(
                 tools.settings.operatorNamespace(), tenants.areInAllNamespaces(), tools.settings.operatorCidrs());
         errors.collect("Service", () -> objects.services.apply(set, wanted.services(), context));
-        // The nodes work without these, so a quota that refuses them must not show as a fault.
+        // The nodes work without the ClusterIP Services, so do not report it in the status if a quota rejects them.
         new ApplyErrors().collect("Service", () -> objects.services.apply(set, wanted.clusterIpServices(), context));
         errors.collect("NetworkPolicy", () -> objects.networkPolicies.apply(set, List.of(policy), context));
         errors.collect("PodDisruptionBudget", () -> objects.budgets.apply(set, wanted.budgets(), context));
@@ -197,7 +206,10 @@ final class NodeSetReconciliation {
                         context));
     }
 
-    /** A node votes only if it does so on the set itself and on the logical set of each tenant. */
+    /**
+     * Inspects the Redis nodes. A node counts as voting only if it votes on the set itself and on every tenant's
+     * logical set.
+     */
     private Inspection inspectNodes(NodeFiles files, List<StatefulSet> statefulSets) {
         Set<String> ready = statefulSets.stream()
                 .filter(NodeReplacement::isReady)
@@ -207,7 +219,7 @@ final class NodeSetReconciliation {
         return new Inspection(tenants.addVotes(own.nodes(), ready), own.causes());
     }
 
-    /** The files of locks take these addresses from the status. */
+    /** Adds each node's ClusterIP to its status entry, from which it is copied into the lock files. */
     private List<Node> withClusterIps(List<Node> nodes) {
         Map<String, String> ips = context.getSecondaryResourcesAsStream(Service.class)
                 .filter(service ->
@@ -226,7 +238,10 @@ final class NodeSetReconciliation {
                 .toList();
     }
 
-    /** Gives a node that has restarted the keys that {@code keepFor} still refuses. Returns whether all nodes have them. */
+    /**
+     * Copies the keys that {@code keepFor} still blocks to Redis nodes that have restarted. Returns whether all nodes
+     * have them.
+     */
     private boolean copyKeptKeys(List<Node> nodes, Credentials credentials) {
         if (nodes.stream().filter(node -> node.state() != State.Unreachable).count() <= 1) {
             return nodes.size() == 1;
@@ -241,7 +256,10 @@ final class NodeSetReconciliation {
                 .allMatch(new Outcome.Done<>(true)::equals);
     }
 
-    /** If a node lacks kept keys, the quarantines begin again, which leaves time for further attempts to copy them. */
+    /**
+     * Takes over the quarantine timers that this replica started as a standby. If a node still lacks keys that
+     * {@code keepFor} retains, the timers restart instead, which leaves time to retry the copy.
+     */
     private void takeOverWatch(boolean haveKeptKeys) {
         if (haveKeptKeys) {
             tools.standbyWatch.handOver(tenants.earlyAdmissions());
@@ -250,7 +268,10 @@ final class NodeSetReconciliation {
         }
     }
 
-    /** Returns when the last of the set and its logical sets will probably have a quorum again. */
+    /**
+     * Monitors the quarantines of the set and its logical sets. Returns when the last of them is expected to regain its
+     * quorum.
+     */
     private Optional<Instant> watchQuarantines(List<Node> nodes, Credentials credentials) {
         Set<String> uids = new HashSet<>(tenants.withoutAllVotes());
         if (nodes.stream().anyMatch(node -> node.state() == State.Quarantined)) {
@@ -261,7 +282,10 @@ final class NodeSetReconciliation {
         return expected.values().stream().max(Comparator.naturalOrder());
     }
 
-    /** Evicts one pod with an old template if that is safe. Returns whether all pods are current, and any of them may restart. */
+    /**
+     * Evicts one pod with an outdated template if that is safe. Returns whether all pods are up to date and no CA
+     * change is delaying restarts.
+     */
     private boolean replaceOutdatedPod(
             NodeFiles files, List<StatefulSet> statefulSets, Supplier<List<Node>> inspection, NodeSetStatus status) {
         Optional<Instant> heldUntil =
@@ -272,7 +296,10 @@ final class NodeSetReconciliation {
         return plan.isOver() && heldUntil.isEmpty();
     }
 
-    /** Evicts one pod that shares its machine if that is safe. A refused eviction would count as a move, so the budget is read first. */
+    /**
+     * Evicts one Redis pod that shares its Kubernetes node, if that is safe. The PodDisruptionBudget is checked first,
+     * because a rejected eviction would still count as a move.
+     */
     private Optional<SpreadCondition> spreadPods(
             Survey placement, List<StatefulSet> statefulSets, boolean isUpToDate, Supplier<List<Node>> inspection) {
         return tools.spread.advance(
@@ -304,7 +331,8 @@ final class NodeSetReconciliation {
         if (status.bootstrap.isOver()) {
             StatusPatch.write(tools.client, set, wanted);
         } else {
-            // Another replica may have recorded progress that the cache does not show yet.
+            // Use optimistic locking, because another replica may have recorded bootstrap progress that is not in the
+            // cache yet.
             StatusPatch.writeIfUnchanged(tools.client, set, wanted);
         }
     }

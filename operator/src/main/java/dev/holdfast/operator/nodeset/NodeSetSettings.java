@@ -11,14 +11,15 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The settings of all node sets.
+ * The operator settings that apply to all node sets.
  *
- * @param operatorNamespace the namespace of the operator and of the cluster's node set
- * @param secretPropagationTimeout how long kubelets may take to bring a changed Secret to pods
- * @param clusterNodeSet the spec of the cluster's node set; empty if there is none
- * @param clusterName for sets that clusters share; empty if the cluster has no name
- * @param trustsWallClocks whether the cluster's Redis votes again early after the loss of a majority
- * @param sidecarImage what new pods get
+ * @param operatorNamespace the namespace of the operator and of the default node set
+ * @param secretPropagationTimeout how long kubelets may take to deliver a changed Secret to pods
+ * @param clusterNodeSet the spec of the default node set; empty if it is disabled
+ * @param clusterName this cluster's name in multi-cluster node sets; empty if it has none
+ * @param trustsWallClocks whether the default node set may rely on wall clocks to vote again early after losing a
+ *     majority
+ * @param sidecarImage the sidecar image that is injected into new pods
  * @param operatorCidrs the source addresses of an operator on the host's network; empty for one on the pod network
  */
 public record NodeSetSettings(
@@ -30,7 +31,7 @@ public record NodeSetSettings(
         String sidecarImage,
         List<String> operatorCidrs) {
 
-    /** The settings for an operator on the pod network. */
+    /** Creates the settings for an operator that does not use the host network. */
     public NodeSetSettings(
             String operatorNamespace,
             Duration secretPropagationTimeout,
@@ -49,7 +50,8 @@ public record NodeSetSettings(
     }
 
     /**
-     * The namespaces that can have node sets. These are the given ones and the namespace of the cluster's node set.
+     * Returns the namespaces to watch for node sets: the given ones, plus the operator's if the default node set is
+     * enabled.
      */
     public Set<String> watched(Set<String> namespaces) {
         return clusterNodeSet.isEmpty()
@@ -58,7 +60,7 @@ public record NodeSetSettings(
                         .collect(Collectors.toSet());
     }
 
-    /** Whether the set is the cluster's Redis. */
+    /** Whether the set is the default node set, which serves all namespaces. */
     public boolean isForAll(RedisNodeSet set) {
         return set.getMetadata().getName().equals(PodContract.CLUSTER_NODE_SET)
                 && set.getMetadata().getNamespace().equals(operatorNamespace);

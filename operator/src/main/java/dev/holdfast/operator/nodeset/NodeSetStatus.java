@@ -21,49 +21,56 @@ import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/** What a reconciliation has found out about a node set, and the status that follows from it. Its steps set the fields. Not thread-safe. */
+/**
+ * Collects the results of one reconciliation, and builds the RedisNodeSet's status from them. The reconciliation steps
+ * set the fields directly. Not thread-safe.
+ */
 final class NodeSetStatus {
 
     private final RedisNodeSet set;
     final Progress bootstrap;
 
-    /** The state of each node; empty before they are admitted. */
+    /** The state of each Redis node. Empty before the bootstrap. */
     final List<Node> nodes;
 
-    /** Why nodes do not vote, by their names. */
+    /** The classified reason why a Redis node does not vote, by node name. */
     Map<String, FailureCause> causes = Map.of();
 
-    /** Absent if the operator runs no node of the set, and before the nodes are admitted. */
+    /**
+     * The progress of the rolling update. Empty before the bootstrap, and if the operator runs none of the set's nodes.
+     */
     Optional<ReplacementPlan> replacement = Optional.empty();
 
-    /** The locks that use the set, in words; empty if there are none. */
+    /**
+     * The message of the {@code InUse} condition, which describes the locks that use the set. Empty if there are none.
+     */
     String usage = "";
 
-    /** The objects that the API server refused; empty if there are none. */
+    /** A message that lists the objects that the API server rejected. Empty if there are none. */
     String refused = "";
 
-    /** Whether nodes accept an old password beside a new one. */
+    /** Whether a password rotation is in progress, so that the nodes accept both the old and the new password. */
     boolean isPasswordChanging;
 
-    /** Absent unless the set is the cluster's Redis. */
+    /** The {@code CapacitySufficient} condition, which only the default node set has. */
     Optional<Capacity> capacity = Optional.empty();
 
-    /** Absent unless the chart configures the set. */
+    /** The {@code Configured} condition, which only the set that the Helm chart configures has. */
     Optional<ConfiguredCondition> configured = Optional.empty();
 
-    /** Whether nodes share machines; absent for external nodes, and for a set of one node. */
+    /** The {@code NodesSpread} condition. Empty for external and single-node sets. */
     Optional<SpreadCondition> spread = Optional.empty();
 
-    /** Absent unless locks wait for a quarantine. */
+    /** When a quorum is expected again. Empty unless locks are waiting for a quarantine to end. */
     Optional<Instant> quorumExpectedAt = Optional.empty();
 
-    /** Why pods cannot mount the Secret of external nodes; absent if they can. */
+    /** Why pods cannot mount the credentials Secret of an external set. Empty if they can. */
     Optional<String> secretDefect = Optional.empty();
 
-    /** Absent unless this cluster runs one of the set's external nodes. */
+    /** The {@code LocalNodeReady} condition. Empty unless this cluster runs one of the set's external nodes. */
     Optional<LocalNodeCondition> localNode = Optional.empty();
 
-    /** Absent unless this cluster shares the set with others. */
+    /** The {@code ClustersAgree} condition. Empty unless this cluster shares the set with others. */
     Optional<ClusterAgreement> agreement = Optional.empty();
 
     NodeSetStatus(RedisNodeSet set, Progress bootstrap, List<Node> nodes) {
@@ -80,7 +87,7 @@ final class NodeSetStatus {
         return voting() > size() / 2;
     }
 
-    /** The end of a message about a missing quorum. */
+    /** Returns a message suffix that says when a quorum is expected, or an empty string if {@code quorumAt} is null. */
     static String expectation(@Nullable Instant quorumAt) {
         return quorumAt == null
                 ? ""
@@ -125,7 +132,7 @@ final class NodeSetStatus {
                 .set(Progress.FORMER_CONDITION, bootstrap.isOver(), bootstrap.formerReason(), bootstrap.message())
                 .set("QuorumAvailable", isQuorate, isQuorate ? "Quorum" : "NoQuorum", votes)
                 .set("AllNodesVoting", allVote(), missing.mistake(causes).orElse(strength), votes)
-                // The name in format 0. Scripts wait for it, and know only two reasons.
+                // The legacy name of AllNodesVoting, from format 0. Scripts wait for it, and know only two reasons.
                 .set("FullStrength", allVote(), strength, votes);
         if (refused.isEmpty()) {
             replacement.ifPresent(it -> describe(it, conditions));
@@ -161,7 +168,10 @@ final class NodeSetStatus {
         return bootstrap.isOver() ? cause + votes : bootstrap.message();
     }
 
-    /** Nodes that need no password vote in spite of a defect of the Secret. */
+    /**
+     * Appends the credentials Secret's error to a message, unless it is already there. Nodes that need no password vote
+     * despite such an error, so it could otherwise go unreported.
+     */
     private String withDefect(String message) {
         return secretDefect
                 .filter(defect -> !message.contains(defect))

@@ -11,21 +11,28 @@ import java.net.HttpURLConnection;
 import java.util.Map;
 
 /**
- * Creates the RedisNodeSet of a namespace that asks for its own nodes. The set then belongs to the team: it has no
- * owner, and the operator never changes or deletes it. Thread-safe.
+ * Creates a dedicated RedisNodeSet for a namespace that requests its own Redis nodes. The set then belongs to the
+ * namespace's team: it has no owner reference, and the operator never updates or deletes it. Thread-safe.
  */
 public final class OwnNodeSet {
 
     private final KubernetesClient client;
     private final Map<String, Object> spec;
 
-    /** @param spec the fields that differ from the defaults; the API server validates them */
+    /**
+     * Sets the spec with which dedicated node sets are created.
+     *
+     * @param spec the fields that differ from the defaults; the API server validates them
+     */
     public OwnNodeSet(KubernetesClient client, Map<String, Object> spec) {
         this.client = client;
         this.spec = spec;
     }
 
-    /** Whether the webhook has bound the lock to this set. An author who names the set also has to apply it. */
+    /**
+     * Whether the webhook has bound the lock to the namespace's dedicated set, so that the operator must create that
+     * set. Users who name the set in the lock themselves must also create it.
+     */
     public static boolean isWantedBy(DistributedLock lock) {
         Map<String, String> labels = lock.getMetadata().getLabels();
         return PodContract.OWN_NODE_SET.equals(lock.getSpec().nodeSet())
@@ -34,9 +41,9 @@ public final class OwnNodeSet {
     }
 
     /**
-     * Does nothing if the set exists.
+     * Creates the dedicated node set in a namespace, unless it exists.
      *
-     * @throws KubernetesClientException if the API server refuses the set or does not answer
+     * @throws KubernetesClientException if the API server rejects the set or does not respond
      */
     public void create(String namespace) {
         try {
@@ -54,7 +61,7 @@ public final class OwnNodeSet {
                             .build())
                     .create();
         } catch (KubernetesClientException e) {
-            // The team or another lock was first, and the cache does not show the set yet.
+            // A conflict means that a user or another lock's reconciliation created the set, and the cache is stale.
             if (e.getCode() != HttpURLConnection.HTTP_CONFLICT) {
                 throw e;
             }

@@ -20,9 +20,10 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lets a standby watch the quarantines of the cluster's Redis while the leader is lost. A quarantine counts from when a
- * process first sees it, so after a reboot it would otherwise begin only when the old leader's Lease has expired. The
- * standby only counts the time. It ends no quarantine early before it leads. Thread-safe.
+ * Lets a standby operator start timing the default node set's quarantines while the leader is down. A quarantine is
+ * timed from when a process first observes it, so after a reboot it would otherwise start only once the old leader's
+ * Lease has expired. The standby only measures the time, and ends no quarantine early until it becomes the leader.
+ * Thread-safe.
  */
 final class StandbyWatch {
 
@@ -37,7 +38,9 @@ final class StandbyWatch {
         this.nodes = nodes;
     }
 
-    /** Watches the set and those of its logical sets on which a node has no vote. Blocks for the nodes. */
+    /**
+     * Monitors the quarantines of the set and its logical sets, wherever a Redis node does not vote. Blocks on Redis.
+     */
     void watch(RedisNodeSet set, Secret ofNodes) {
         Credentials credentials = NodeFiles.credentials(ofNodes);
         List<String> uids = Stream.concat(
@@ -60,6 +63,7 @@ final class StandbyWatch {
         }
     }
 
+    /** Returns an early admission policy whose results complete only after this replica has become the leader. */
     private EarlyAdmission onceLeading(String uid) {
         CompletableFuture<EarlyAdmission> early =
                 ofLeader.thenApply(all -> all.apply(uid).orElseThrow());
@@ -76,14 +80,17 @@ final class StandbyWatch {
         };
     }
 
-    /** This replica leads, and goes on with the time that has been counted. So a quarantine may end at once. */
+    /**
+     * Hands the running quarantine timers over to the reconciler once this replica is the leader. The time that has
+     * already elapsed counts, so a quarantine may end immediately.
+     */
     synchronized void handOver(Function<String, Optional<EarlyAdmission>> early) {
         hasEnded = true;
         watched = null;
         ofLeader.complete(early);
     }
 
-    /** Forgets the time that has been counted, unless it was handed over. */
+    /** Stops monitoring and discards the elapsed quarantine time, unless it has been handed over. */
     synchronized void pause() {
         if (watched != null) {
             nodes.watchQuarantine(watched.set, Set.of(), _ -> Optional.empty(), watched.credentials);
@@ -91,7 +98,7 @@ final class StandbyWatch {
         }
     }
 
-    /** Like {@link #pause}, but for good. */
+    /** Stops monitoring like {@link #pause}, and prevents it from starting again. */
     synchronized void end() {
         hasEnded = true;
         pause();

@@ -21,63 +21,67 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /**
- * Those who may use the nodes of one set: the pods of its own namespace, or those of all namespaces. An instance serves
- * one reconciliation. Its calls may block for round trips.
+ * The namespaces whose pods may use a node set: either the set's own namespace, or all namespaces. An instance serves
+ * one reconciliation. Its methods may block on the API server and Redis.
  */
 public interface Tenants {
 
     /**
-     * Updates the record of the users, then the running nodes, then the Secrets of sidecars. In this order, no sidecar
-     * gets a password that the nodes do not know.
+     * Updates the Redis ACL users: first in the nodes' Secret, then on the running nodes, then in the sidecars'
+     * Secrets. This order ensures that no sidecar gets a password that the nodes do not know.
      *
-     * @param errors collects the refused Secrets that the set's status must show
-     * @return what the nodes read when they start
+     * @param errors collects the rejected Secret writes that the set's status must report
+     * @return the files that the Redis nodes load at startup
      */
     NodeFiles updateUsers(ApplyErrors errors);
 
-    /** Whether nodes still accept an old password beside a new one. */
+    /** Whether a password rotation is in progress, so that the nodes still accept an old password. */
     boolean isPasswordChanging(NodeFiles files);
 
-    /** Whether pods of every namespace must reach the nodes. */
+    /** Whether pods of every namespace must be able to reach the Redis nodes. */
     boolean areInAllNamespaces();
 
     /**
-     * Adds the votes on the tenants' own logical sets. Call it only after the nodes are admitted.
+     * Returns the node states, adjusted so that a node counts as voting only if it also votes on the tenants' logical
+     * sets. Call it only after the bootstrap.
      *
      * @param seen the state of the nodes on the set itself
      * @param ready the nodes whose pods are Ready
      */
     List<Node> addVotes(List<Node> seen, Set<String> ready);
 
-    /** The uids of the tenants' own logical sets on which a node that answers has no vote. */
+    /** Returns the UIDs of the tenants' logical sets on which a reachable Redis node does not vote. */
     Set<String> withoutAllVotes();
 
-    /** What ends quarantines early, by the uid of a logical set or of the set itself. */
+    /** Returns the policies that may end a quarantine early, by the UID of a logical set or of the set itself. */
     default Function<String, Optional<EarlyAdmission>> earlyAdmissions() {
         return _ -> Optional.empty();
     }
 
-    /** Notes when the logical sets that lack a quorum will probably have one. */
+    /** Records when each logical set that lacks a quorum is expected to regain it. */
     default void expectQuorums(Map<String, Instant> byUid) {}
 
-    /** Whether the nodes are large enough; empty if the operator does not check that. */
+    /** Returns whether the Redis nodes are sized for their tenants, or empty if that is not checked for this set. */
     Optional<Capacity> fit();
 
-    /** The locks that use the set, in words; empty if there are none. */
+    /** Returns a status message that describes the locks that use the set, or an empty string if there are none. */
     String usage();
 
-    /** False while a tenant leaves, which no event announces. */
+    /**
+     * Returns false while a tenant is being removed. No event signals the progress of that, so the reconciler polls
+     * more often.
+     */
     boolean isSettled();
 
-    /** Knows the tenants of every set. Thread-safe. */
+    /** Looks up the tenants of any node set. Thread-safe. */
     interface Directory {
         Tenants of(RedisNodeSet set);
     }
 
     /**
-     * What the reconciler lends to a {@link Directory}.
+     * The caches and callbacks that the reconciler provides to the {@link Directory}.
      *
-     * @param sets all present node sets
+     * @param sets returns all existing node sets
      * @param locks all locks, each mapped to the set that it names
      */
     record Sources(

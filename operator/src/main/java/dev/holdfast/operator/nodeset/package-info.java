@@ -1,6 +1,6 @@
 /**
- * The Redis pods of node sets: creates, admits, inspects, spreads and replaces them. Read {@code NodeSetReconciliation} first.
- * Those who may use the nodes are behind {@code Tenants}.
+ * The RedisNodeSet controller, which creates, bootstraps, inspects, spreads and replaces Redis pods. Start with
+ * {@code NodeSetReconciliation}. {@code Tenants} abstracts the namespaces that may use a node set.
  */
 @NullMarked
 package dev.holdfast.operator.nodeset;
