@@ -34,15 +34,21 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Reads an admission review, decides, and writes the answer. Thread-safe. */
+/**
+ * Handles one AdmissionReview: parses the request, decides on a pod or a lock, and builds the response. Thread-safe.
+ */
 public final class AdmissionHandler {
     private static final Logger log = LoggerFactory.getLogger(AdmissionHandler.class);
     private static final String API_VERSION = "admission.k8s.io/v1";
-    /** Shorter than the chart's least {@code webhook.timeoutSeconds}, so that the pod's creator gets a reason. */
+    /**
+     * The time limit for deciding on a pod. It is shorter than the chart's minimum {@code webhook.timeoutSeconds}, so
+     * that the pod's creator gets a reason instead of a timeout.
+     */
     private static final Duration PATIENCE = Duration.ofSeconds(4);
 
     /**
-     * No pod has nearly as many. An empty container is three characters of JSON but takes hundreds of bytes of memory.
+     * The limit on JSON tokens in a request, far above that of any real pod. It protects the heap, because an empty
+     * container is three characters of JSON but takes hundreds of bytes once parsed.
      */
     private static final int MOST_TOKENS = 100_000;
 
@@ -71,11 +77,11 @@ public final class AdmissionHandler {
         this.patience = patience;
     }
 
-    /** May block while it looks up locks. */
+    /** Returns the HTTP response for an AdmissionReview request body. May block on API server lookups. */
     Answer handle(byte[] body) {
         JsonNode review;
         try {
-            // Only for this call, because some deserializers of Fabric8's model leave tokens behind.
+            // Enable this check only here, because some of Fabric8's model deserializers leave trailing tokens.
             review = json.reader()
                     .with(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
                     .readTree(body);
@@ -121,7 +127,8 @@ public final class AdmissionHandler {
     }
 
     /**
-     * Whether the sidecar was added during this request. The API server has listed the fields that the pod's creator sent
+     * Whether the webhook is being reinvoked for a pod that it has already injected during this request. That shows as
+     * a sidecar that is missing from {@code managedFields}, which the API server fills from the creator's request
      * before it calls any webhook.
      */
     private static boolean isSecondReview(JsonNode pod) {
@@ -158,7 +165,8 @@ public final class AdmissionHandler {
                 .addKeyValue("reason", injection.reasonName())
                 .log("pod admission decided");
         if (injection instanceof Inject inject && !request.path("dryRun").asBoolean()) {
-            // Most pods are created by controllers, which show a warning to nobody. A dry run creates no pod.
+            // Log the warnings too, because most pods are created by controllers, which discard them. A dry run creates
+            // no pod.
             inject.warnings()
                     .forEach(warning -> log.atWarn()
                             .addKeyValue("namespace", namespace)
@@ -183,8 +191,8 @@ public final class AdmissionHandler {
     }
 
     /**
-     * Denies the pod instead of returning an error status. The API server may ignore errors, and then the pod's creator
-     * would not see the reason.
+     * Logs an internal error and returns a denial. An HTTP error is not used, because the API server may ignore it, and
+     * the pod's creator would then not see the reason.
      */
     private static Injection failure(JsonNode request, Throwable cause) {
         log.atError()
@@ -200,7 +208,8 @@ public final class AdmissionHandler {
     private static String write(String uid, Injection injection, boolean isSecondReview) {
         var response = response(uid, !(injection instanceof Deny), injection.decision() + ' ' + injection.reasonName());
         if (isSecondReview) {
-            // The API server keeps the first review's annotation, and logs a warning about any other.
+            // The API server keeps the audit annotation of the first invocation, and logs a warning if it is
+            // overwritten.
             response.remove("auditAnnotations");
         }
         switch (injection) {
@@ -222,14 +231,14 @@ public final class AdmissionHandler {
         return object("status", "Failure", "message", deny.message(), "reason", reason, "code", ours ? 500 : 403);
     }
 
-    /** What every response has. */
+    /** Builds the fields that every AdmissionResponse has. */
     private static Map<String, @Nullable Object> response(String uid, boolean allowed, String decision) {
         return object("uid", uid, "allowed", allowed, "auditAnnotations", object("decision", decision));
     }
 
     private static void addPatch(Map<String, @Nullable Object> response, List<Addition> additions) {
         response.put("patchType", "JSONPatch");
-        // Bytes become Base64, which the API server expects.
+        // A byte array is serialized as Base64, which the API server expects.
         response.put("patch", Json.text(additions).getBytes(StandardCharsets.UTF_8));
     }
 
@@ -237,49 +246,55 @@ public final class AdmissionHandler {
         return Json.text(object("apiVersion", API_VERSION, "kind", "AdmissionReview", "response", response));
     }
 
-    /** What the webhook needs to know about the cluster. */
+    /** Provides the cluster state that admission decisions depend on. */
     public interface Lookup {
 
-        /** Finds the lock or the node set that a pod needs. May block. The creation of the pod waits for it. */
+        /**
+         * Reads an object that a pod needs, such as its lock or node set. May block, which delays the pod's creation.
+         */
         <T extends HasMetadata> Optional<T> find(Class<T> kind, String namespace, String name);
 
         /**
-         * Whether a lock of this name has pods, and all of them use the cluster's Redis. Does not block, and is false if
-         * it is unknown. A wrong answer gives no second holder, because a lock moves only when its pods are gone.
+         * Whether a lock of this name has pods, all of which use the default node set. Does not block, and returns
+         * false if unknown. A wrong result cannot cause a second holder, because a lock moves to other nodes only after
+         * its old pods are gone.
          */
         default boolean hasPodsOnClusterRedis(String namespace, String lock) {
             return false;
         }
 
-        /** Whether Holdfast was first installed in a version that had other defaults. Does not block. */
+        /**
+         * Whether Holdfast was upgraded from a version with different defaults, rather than newly installed. Does not
+         * block.
+         */
         default boolean isUpgraded() {
             return false;
         }
 
-        /** Does not block. */
+        /** Whether the cluster runs OpenShift. Does not block. */
         default boolean isOpenShift() {
             return false;
         }
 
-        /** The LimitRanges of a namespace. May block. */
+        /** Returns the LimitRanges of a namespace. May block. */
         default List<LimitRange> limitRanges(String namespace) {
             return List.of();
         }
 
-        /** The variables for proxies in a ConfigMap or Secret. Empty if it cannot be read. May block. */
+        /** Returns the HTTP proxy variables in a ConfigMap or Secret, or empty if it cannot be read. May block. */
         default Optional<Map<String, String>> proxyVariables(ProxyView kind, String namespace, String name) {
             return Optional.empty();
         }
     }
 
-    /** The HTTP response. */
+    /** The HTTP response to an admission request. */
     record Answer(int status, String contentType, String body) {
 
         static Answer review(String body) {
             return new Answer(200, "application/json", body);
         }
 
-        /** An error status with a message in plain text. */
+        /** Creates an HTTP error response with a plain text message. */
         static Answer refusal(int status, String message) {
             return new Answer(status, "text/plain; charset=utf-8", message + '\n');
         }

@@ -19,13 +19,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Asks the API server. Users often apply objects together with their pods, so it may know them before any cache does.
- * Thread-safe.
+ * Looks up objects directly on the API server. Users often apply locks together with their pods, so a cache may not
+ * have them yet. Thread-safe.
  */
 public final class ApiLookup implements AdmissionHandler.Lookup {
     private static final Logger log = LoggerFactory.getLogger(ApiLookup.class);
 
-    /** A namespace has one or two. */
+    /** The page size for listing LimitRanges. Only one page is read, because a namespace typically has one or two. */
     private static final long MOST_LIMIT_RANGES = 16;
 
     private final KubernetesClient client;
@@ -33,7 +33,10 @@ public final class ApiLookup implements AdmissionHandler.Lookup {
     private final BooleanSupplier upgraded;
     private final BooleanSupplier openShift;
 
-    /** The last arguments answer {@link #hasPodsOnClusterRedis}, {@link #isUpgraded} and {@link #isOpenShift}. */
+    /**
+     * Creates a lookup. The last three arguments implement {@link #hasPodsOnClusterRedis}, {@link #isUpgraded} and
+     * {@link #isOpenShift}.
+     */
     public ApiLookup(
             KubernetesClient client,
             BiPredicate<String, String> podsOnClusterRedis,
@@ -48,7 +51,7 @@ public final class ApiLookup implements AdmissionHandler.Lookup {
     @Override
     public <T extends HasMetadata> Optional<T> find(Class<T> kind, String namespace, String name) {
         if (kind == Secret.class) {
-            // Users can make it large.
+            // Read a trimmed view, because users can make the Secret large.
             return SecretView.CACHED.read(client, namespace, name).map(kind::cast);
         }
         return Optional.ofNullable(
@@ -88,7 +91,10 @@ public final class ApiLookup implements AdmissionHandler.Lookup {
         return ifAllowed("get configmaps and secrets", Optional.empty(), () -> kind.read(client, namespace, name));
     }
 
-    /** The roles of an older chart lack these rights, and most pods work without them. */
+    /**
+     * Runs an API call, and returns a fallback value if it is forbidden. The RBAC roles of an older chart lack these
+     * permissions, and most pods work without them.
+     */
     private static <T> T ifAllowed(String right, T otherwise, Supplier<T> call) {
         try {
             return call.get();

@@ -18,30 +18,40 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * The sidecar's automatic CPU request: a tenth of the pod's, or what its locks need. The kernel divides a pod's
- * CPU by the requests of its containers, so a busy application leaves its sidecar only that share.
+ * Computes the sidecar's automatic CPU request: a tenth of the pod's request, or what its locks need if that is more.
+ * The kernel divides a pod's CPU in proportion to its containers' requests, so a busy application leaves the sidecar
+ * only that share.
  *
- * <p>A later webhook, such as that of the Vertical Pod Autoscaler, may raise the application's request. The API server
- * then calls this one again.
+ * <p>A later webhook, such as the Vertical Pod Autoscaler's, may raise the application's request. The API server then
+ * reinvokes this webhook, which raises the sidecar's request too.
  */
 final class AutoCpuRequest {
-    /** In millicores. With this much, a sidecar starts within half a minute even if it gets no more than its request. */
+    /**
+     * The upper limit of the automatic request. With this much CPU, a sidecar starts within 30 seconds even if it gets
+     * no more than its request.
+     */
     private static final long GREATEST = 100;
 
-    /** In millicores. With less, several elections that begin or move at once outlast their leases; see the report cpu.md. */
+    /**
+     * The extra request for a pod with several leader elections. With less, elections that start or move at the same
+     * time take longer than their leases; see the report cpu.md.
+     */
     private static final int OF_SEVERAL_ELECTIONS = 20;
 
-    /** Notes the request that this webhook chose, so that it recognizes one that somebody else has set since. */
+    /**
+     * The environment variable that records the request that this webhook chose, so that it can tell when someone else
+     * has changed the request.
+     */
     private static final String VARIABLE = "HOLDFAST_AUTO_CPU_REQUEST";
 
     private AutoCpuRequest() {}
 
-    /** What the locks need, in millicores. */
+    /** Returns the CPU request that a pod's locks need, in millicores. */
     static int ofLocks(int locksAndShards, long leaderLocks) {
         return locksAndShards + (leaderLocks > 1 ? OF_SEVERAL_ELECTIONS : 0);
     }
 
-    /** The chart's values, with the automatic request if that is greater. */
+    /** Returns the chart's sidecar resources, with the CPU request raised to the automatic value if that is higher. */
     static ResourceRequirements raise(PodSpec pod, int ofLocks, ResourceRequirements configured) {
         long request = wanted(pod, 0, ofLocks);
         return request <= CPU.in(configured.getRequests()).orElse(0L)
@@ -52,8 +62,11 @@ final class AutoCpuRequest {
     }
 
     /**
-     * A new sidecar, with the note if its request follows the containers'. It does not under a fixed request of the pod,
-     * which would look like one of the API server once the sidecar has filled it.
+     * Adds the environment variable that marks a new sidecar's CPU request as automatic, so that a reinvocation may
+     * raise it.
+     *
+     * <p>The marker is omitted if an annotation sets the request, or if the user has fixed the pod-level request. Once
+     * the sidecar fills that up, it could not be told apart from a request that the API server defaulted.
      */
     static Container noted(Pod pod, Container sidecar) {
         return CPU.requestIn(sidecar.getResources())
@@ -64,9 +77,9 @@ final class AutoCpuRequest {
     }
 
     /**
-     * Raises the request of the sidecar that the pod has already, if it is still automatic and now too low. Apply it
-     * before any init container or variable is inserted. A request up to the sidecar's limit meets every LimitRange that
-     * the lower one met.
+     * Returns a patch that raises an existing sidecar's CPU request, if it is still automatic and has become too low.
+     * Apply it before any init container or environment variable is inserted, because it uses indexes. A request up to
+     * the sidecar's limit satisfies every LimitRange that the lower one did.
      */
     static List<Addition> followPod(Pod pod, Container sidecar, int ofLocks) {
         Optional<Long> present = Optional.ofNullable(sidecar.getResources()).flatMap(it -> CPU.in(it.getRequests()));
@@ -92,7 +105,11 @@ final class AutoCpuRequest {
         return patch;
     }
 
-    /** @param ofSidecar the request of the sidecar that the pod has already, which does not count */
+    /**
+     * Computes the automatic request in millicores.
+     *
+     * @param ofSidecar the request of the pod's existing sidecar, which is excluded from the pod's total
+     */
     private static long wanted(PodSpec pod, long ofSidecar, int ofLocks) {
         long ofPod = CPU.requestIn(pod.getResources())
                 .orElseGet(() -> Stream.concat(

@@ -10,11 +10,11 @@ import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
 /**
- * What all LimitRanges of a namespace demand of one resource of a container.
+ * The combined constraints of a namespace's LimitRanges on a container's CPU or memory.
  *
- * @param ratio the greatest ratio of limit to request, in thousandths
- * @param defaultLimit what the API server gives a container without a limit
- * @param source the LimitRanges in words
+ * @param ratio the maximum ratio of limit to request, in thousandths
+ * @param defaultLimit the limit that the API server gives a container without one
+ * @param source a description of the LimitRanges, for error messages
  */
 record Bounds(
         ComputeResource resource,
@@ -55,17 +55,23 @@ record Bounds(
         return amounts(items, amount).boxed().min(Long::compare);
     }
 
-    /** The nearest amount from {@link #min} to {@link #max}. Two LimitRanges may leave none. */
+    /**
+     * Clamps an amount to the range from {@link #min} to {@link #max}. If conflicting LimitRanges leave no valid
+     * amount, the minimum wins.
+     */
     long nearest(long amount) {
         return Math.max(min, Math.min(max, amount));
     }
 
-    /** In floating point, as the API server computes it. To it, 403m is more than 4.03 times 100m. */
+    /**
+     * Whether the ratio of limit to request is allowed. It uses floating point to match the API server, for which 403m
+     * is more than 4.03 times 100m.
+     */
     boolean allowsRatio(long request, long limit) {
         return ratio.isEmpty() || (double) limit / (double) request * ONE <= (double) ratio.get();
     }
 
-    /** The least request that the ratio allows with this limit, rounded up. */
+    /** Returns the smallest request that the ratio allows with this limit, rounded up. */
     long leastRequest(long limit) {
         if (ratio.isEmpty()) {
             return 0;
@@ -74,7 +80,7 @@ record Bounds(
         return Math.min(limit, allowsRatio(request, limit) ? request : request + resource.step);
     }
 
-    /** The greatest limit that the ratio allows with this request. */
+    /** Returns the largest limit that the ratio allows with this request. */
     long greatestLimit(long request) {
         if (ratio.isEmpty()) {
             return ComputeResource.ENDLESS;

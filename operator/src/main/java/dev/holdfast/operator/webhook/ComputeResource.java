@@ -11,11 +11,14 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** A resource of the sidecar. Amounts of CPU are thousandths of a core, and amounts of memory are bytes. */
+/**
+ * CPU or memory as a resource of the sidecar, with its annotations and allowed range. CPU amounts are in millicores,
+ * and memory amounts in bytes.
+ */
 enum ComputeResource {
-    /** With less than the least limit, the sidecar needs a minute to start. */
+    /** CPU, in millicores. Below the minimum limit, the sidecar takes a minute to start. */
     CPU("cpu", PodContract.CPU_REQUEST_ANNOTATION, PodContract.CPU_LIMIT_ANNOTATION, 1, 50, 100, 16_000),
-    /** An idle sidecar has 60 MiB, and one at all its limits 130 MiB. */
+    /** Memory, in bytes. An idle sidecar uses 60 MiB, and a fully loaded one 130 MiB. */
     MEMORY(
             "memory",
             PodContract.MEMORY_REQUEST_ANNOTATION,
@@ -25,23 +28,29 @@ enum ComputeResource {
             160L << 20,
             16L << 30);
 
-    /** Greater amounts read as this one, so that thousands of them can be added. */
+    /**
+     * The amount that stands for "no limit". Parsed amounts are capped at it, so that thousands can be summed without
+     * overflow.
+     */
     static final long ENDLESS = 1L << 50;
 
-    /** Fabric8's parser accepts exponents whose numbers would fill the heap. */
+    /**
+     * The syntax of a Kubernetes quantity, with a limited number of digits. Fabric8's parser accepts exponents whose
+     * values would exhaust the heap.
+     */
     private static final Pattern QUANTITY = Pattern.compile("\\+?(?<number>\\d{1,30}(?:\\.\\d{0,30})?|\\.\\d{1,30})"
             + "(?:(?<binary>[KMGTPE])i|[eE](?<exponent>[-+]?\\d{1,2})|(?<decimal>[numkMGTPE]))?");
 
     final String key;
     final String requestAnnotation;
     final String limitAnnotation;
-    /** Requests that the webhook computes are multiples of it. */
+    /** The unit to which computed requests are rounded: one millicore or one MiB. */
     final long step;
-    /** The sidecar does not work with a lower limit. */
+    /** The lowest limit with which the sidecar works. */
     final long leastLimit;
-    /** For a sidecar that must have a limit, and has none. */
+    /** The limit to use if a LimitRange requires one and none is configured. */
     final long usualLimit;
-    /** An annotation with more has the wrong unit. */
+    /** The largest plausible amount. An annotation that exceeds it is assumed to have the wrong unit. */
     final long most;
 
     ComputeResource(
@@ -61,17 +70,17 @@ enum ComputeResource {
         this.most = most;
     }
 
-    /** Rounds up, as Kubernetes does. Empty if the text is no quantity, or a negative one. */
+    /** Parses a Kubernetes quantity, rounding up as Kubernetes does. Returns empty if it is invalid or negative. */
     Optional<Long> parse(String text) {
         return scaled(text, this == CPU ? 3 : 0);
     }
 
-    /** This resource's amount in a list of requests or limits. */
+    /** Returns this resource's amount in a map of requests or limits. */
     Optional<Long> in(@Nullable Map<String, Quantity> list) {
         return text(list).flatMap(this::parse);
     }
 
-    /** Kubernetes takes the limit for a missing request. */
+    /** Returns this resource's request, or its limit if there is no request, as Kubernetes defaults it. */
     Optional<Long> requestIn(@Nullable ResourceRequirements requirements) {
         return Optional.ofNullable(requirements)
                 .flatMap(given -> in(given.getRequests()))
@@ -82,7 +91,7 @@ enum ComputeResource {
         return Optional.ofNullable(requirements).flatMap(given -> in(given.getLimits()));
     }
 
-    /** This resource's entry in a list of ratios, in thousandths. */
+    /** Returns this resource's entry in a LimitRange's {@code maxLimitRequestRatio}, in thousandths. */
     Optional<Long> ratioIn(@Nullable Map<String, Quantity> list) {
         return text(list).flatMap(text -> scaled(text, 3));
     }
@@ -109,7 +118,7 @@ enum ComputeResource {
                 .longValueExact());
     }
 
-    /** As a quantity of Kubernetes. */
+    /** Formats an amount as a Kubernetes quantity. */
     String format(long amount) {
         if (this == CPU) {
             return amount % 1000 == 0 ? Long.toString(amount / 1000) : amount + "m";

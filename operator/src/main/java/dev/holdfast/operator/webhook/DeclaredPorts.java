@@ -19,13 +19,16 @@ import java.util.Objects;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Finds the TCP ports on which a pod says that its application listens. */
+/**
+ * Finds the TCP ports that a pod's application uses according to its container ports, probes, lifecycle hooks and
+ * {@code appHealth} checks.
+ */
 final class DeclaredPorts {
     private static final String SIDECARS_PORT = "holdfast-health";
 
     private DeclaredPorts() {}
 
-    /** Each port, with what declares it in words. */
+    /** Returns each declared port, mapped to a description of the container or lock that declares it. */
     static Map<Integer, String> of(PodSpec pod, List<WantedLock> locks) {
         Map<Integer, String> ports = new HashMap<>();
         Stream.concat(pod.getContainers().stream(), pod.getInitContainers().stream())
@@ -75,14 +78,20 @@ final class DeclaredPorts {
                         .filter(port -> !asksSidecar(Objects.requireNonNullElse(request.getPath(), ""), port));
     }
 
-    /** A copy still has the probe of {@link StopOnLoss} after its sidecar was removed. Users may write the others. */
+    /**
+     * Whether an HTTP probe targets the sidecar instead of the application. A copied pod keeps the probe of
+     * {@link StopOnLoss} after its sidecar is removed, and users may write probes for the other paths themselves.
+     */
     private static boolean asksSidecar(String path, int port) {
         return path.equals(ProbePaths.HELD)
                 || (port == SidecarPorts.USUAL_API + 1
                         && (path.startsWith(ProbePaths.STARTUP) || path.equals(ProbePaths.LIVE)));
     }
 
-    /** A name refers to a port that the container lists. */
+    /**
+     * Returns the port if it is numeric. A named port is skipped, because the container lists it among its ports
+     * anyway.
+     */
     private static Stream<Integer> number(@Nullable IntOrString port) {
         return port == null ? Stream.empty() : Stream.ofNullable(port.getIntVal());
     }

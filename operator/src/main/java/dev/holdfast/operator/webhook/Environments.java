@@ -11,13 +11,19 @@ import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Adds the variables with which a pod's containers reach the sidecar. */
+/**
+ * Adds the environment variables with which a pod's containers reach the sidecar: {@code HOLDFAST_URL} and the proxy
+ * exclusions.
+ */
 record Environments(SidecarPorts ports, ProxyBypass bypass) {
     private static final String URL = "HOLDFAST_URL";
     private static final Pattern USUAL_URL =
             Pattern.compile("http://(?:127\\.0\\.0\\.1|localhost):" + SidecarPorts.USUAL_API + "(/?)");
 
-    /** Apply them before the sidecar is inserted, which shifts the other init containers by one. May block. */
+    /**
+     * Returns the patch for all application containers. Apply it before the sidecar is inserted, which shifts the init
+     * containers' indexes. May block.
+     */
     List<Addition> additions(PodSpec pod) {
         List<Addition> patch = new ArrayList<>();
         add("containers", pod.getContainers(), patch);
@@ -37,10 +43,11 @@ record Environments(SidecarPorts ports, ProxyBypass bypass) {
         List<EnvVar> variables = new ArrayList<>(container.getEnv());
         int own = lastIndex(URL, variables);
         if (own < 0) {
-            // First, because a variable can refer only to earlier ones.
+            // Insert it first, because a variable can reference only earlier ones.
             insert(path, 0, new EnvVar(URL, ports.url(), null), variables, patch);
         } else if (ports.api() != SidecarPorts.USUAL_API) {
-            // The sidecar has left that port to the application, which would call itself.
+            // The application uses the default port, so a hard-coded default URL would make it call itself. Correct the
+            // port.
             Matcher usual = USUAL_URL.matcher(
                     Objects.requireNonNullElse(variables.get(own).getValue(), ""));
             if (usual.matches()) {
@@ -48,13 +55,17 @@ record Environments(SidecarPorts ports, ProxyBypass bypass) {
             }
         }
         for (EnvVar list : bypass.variablesFor(container)) {
-            // Beside the entry that it extends. kubectl apply would move it there, and a pod's spec must not change.
+            // Insert it right after the variable that it extends. Otherwise kubectl apply would move it there, and fail
+            // because a pod's spec is immutable.
             int extended = list.getValue().contains(list.getName()) ? lastIndex(list.getName(), variables) : -1;
             insert(path, extended < 0 ? variables.size() : extended + 1, list, variables, patch);
         }
     }
 
-    /** An empty list is absent from the pod's JSON, so there is nothing to insert into. */
+    /**
+     * Adds a patch operation that inserts a variable. An empty {@code env} list is absent from the pod's JSON, so it is
+     * created instead.
+     */
     private static void insert(String path, int index, EnvVar variable, List<EnvVar> present, List<Addition> patch) {
         patch.add(
                 present.isEmpty()

@@ -3,10 +3,10 @@ package dev.holdfast.operator.webhook;
 import java.util.List;
 import java.util.Locale;
 
-/** The decision about a pod. */
+/** The webhook's decision on a pod: inject the sidecar, skip the pod, or deny it. */
 sealed interface Injection {
 
-    /** The pod gets the additions, and its creator gets the warnings. */
+    /** Admit the pod with this JSON patch, and return the warnings to its creator. */
     record Inject(List<Addition> patch, List<String> warnings) implements Injection {
         public Inject {
             patch = List.copyOf(patch);
@@ -14,7 +14,7 @@ sealed interface Injection {
         }
     }
 
-    /** The pod is created without a change. */
+    /** Admit the pod unchanged. */
     record Skip(Skip.Reason reason) implements Injection {
         enum Reason {
             NOT_A_NEW_POD,
@@ -25,7 +25,7 @@ sealed interface Injection {
         }
     }
 
-    /** The pod is not created. The message says what its creator can do. */
+    /** Reject the pod. The message tells its creator how to fix the problem. */
     record Deny(Deny.Reason reason, String message) implements Injection {
         enum Reason {
             NO_LOCKS,
@@ -44,7 +44,7 @@ sealed interface Injection {
             OTHER_LOCKS,
             HOST_NETWORK,
             NOT_LINUX,
-            /** The webhook could not decide. The pod may be fine. */
+            /** An internal error or timeout in the webhook. The pod itself may be valid. */
             FAILURE
         }
     }
@@ -72,8 +72,8 @@ sealed interface Injection {
     }
 
     /**
-     * One operation of a JSON patch (RFC 6902). A pod keeps everything that it has. The only values that may be
-     * replaced are those that the webhook would write, and the requests of a {@link PodBudget}.
+     * One operation of a JSON patch (RFC 6902). The webhook never removes anything from a pod. It replaces only values
+     * that it would write itself, and the pod-level requests (see {@link PodBudget}).
      *
      * @param value a Kubernetes object, a list of objects, or a string
      */
@@ -82,7 +82,7 @@ sealed interface Injection {
             this("add", path, value);
         }
 
-        /** For a pod that has annotations. */
+        /** Creates an operation that sets an annotation. The pod must already have an annotations map. */
         static Addition ofAnnotation(String name, String value) {
             return new Addition("/metadata/annotations/" + name.replace("/", "~1"), value);
         }

@@ -5,18 +5,18 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * What the webhook adds to pods, and in which namespaces.
+ * The configuration of sidecar injection: what the webhook adds to pods, and in which namespaces.
  *
  * @param sidecarImage the image of the sidecar
  * @param pullPolicy the sidecar's {@code imagePullPolicy}
  * @param logLevel the sidecar's {@code HOLDFAST_LOG_LEVEL}; empty for its default
  * @param resources the sidecar's requests and limits
  * @param namespaces the namespaces whose pods can get a sidecar; empty for all
- * @param hasClusterRedis whether there are nodes for locks that name no node set
+ * @param hasClusterRedis whether the default node set is enabled, which serves locks that name no node set
  * @param sidecarsResume whether sidecars save their leases, to resume them after a restart
- * @param autoCpu whether the CPU request depends on the pod. That in {@code resources} is then the least one
+ * @param autoCpu when the CPU request is derived from the pod. The request in {@code resources} is then the minimum
  * @param addsWaitContainer whether {@code WhenHeld} pods get {@code holdfast-wait}, which older images cannot run
- * @param pullSecrets the names of the Secrets for the sidecar's image, in the namespace of each pod
+ * @param pullSecrets the names of the image pull Secrets for the sidecar, in each pod's namespace
  */
 public record InjectionSettings(
         String sidecarImage,
@@ -30,7 +30,10 @@ public record InjectionSettings(
         boolean addsWaitContainer,
         List<String> pullSecrets) {
 
-    /** Higher requests affect quotas, scheduling and autoscalers, so an upgrade alone does not bring them. */
+    /**
+     * When to derive the sidecar's CPU request from the pod. Higher requests affect quotas, scheduling and autoscalers,
+     * so {@code UNLESS_UPGRADED} enables it only for new installations.
+     */
     public enum AutoCpu {
         NEVER,
         UNLESS_UPGRADED,

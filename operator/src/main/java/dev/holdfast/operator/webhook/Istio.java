@@ -9,8 +9,9 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * Makes a pod work with Istio, whose webhook runs after this one. Istio redirects all HTTP probes to its proxy. A classic
- * proxy starts only after the sidecar's startup probe has passed, so the pod would never start.
+ * Makes an injected pod compatible with Istio, whose webhook runs after this one. Istio redirects all HTTP probes
+ * through its proxy. A classic (non-native) proxy starts only after the Holdfast sidecar's startup probe has passed, so
+ * the pod would deadlock.
  */
 final class Istio {
     private static final String NATIVE_SIDECAR = "sidecar.istio.io/nativeSidecar";
@@ -18,7 +19,10 @@ final class Istio {
 
     private Istio() {}
 
-    /** Asks for a proxy that starts before the sidecar, unless the pod has made its own choice. */
+    /**
+     * Returns a patch that makes Istio inject its proxy as a native sidecar, which starts before Holdfast's. Empty if
+     * that is not needed, or if the pod sets the annotation itself.
+     */
     static Optional<Addition> nativeProxy(Pod pod, Container sidecar) {
         return needsProxyFirst(pod, sidecar) && !annotations(pod).containsKey(NATIVE_SIDECAR)
                 ? Optional.of(Addition.ofAnnotation(NATIVE_SIDECAR, "true"))
@@ -37,7 +41,7 @@ final class Istio {
                 && !"false".equals(annotations(pod).get(REWRITE_PROBES));
     }
 
-    /** Whether the container's liveness probe is this one, as Istio redirects it. */
+    /** Whether the container's liveness probe is the given probe after Istio has rewritten it. */
     static boolean isRedirected(Probe probe, Container container) {
         Probe found = container.getLivenessProbe();
         return found.getHttpGet() != null

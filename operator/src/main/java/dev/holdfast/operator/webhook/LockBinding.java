@@ -12,24 +12,34 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The decision about a lock without {@code nodeSet}, in a namespace that asks for its own nodes. The webhook writes it
- * into the lock. So the lock keeps its nodes whatever happens to the namespace's label, and every version of the
- * operator knows them.
+ * The webhook's choice of node set for a lock without {@code nodeSet}, in a namespace that is labeled to use dedicated
+ * Redis nodes. The choice is written into the lock, so that it survives changes to the namespace's label and every
+ * operator version sees it.
  *
- * <p>The API server reads the namespace's label, by the selector of the webhook's configuration.
+ * <p>The webhook does not read that label itself. The API server matches it against the webhook configuration's
+ * namespace selector.
  */
 enum LockBinding {
-    /** A new lock gets the namespace's own nodes. */
+    /** A new lock is bound to the namespace's dedicated node set. */
     OWN_NODES,
-    /** A lock is created again while its pods use the cluster's Redis. On other nodes, its new pods would wait. */
+    /**
+     * A lock is recreated while its pods still use the default node set, so it stays there. On other nodes, its new
+     * pods would have to wait.
+     */
     PODS_ON_CLUSTER,
-    /** An update leaves out the {@code nodeSet} that the webhook has set, as {@code kubectl replace} does. */
+    /**
+     * An update, such as {@code kubectl replace}, omits the {@code nodeSet} that the webhook had set, so it is
+     * restored.
+     */
     KEPT;
 
     /** The name of the decision in metrics, logs and audit annotations. */
     static final String DECISION = "bind";
 
-    /** Empty if the request is not about a lock, or if the lock needs no change. */
+    /**
+     * Chooses the binding for an admission request. Returns empty if the request is not for a lock, or the lock needs
+     * no change.
+     */
     static Optional<LockBinding> decide(JsonNode request, InjectionSettings settings, Lookup lookup) {
         JsonNode lock = request.path("object");
         if (!isAboutALock(request) || lock.path("spec").hasNonNull("nodeSet")) {
@@ -62,7 +72,10 @@ enum LockBinding {
                         .asText());
     }
 
-    /** What the lock gets. */
+    /**
+     * Returns the JSON patch that records this binding in the lock's label and, for a dedicated set, in its
+     * {@code nodeSet}.
+     */
     List<Addition> patch(JsonNode lock) {
         String nodes = this == PODS_ON_CLUSTER ? PodContract.CLUSTER_NODE_SET : PodContract.OWN_NODE_SET;
         List<Addition> patch = new ArrayList<>();
@@ -73,7 +86,10 @@ enum LockBinding {
         return patch;
     }
 
-    /** A JSON patch cannot add to an object that is missing. */
+    /**
+     * Creates an operation that sets a key, and creates the parent object if it is missing, which JSON Patch does not
+     * do by itself.
+     */
     private static Addition add(JsonNode lock, String parent, String key, String value) {
         return lock.at(parent).isMissingNode() || lock.at(parent).isNull()
                 ? new Addition(parent, Map.of(key, value))

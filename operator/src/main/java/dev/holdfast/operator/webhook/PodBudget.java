@@ -7,11 +7,12 @@ import io.fabric8.kubernetes.api.model.ResourceRequirements;
 import java.util.Optional;
 
 /**
- * One resource of a pod's own {@code spec.resources}. The requests of the containers must not add up to more than the
- * pod's.
+ * Accounts for CPU or memory in a pod's pod-level {@code spec.resources}. The containers' requests must not add up to
+ * more than the pod-level request.
  *
- * <p>If a pod has any limit there, the API server sets a missing request to that sum before it calls the webhook. Such a
- * request grows with the sidecar's, up to the pod's limit. Any other request is the user's, and stays.
+ * <p>If the pod has any pod-level limit, the API server defaults a missing request to the containers' sum before it
+ * calls the webhook. Such a defaulted request is raised for the sidecar, up to the pod's limit. A request that the user
+ * has set is never changed.
  */
 record PodBudget(PodSpec pod, ComputeResource resource) {
 
@@ -19,7 +20,7 @@ record PodBudget(PodSpec pod, ComputeResource resource) {
         return "Always".equals(init.getRestartPolicy());
     }
 
-    /** How much more the pod's sidecars may request. */
+    /** Returns how much more the pod's sidecars may request without exceeding the pod-level resources. */
     long room() {
         Optional<Long> most =
                 isDefaulted() ? resource.limitIn(pod.getResources()) : resource.requestIn(pod.getResources());
@@ -27,10 +28,10 @@ record PodBudget(PodSpec pod, ComputeResource resource) {
     }
 
     /**
-     * Raises the pod's request, if the API server has set it.
+     * Returns a patch that raises the pod-level request, if the API server defaulted it.
      *
-     * @param ofSidecar how much more the sidecar requests than in this pod
-     * @param ofWait the request of a new init container that runs beside the sidecar
+     * @param ofSidecar the amount by which the sidecar's request increases
+     * @param ofWait the request of a new init container that runs alongside the sidecar
      */
     Optional<Addition> growth(long ofSidecar, long ofWait) {
         long present = ofContainers();
@@ -40,12 +41,15 @@ record PodBudget(PodSpec pod, ComputeResource resource) {
                 : Optional.empty();
     }
 
-    /** Whether the pod has a request that does not depend on its containers. */
+    /** Whether the user has set a pod-level request, as opposed to one that is derived from the containers. */
     boolean isFixed() {
         return resource.requestIn(pod.getResources()).isPresent() && !isDefaulted();
     }
 
-    /** A user who writes exactly the sum looks the same, and needs the same. */
+    /**
+     * Whether the pod-level request appears to be defaulted by the API server. A user-written request that equals the
+     * containers' sum is indistinguishable, and needs the same increase.
+     */
     private boolean isDefaulted() {
         ResourceRequirements whole = pod.getResources();
         return whole != null
@@ -53,7 +57,10 @@ record PodBudget(PodSpec pod, ComputeResource resource) {
                 && resource.in(whole.getRequests()).equals(Optional.of(ofContainers()));
     }
 
-    /** As Kubernetes adds them: an ordinary init container runs beside the sidecars before it. */
+    /**
+     * Returns the containers' effective request as Kubernetes computes it. A regular init container counts together
+     * with the native sidecars that precede it.
+     */
     private long ofContainers() {
         long sidecars = 0;
         long duringInit = 0;

@@ -33,11 +33,17 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** Decides about a new pod. The decision depends only on the pod, the settings and what the lookup finds. */
+/**
+ * Decides whether a new pod gets the sidecar, and builds the patch. The decision depends only on the pod, the settings
+ * and the results of the lookup.
+ */
 final class PodInjector {
     private static final String MIRROR_ANNOTATION = "kubernetes.io/config.mirror";
 
-    /** With {@link #BETWEEN_LOOKS}, half of the time that a decision may take. */
+    /**
+     * How often to look again for a node set that is about to be created. At intervals of {@link #BETWEEN_LOOKS}, this
+     * takes half of the decision timeout.
+     */
     private static final int MORE_LOOKS = 8;
 
     private static final Duration BETWEEN_LOOKS = Duration.ofMillis(250);
@@ -59,7 +65,7 @@ final class PodInjector {
         if (!settings.serves(namespace)) {
             return new Skip(Skip.Reason.NAMESPACE_NOT_WATCHED);
         }
-        // The kubelet runs this pod already and only reports it.
+        // A mirror pod only represents a static pod that the kubelet already runs.
         if (annotations.containsKey(MIRROR_ANNOTATION)) {
             return new Skip(Skip.Reason.MIRROR_POD);
         }
@@ -128,8 +134,9 @@ final class PodInjector {
         Optional<Container> wait = Optional.empty();
         List<Addition> patch = new ArrayList<>();
         List<String> warnings = new ArrayList<>(ports.warnings(declared));
-        // A sidecar that is there keeps its resources, because an autoscaler's webhook may have chosen them. Only an
-        // automatic request follows the pod. The sidecar may also be too old for a wait container.
+        // An existing sidecar keeps its resources, because an autoscaler's webhook may have chosen them. Only an
+        // automatic CPU request is adjusted. It gets no wait container either, because its image may be too old for
+        // one.
         Optional<Container> present = SidecarContainer.in(pod.getSpec());
         boolean isNew = present.isEmpty();
         boolean isAuto = isAutoCpu();
@@ -210,8 +217,8 @@ final class PodInjector {
     }
 
     /**
-     * Users apply a lock together with its pods, and nobody creates a refused bare pod again. So this waits for a set
-     * that the operator is about to create.
+     * Reads a node set, and briefly waits for it if the operator is about to create it. Users apply a lock together
+     * with its pods, and no controller would recreate a rejected bare pod.
      */
     private Optional<RedisNodeSet> nodeSet(String namespace, String name, boolean isComing) {
         Optional<RedisNodeSet> set = lookup.find(RedisNodeSet.class, namespace, name);
@@ -232,8 +239,9 @@ final class PodInjector {
     }
 
     /**
-     * Builds a JSON patch that adds what the pod lacks. Fabric8's {@code JsonDiff} would turn the pod's first init
-     * container into the sidecar, and add the original again. It also takes seconds for a few thousand containers.
+     * Builds a JSON patch that adds what the pod is missing. Fabric8's {@code JsonDiff} is unsuitable: it would rewrite
+     * the first init container into the sidecar and add the original again, and it takes seconds for a few thousand
+     * containers.
      */
     private static final class Patch {
         private final PodSpec pod;
@@ -243,7 +251,11 @@ final class PodInjector {
             this.pod = pod;
         }
 
-        /** @param pod has annotations, because one of them names its locks */
+        /**
+         * Returns the patch for a pod.
+         *
+         * @param pod always has an annotations map, because an annotation names its locks
+         */
         static List<Addition> to(
                 Pod pod, Container sidecar, List<Volume> volumes, List<WantedLock> locks, List<String> pullSecrets) {
             PodSpec spec = pod.getSpec();
@@ -256,7 +268,10 @@ final class PodInjector {
             return List.copyOf(additions.patch);
         }
 
-        /** Records the node set of each lock, and its number of shards. Replaces values that were copied from another pod. */
+        /**
+         * Records each lock's node set and shard count in the pod's annotations. Overwrites values that were copied
+         * from another pod.
+         */
         private void note(Map<String, String> annotations, List<WantedLock> locks) {
             String sets = locks.stream()
                     .map(lock -> lock.name() + '=' + lock.nodeSet())
@@ -301,7 +316,10 @@ final class PodInjector {
             append("/spec/readinessGates", present, missing);
         }
 
-        /** The API server has already copied the Secrets of the ServiceAccount into a pod that has none of its own. */
+        /**
+         * Appends the missing image pull Secrets. This does not hide those of the ServiceAccount, which the API server
+         * has already copied into a pod that has none of its own.
+         */
         private void pullSecrets(List<String> names) {
             List<LocalObjectReference> present = pod.getImagePullSecrets();
             List<LocalObjectReference> missing = names.stream()
@@ -311,7 +329,7 @@ final class PodInjector {
             append("/spec/imagePullSecrets", present, missing);
         }
 
-        /** An empty list is absent from the pod's JSON, so there is nothing to append to. */
+        /** Appends values to a list. An empty list is absent from the pod's JSON, so it is created instead. */
         private void append(String path, List<?> present, List<?> missing) {
             if (present.isEmpty() && !missing.isEmpty()) {
                 patch.add(new Addition(path, missing));

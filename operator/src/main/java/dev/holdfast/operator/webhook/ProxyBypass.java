@@ -16,23 +16,30 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps the calls of one pod's containers to the sidecar away from HTTP proxies, by adding 127.0.0.1 to {@code no_proxy}
- * and {@code NO_PROXY}. The added variables only refer to the container's lists, so the kubelet fills those in, and no
- * value of a Secret gets into the pod. Not thread-safe.
+ * Keeps a pod's calls to its sidecar from going through an HTTP proxy, by adding 127.0.0.1 to {@code no_proxy} and
+ * {@code NO_PROXY}. The added variables reference the existing ones as {@code $(NAME)}, which the kubelet expands, so
+ * no Secret value ends up in the pod spec. An instance serves one pod, and is not thread-safe.
  *
- * <p>The webhook cannot see the variables of an image, and one of the pod hides them. So it starts a list only for a
- * proxy that the pod sets, and only in the letter case of that proxy's variable.
+ * <p>The webhook cannot see variables that are set in the image, and a variable in the pod would override them. It
+ * therefore creates a new exclusion list only if the pod itself sets a proxy, and only in the letter case of that proxy
+ * variable.
  */
 final class ProxyBypass {
     private static final String LOOPBACK = "127.0.0.1";
 
-    /** Each is a call to the API server, for which the pod waits. */
+    /**
+     * The maximum number of ConfigMaps and Secrets to read for one pod. Each read is an API call that delays the pod's
+     * creation.
+     */
     private static final int MOST_SOURCES = 16;
 
-    /** What a variable has. A proxy's variable is {@code EMPTY} or {@code OTHER}. */
+    /**
+     * Classifies the value of a proxy variable or an exclusion list. A proxy variable is {@code EMPTY} or
+     * {@code OTHER}.
+     */
     private enum Content {
         EMPTY,
-        /** It has 127.0.0.1, or it is {@code *}, which programs understand only if it stands alone. */
+        /** The list contains 127.0.0.1, or is exactly {@code *}, which programs recognize only if it stands alone. */
         BYPASS,
         OTHER
     }
@@ -48,7 +55,7 @@ final class ProxyBypass {
         this.namespace = namespace;
     }
 
-    /** The variables that must follow those of the container. May block. */
+    /** Returns the {@code no_proxy} and {@code NO_PROXY} variables to add after the container's own. May block. */
     List<EnvVar> variablesFor(Container container) {
         Map<String, Content> known = new HashMap<>();
         boolean knowsAll = true;
@@ -69,10 +76,11 @@ final class ProxyBypass {
             }
         }
         for (String list : ProxyView.LISTS) {
-            // A source that cannot be read may have a list, which a new one would hide.
+            // Create a list only if all envFrom sources were readable. An unreadable one may define a list, which a new
+            // one would override.
             if (knowsAll && !isSet(list, known) && hasProxyFor(list, known)) {
-                // Adding NO_PROXY hides no_proxy, and the reverse, so copy the existing list. That list has
-                // 127.0.0.1 at this point.
+                // Programs read only one of NO_PROXY and no_proxy, so the new list copies the existing one, which
+                // includes 127.0.0.1 by now.
                 String value = ProxyView.LISTS.stream()
                         .filter(other -> isSet(other, known))
                         .map(ProxyBypass::reference)
@@ -113,7 +121,11 @@ final class ProxyBypass {
         return value.map(text -> content(text, Map.of())).orElse(Content.OTHER);
     }
 
-    /** @param earlier the variables that the value may refer to */
+    /**
+     * Classifies a literal value.
+     *
+     * @param earlier the variables that the value may reference
+     */
     private static Content content(String value, Map<String, Content> earlier) {
         if (value.isBlank()) {
             return Content.EMPTY;
@@ -129,7 +141,7 @@ final class ProxyBypass {
         return bypasses ? Content.BYPASS : Content.OTHER;
     }
 
-    /** Empty if its variables are unknown. */
+    /** Returns the proxy variables that an {@code envFrom} source defines, or empty if they cannot be determined. */
     private Optional<Map<String, String>> read(EnvFromSource source) {
         String prefix = Objects.requireNonNullElse(source.getPrefix(), "");
         if (!prefix.isEmpty()) {

@@ -2,7 +2,7 @@ package dev.holdfast.operator.webhook;
 
 import dev.holdfast.operator.webhook.Injection.Deny;
 
-/** Ends the decision about a pod. Only {@link Refusals} creates one. */
+/** Thrown to deny a pod's admission. Only {@link Refusals} creates instances. */
 final class Refusal extends Exception {
     private static final long serialVersionUID = 1;
 

@@ -23,30 +23,33 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Every refusal of a pod by the webhook. A pod without the label {@code holdfast.dev/inject} never gets here; the chart's
- * policy {@code holdfast-pod-mistakes} refuses those that need it.
+ * The checks and error messages with which the webhook rejects pods. Pods without the {@code holdfast.dev/inject} label
+ * never reach the webhook. The chart's admission policy {@code holdfast-pod-mistakes} rejects those that should have
+ * it.
  */
 final class Refusals {
     private static final String OR_OPT_OUT =
             ", or set the label holdfast.dev/inject to \"false\" to run without a lock";
 
     private static final Pattern LOCK_NAME = Pattern.compile("[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?");
-    /** The length of the longest valid list of locks. Each takes 63 characters and a comma. */
+    /** The length of the longest valid lock list, at 63 characters and a comma for each lock. */
     private static final int LONGEST_LIST = PodContract.MOST_LOCKS * 64;
-    /** Messages show at most this many characters of a wrong text. */
+    /** The length at which an invalid value is truncated in error messages. */
     private static final int SHOWN = 80;
 
     /**
-     * These controllers wait longer after each refused pod. {@code kubectl rollout restart} makes them try again at
-     * once.
+     * The owner kinds whose controllers back off after each rejected pod, and retry at once after {@code kubectl
+     * rollout restart}.
      */
     private static final List<String> RESTARTABLE = List.of("ReplicaSet", "StatefulSet", "DaemonSet");
 
     private Refusals() {}
 
-    // The pod's annotations.
+    // Checks of the pod's annotations.
 
-    /** The locks in the annotation {@code holdfast.dev/locks}: at least one, each valid, and none twice. */
+    /**
+     * Parses the {@code holdfast.dev/locks} annotation. It must list at least one lock, with valid and distinct names.
+     */
     static List<String> checkedLocks(@Nullable String annotation) throws Refusal {
         if (annotation == null || annotation.isBlank()) {
             throw new Refusal(
@@ -55,7 +58,7 @@ final class Refusals {
                             + " holdfast.dev/locks to one or more DistributedLocks of its namespace, such as"
                             + " \"payments\" or \"payments,reports\"");
         }
-        // The API server calls webhooks before it checks the length of annotations.
+        // The API server calls webhooks before it validates the length of annotations.
         if (annotation.length() > LONGEST_LIST) {
             throw tooManyLocks();
         }
@@ -89,7 +92,9 @@ final class Refusals {
                         + " locks, in at most " + LONGEST_LIST + " characters; name fewer");
     }
 
-    /** The value of the annotation {@code holdfast.dev/start}, if it fits the locks. */
+    /**
+     * Parses the {@code holdfast.dev/start} annotation, and checks that it is compatible with the modes of the locks.
+     */
     static Start checkedStart(String asked, List<WantedLock> locks) throws Refusal {
         Start start = Start.parse(asked)
                 .orElseThrow(() -> new Refusal(
@@ -112,17 +117,22 @@ final class Refusals {
         return start;
     }
 
-    /** {@link StopOnLoss} says why the kubelet would not end the pod's work in time. */
+    /**
+     * Creates the rejection for an unusable {@code holdfast.dev/on-lost} annotation. {@link StopOnLoss} supplies the
+     * reason.
+     */
     static Refusal badOnLost(String why) {
         return new Refusal(Reason.BAD_ON_LOST, "the annotation holdfast.dev/on-lost is " + why);
     }
 
-    /** {@link SidecarPorts} says why the sidecar cannot have a port. */
+    /** Creates the rejection for an unusable port annotation. {@link SidecarPorts} supplies the reason. */
     static Refusal badPort(Setting setting, String why) {
         return new Refusal(Reason.BAD_PORT, quoted(setting) + why);
     }
 
-    /** {@link SidecarResources} says why the sidecar cannot have a request or a limit. */
+    /**
+     * Creates the rejection for an unusable request or limit annotation. {@link SidecarResources} supplies the reason.
+     */
     static Refusal badResources(Setting setting, String why) {
         return new Refusal(Reason.BAD_RESOURCES, quoted(setting) + why);
     }
@@ -135,12 +145,14 @@ final class Refusals {
         return text.length() <= SHOWN ? text : text.substring(0, SHOWN) + "...";
     }
 
-    // The pod's spec.
+    // Checks of the pod's spec.
 
-    /** Refuses a pod that cannot have a sidecar for these locks. */
+    /**
+     * Rejects a pod that cannot run a sidecar for these locks, because of its host network, its OS or a name conflict.
+     */
     static void check(PodSpec pod, Set<String> locks) throws Refusal {
-        // Other ports would not help. The replicas of a workload have the same, and the sidecar of one could answer
-        // the startup probe of another, whose application would then work without the lock.
+        // Different ports would not make hostNetwork safe. The replicas of a workload share the same ports, so one
+        // pod's sidecar could pass the startup probe of another, whose application would then run without the lock.
         if (Boolean.TRUE.equals(pod.getHostNetwork())) {
             throw new Refusal(
                     Reason.HOST_NETWORK,
@@ -181,8 +193,8 @@ final class Refusals {
                 .map(SidecarVolumes::locksIn)
                 .orElse(Set.of());
         if (others.isEmpty() && pod.getInitContainers().stream().anyMatch(Refusals::hasOurName)) {
-            // Format 0 reads its nodes from a ConfigMap that no operator updates. On old nodes, it could be a second
-            // holder.
+            // A format 0 sidecar reads its Redis nodes from a ConfigMap that is no longer updated. With outdated nodes,
+            // it could become a second holder.
             throw new Refusal(
                     Reason.NAME_CLASH,
                     "the pod is a copy of one with the sidecar of an older version; remove the init container \"holdfast\""
@@ -211,7 +223,7 @@ final class Refusals {
         return String.join(",", names.stream().sorted().toList());
     }
 
-    // What the pod needs in its namespace.
+    // Checks of the objects that the pod needs in its namespace.
 
     static Refusal tooNarrow(Bounds bounds, ComputeResource resource) {
         return new Refusal(
@@ -229,7 +241,10 @@ final class Refusals {
                         + lock.name() + " says why" + andAgain(pod));
     }
 
-    /** Does not list the names of other locks, because any pod in the cluster can call the webhook. */
+    /**
+     * Creates the rejection for a lock that does not exist. It does not list the existing locks, because any pod in the
+     * cluster can call the webhook.
+     */
     static Refusal unknownLock(Pod pod, String namespace, String name) {
         return new Refusal(
                 Reason.UNKNOWN_LOCK,
@@ -249,12 +264,18 @@ final class Refusals {
                         + andAgain(pod));
     }
 
-    /** Otherwise the pod would start with other settings than its lock has. */
+    /**
+     * Creates the rejection for a lock or node set with a value that this operator version does not know. The pod would
+     * otherwise start with settings that differ from its lock's.
+     */
     static Refusal withUnknownValue(Pod pod, String kind, String name, String problem) {
         return new Refusal(Reason.UNKNOWN_VALUE, kind + " \"" + name + "\": " + problem + andAgain(pod));
     }
 
-    /** Without this denial, the pod would wait forever for the Secret of the cluster's Redis. */
+    /**
+     * Creates the rejection for a lock that needs the default node set while that is disabled. The pod would otherwise
+     * wait forever for the credentials Secret.
+     */
     static Refusal withoutClusterRedis(Pod pod, String namespace, WantedLock lock) {
         return new Refusal(
                 Reason.UNKNOWN_NODE_SET,
@@ -274,8 +295,9 @@ final class Refusals {
     }
 
     /**
-     * A sidecar keeps the nodes that it started with, so no pod may start with a Secret from a backup. One whose owner is an
-     * earlier lock of this namespace passes, because users apply a lock again together with its pods.
+     * Rejects a pod whose lock Secret comes from a backup and has not been rewritten by the operator yet, because a
+     * sidecar keeps the Redis nodes that it started with. A Secret that is owned by an earlier lock of this namespace
+     * is accepted, because users reapply a lock together with its pods.
      */
     static void checkRewritten(Pod pod, String namespace, String lock, Optional<Secret> configuration) throws Refusal {
         if (configuration.filter(secret -> isRestored(secret, namespace, lock)).isPresent()) {
@@ -301,8 +323,11 @@ final class Refusals {
     }
 
     /**
-     * The operator keeps a copy of a cluster from a shared lock by withholding its Secret, but a backup has that Secret. Such a Secret does
-     * not belong to the restored lock, unless the tool has changed its owner. Then the set has no status at first.
+     * Rejects a pod of a multi-cluster lock whose Secret may come from a backup. The operator keeps a cloned cluster
+     * out of a shared lock by withholding this Secret, but a backup contains it.
+     *
+     * <p>A restored Secret is recognized by not being owned by the restored lock. If the restore tool has rewritten the
+     * owner, it is recognized by the node set, which has no status at first and then reports {@code ClusterNameTaken}.
      */
     static void checkNotRestored(DistributedLock lock, RedisNodeSet set, Optional<Secret> configuration)
             throws Refusal {

@@ -3,30 +3,36 @@ package dev.holdfast.operator.webhook;
 import java.nio.ByteBuffer;
 
 /**
- * Estimates the memory for a review without parsing it. Its length says little: 128 KiB of empty containers would need
- * more than the operator's heap, because each container gets an entry in the patch.
+ * An estimate of the heap memory that an AdmissionReview needs, made without parsing it. The body's length is a poor
+ * measure: 128 KiB of empty containers would exceed the operator's heap, because each container adds an entry to the
+ * patch.
  */
 sealed interface ReviewSize {
 
-    /** The memory of the largest review that passes {@link #MOST_ENTRIES} and the handler's limit of tokens. */
+    /**
+     * The memory needed by the largest review that stays within {@link #MOST_ENTRIES} and the handler's token limit.
+     */
     long LARGEST = 24L << 20;
 
-    /** Containers, volumes and the other entries of a pod's own lists. No pod has nearly as many. */
+    /**
+     * The limit on the total number of containers, volumes and other entries in the pod spec's lists. It is far above
+     * that of any real pod.
+     */
     int MOST_ENTRIES = 5000;
 
-    /** In the review, its request, the pod, its spec, and a list. */
+    /** The JSON nesting depth of those entries: review, request, pod, spec, list. */
     int DEPTH_OF_ENTRIES = 5;
 
-    /** The bytes, the parser's characters, and the strings. */
+    /** Heap bytes for each byte of the body: the raw bytes, the parser's characters and the resulting strings. */
     int PER_BYTE = 5;
 
-    /** As a node of the tree, and as an object of the model. */
+    /** Heap bytes for each JSON object or array, which exists both as a tree node and as a model object. */
     int PER_OBJECT = 600;
 
     int PER_FIELD = 200;
     int PER_ENTRY = 2500;
 
-    /** Reads the body to its end. */
+    /** Estimates the memory for a request body, and consumes the buffer. */
     static ReviewSize of(ByteBuffer body) {
         long memory = (long) PER_BYTE * body.remaining();
         int depth = 0;
@@ -35,7 +41,7 @@ sealed interface ReviewSize {
         boolean escaped = false;
         while (body.hasRemaining()) {
             byte next = body.get();
-            if (next == 0) { // The parser would read UTF-16 too, in which this method cannot tell where a string ends.
+            if (next == 0) { // Jackson would accept UTF-16, in which this scan cannot find the end of a string.
                 return new Refused("the body is not a JSON document in UTF-8");
             } else if (inString) {
                 inString = escaped || next != '"';
@@ -57,7 +63,7 @@ sealed interface ReviewSize {
                 : new Fits(Math.min(LARGEST, memory + (long) PER_ENTRY * entries));
     }
 
-    /** It needs this many bytes, at most {@link #LARGEST}. */
+    /** The review can be processed, and needs an estimated {@code memory} bytes, at most {@link #LARGEST}. */
     record Fits(long memory) implements ReviewSize {}
 
     record Refused(String reason) implements ReviewSize {}

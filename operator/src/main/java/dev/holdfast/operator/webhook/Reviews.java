@@ -14,19 +14,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs complete reviews, as many at a time as fit into memory. The others wait, and the addresses of their callers take
- * turns. The port bounds how many wait, and for how long. Use it on the event loop only.
+ * Schedules fully received AdmissionReviews, running only as many at a time as fit into memory. The others are queued
+ * and served round-robin by client address. The HTTP server limits how many can wait, and for how long. Confined to the
+ * event loop.
  */
 final class Reviews {
     private static final Logger log = LoggerFactory.getLogger(Reviews.class);
 
-    /** A review that may need more memory is large. That of a usual pod needs a tenth of it. */
+    /** The estimated memory above which a review counts as large. A typical pod's review needs a tenth of this. */
     private static final long LARGE = 1L << 20;
 
     private final Vertx vertx;
     private final AdmissionHandler handler;
 
-    /** Large reviews have a lane of their own, so that they delay no usual pod. */
+    /** Large reviews have their own queue and budget, so that they do not delay typical pods. */
     private final Lane large = new Lane(8, ReviewSize.LARGEST);
 
     private final Lane small = new Lane(64, 8 * LARGE);
@@ -36,7 +37,7 @@ final class Reviews {
         this.handler = handler;
     }
 
-    /** Answers a request whose body is complete, now or when it is its turn. */
+    /** Processes a request whose body has been received, either now or when capacity is free. */
     void add(Exchange exchange) {
         assert Context.isOnEventLoopThread();
         switch (ReviewSize.of(exchange.peekBody())) {
@@ -56,8 +57,9 @@ final class Reviews {
 
     private record Waiting(Exchange exchange, long memory) {}
 
+    /** A queue of reviews with its own limits on concurrency and memory. */
     private final class Lane {
-        /** The first address is next. */
+        /** The queued reviews by client address, in round-robin order. */
         private final SequencedMap<InetAddress, Queue<Waiting>> waiting = new LinkedHashMap<>();
 
         private int freePlaces;
@@ -92,7 +94,10 @@ final class Reviews {
             }
         }
 
-        /** On a thread of its own, because it may block. It keeps its place even if its caller hangs up. */
+        /**
+         * Runs a review on its own thread, because it may block. It keeps its share of the budget until it finishes,
+         * even if the client disconnects.
+         */
         private void start(Waiting review) {
             freePlaces--;
             freeMemory -= review.memory();

@@ -19,7 +19,7 @@ final class SidecarContainer {
     private static final long USER = 65_532;
     private static final int MANY_ELECTIONS = 10;
 
-    // Change only copies of it.
+    // This template is shared. Copy it before making changes.
     private static final Container SIDECAR = Serialization.unmarshal(
             Objects.requireNonNull(SidecarContainer.class.getResourceAsStream("/manifests/sidecar.yaml")),
             Container.class);
@@ -27,7 +27,8 @@ final class SidecarContainer {
     private SidecarContainer() {}
 
     static Container of(InjectionSettings settings, Start start, PodSpec pod) {
-        // Older images know only these two values, and the others concern only the kubelet.
+        // Pass only Always or WhenHeld, because older sidecar images know no other value. Immediately affects only the
+        // probes.
         Start told = start == Start.WhenHeld ? start : Start.Always;
         ContainerBuilder sidecar = new ContainerBuilder(SIDECAR)
                 .withImage(settings.sidecarImage())
@@ -38,19 +39,19 @@ final class SidecarContainer {
             sidecar.addToEnv(new EnvVar("HOLDFAST_LOG_LEVEL", settings.logLevel(), null));
         }
         if (settings.sidecarsResume()) {
-            // Not an emptyDir, because kubectl drain refuses pods that have one.
+            // Use /dev/shm instead of an emptyDir, because kubectl drain refuses to evict pods that have one.
             sidecar.addToEnv(new EnvVar(SidecarVariables.SHARED_MEMORY, "/dev/shm", null));
         }
         if (start == Start.Immediately) {
             sidecar.withStartupProbe(null)
-                    // Otherwise the first probe would often fail, with a warning among the pod's Events.
+                    // Without a delay, the first liveness probe would often fail and cause a warning Event.
                     .editLivenessProbe()
                     .withInitialDelaySeconds(SIDECAR.getLivenessProbe().getPeriodSeconds())
                     .endLivenessProbe();
         }
         if (start == Start.WhenHeld) {
             sidecar.editStartupProbe()
-                    // The sidecar answers as soon as it holds its locks, or after 25 s.
+                    // This is a long poll: the sidecar responds once it holds its locks, or after 25 s.
                     .editHttpGet()
                     .withPath(ProbePaths.STARTUP + "?wait")
                     .endHttpGet()
@@ -59,7 +60,7 @@ final class SidecarContainer {
                     .withFailureThreshold(Integer.MAX_VALUE)
                     .endStartupProbe();
         }
-        // The kubelet would not start the sidecar as root.
+        // If the pod runs as root, give the sidecar a non-root user, or the kubelet would refuse to start it.
         if (pod.getSecurityContext() != null
                 && Objects.equals(pod.getSecurityContext().getRunAsUser(), ROOT)) {
             sidecar.editSecurityContext().withRunAsUser(USER).endSecurityContext();
@@ -67,7 +68,10 @@ final class SidecarContainer {
         return sidecar.build();
     }
 
-    /** A sidecar that knows its machine, so that a shard can get a standby on another one. */
+    /**
+     * Passes the name of the pod's Kubernetes node to the sidecar, so that a shard can get a standby on a different
+     * node.
+     */
     static Container withMachine(Container sidecar) {
         return new ContainerBuilder(sidecar)
                 .addNewEnv()
@@ -80,8 +84,9 @@ final class SidecarContainer {
     }
 
     /**
-     * A sidecar with the Java options for a pod without keys. The working directory selects them, because older images ignore
-     * that, and Java would announce a variable with a line in the log that is not JSON.
+     * Selects the JVM options for a pod without Mutex locks. They are selected through the working directory, because
+     * older images ignore it, and because the JVM would announce an environment variable with a log line that is not
+     * JSON.
      */
     static Container forElections(Container sidecar, int elections) {
         return new ContainerBuilder(sidecar)
@@ -89,7 +94,10 @@ final class SidecarContainer {
                 .build();
     }
 
-    /** Constraints such as anyuid refuse a container that names a seccomp profile, and restricted-v2 fills it in. */
+    /**
+     * Removes the seccomp profile for OpenShift. Security context constraints such as {@code anyuid} reject a container
+     * that sets one, and {@code restricted-v2} adds it by itself.
+     */
     static Container forOpenShift(Container sidecar) {
         return new ContainerBuilder(sidecar)
                 .editSecurityContext()
@@ -98,14 +106,17 @@ final class SidecarContainer {
                 .build();
     }
 
-    /** The sidecar of a pod that has one already, as a copy or in a second review. */
+    /**
+     * Returns the pod's existing sidecar. A pod has one if it was copied from an injected pod, or if the webhook is
+     * reinvoked.
+     */
     static Optional<Container> in(PodSpec pod) {
         return pod.getInitContainers().stream()
                 .filter(container -> PodContract.SIDECAR.equals(container.getName()))
                 .findAny();
     }
 
-    /** Whether any version of this webhook added the container. The container must have the sidecar's name. */
+    /** Whether a container with the sidecar's name was injected by some version of this webhook. */
     static boolean isOurs(Container container) {
         return "Always".equals(container.getRestartPolicy())
                 && container.getVolumeMounts().stream()

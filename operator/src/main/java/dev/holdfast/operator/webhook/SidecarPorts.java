@@ -17,24 +17,32 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Where a pod's sidecar listens.
+ * The ports on which a pod's sidecar listens.
  *
- * @param api for the application, on 127.0.0.1
- * @param health for probes and metrics
+ * @param api the port for the application, on 127.0.0.1
+ * @param health the port for probes and metrics
  */
 record SidecarPorts(int api, int health) {
     static final int USUAL_API = SidecarVariables.USUAL_PORT;
 
-    /** Far from the usual ports, because Spark goes on with 4041, 4042 and so on. Linux gives clients higher ones. */
+    /**
+     * The first port to try if the default is taken. It is far from the default because Spark also uses 4041, 4042 and
+     * so on, and below Linux's ephemeral port range.
+     */
     private static final int SPARE = 14_040;
 
-    /** The sidecar has no right to listen below it. */
+    /** The lowest port that the unprivileged sidecar can bind. */
     private static final int LEAST = 1024;
 
     private static final int GREATEST = 65_535;
     private static final Pattern NUMBER = Pattern.compile("\\d{1,5}");
 
-    /** @param declared the result of {@link DeclaredPorts} */
+    /**
+     * Chooses the ports from the pod's annotations, avoiding those of the application. An existing sidecar keeps its
+     * ports.
+     *
+     * @param declared the application's ports, from {@link DeclaredPorts}
+     */
     static SidecarPorts of(Pod pod, Map<Integer, String> declared) throws Refusal {
         Optional<Setting> api = Setting.of(pod, PodContract.PORT_ANNOTATION);
         Optional<Setting> health = Setting.of(pod, PodContract.HEALTH_PORT_ANNOTATION);
@@ -60,7 +68,10 @@ record SidecarPorts(int api, int health) {
                         : first(chosen + 1, SPARE + 1, isFree.and(port -> port != chosen)));
     }
 
-    /** A review is too small to declare all ports. */
+    /**
+     * Returns the preferred port if it is free, or else the first free fallback port. One always exists, because the
+     * request size limit keeps a pod from declaring all ports.
+     */
     private static int first(int preferred, int otherwiseFrom, IntPredicate isFree) {
         return IntStream.concat(IntStream.of(preferred), IntStream.rangeClosed(otherwiseFrom, GREATEST))
                 .filter(port -> port <= GREATEST && isFree.test(port))
@@ -102,7 +113,10 @@ record SidecarPorts(int api, int health) {
         }
     }
 
-    /** With the defaults of the sidecar, because the oldest webhook set no variables for them. */
+    /**
+     * Reads the ports of an existing sidecar. Falls back to the defaults, because the oldest webhook version set no
+     * port variables.
+     */
     private static SidecarPorts in(Container sidecar) {
         int api = variable(sidecar, SidecarVariables.PORT).orElse(USUAL_API);
         return new SidecarPorts(
@@ -124,7 +138,10 @@ record SidecarPorts(int api, int health) {
         return "http://127.0.0.1:" + api;
     }
 
-    /** Only a container that came after the sidecar can have its ports, as one of another webhook. */
+    /**
+     * Returns a warning for each sidecar port that another container declares. That can only be a container that was
+     * added after the sidecar, for example by another webhook.
+     */
     List<String> warnings(Map<Integer, String> declared) {
         return IntStream.of(api, health)
                 .filter(declared::containsKey)
@@ -133,7 +150,9 @@ record SidecarPorts(int api, int health) {
                 .toList();
     }
 
-    /** Replaces the ports of the manifest. */
+    /**
+     * Returns a copy of the sidecar container with these ports in its variables, port list, probes and preStop hook.
+     */
     Container setIn(Container manifest) {
         Container sidecar = new ContainerBuilder(manifest)
                 .editMatchingEnv(variable -> SidecarVariables.PORT.equals(variable.getName()))

@@ -15,8 +15,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Chooses the sidecar's request and limit of one resource. What the pod's annotations ask for is used or refused. The
- * rest starts from the chart's values, and gives way until the API server accepts it.
+ * Chooses the sidecar's request and limit for CPU or memory. A value from a pod annotation is either used as it is or
+ * causes a rejection. Other values start from the chart's settings, and are adjusted to fit the namespace's LimitRanges
+ * and the pod-level resources.
  */
 final class SidecarResources {
     private final PodSpec pod;
@@ -37,7 +38,11 @@ final class SidecarResources {
         this.askedLimit = asked(Setting.of(pod, resource.limitAnnotation), bounds);
     }
 
-    /** @param configured the chart's values */
+    /**
+     * Returns the CPU and memory requirements for a pod's new sidecar.
+     *
+     * @param configured the chart's sidecar resources
+     */
     static ResourceRequirements of(Pod pod, ResourceRequirements configured, List<LimitRange> ranges) throws Refusal {
         ResourceRequirementsBuilder chosen = new ResourceRequirementsBuilder(configured);
         for (ComputeResource resource : ComputeResource.values()) {
@@ -46,7 +51,7 @@ final class SidecarResources {
         return chosen.build();
     }
 
-    /** Raises the pod's own requests by those of its new containers; see {@link PodBudget}. */
+    /** Returns a patch that raises the pod-level requests to cover the injected containers; see {@link PodBudget}. */
     static List<Addition> growthOfPod(PodSpec pod, Container sidecar, Optional<Container> wait) {
         return Stream.of(ComputeResource.values())
                 .flatMap(resource -> new PodBudget(pod, resource)
@@ -60,8 +65,8 @@ final class SidecarResources {
     }
 
     /**
-     * The resources of the {@link WaitContainer}, which runs beside the sidecar and before the application. It requests no
-     * more than the application, so that the pod needs no more room.
+     * Returns the resources of the {@link WaitContainer}, which runs alongside the sidecar and before the application.
+     * Where possible it requests no more than the application, so that the pod's effective request does not grow.
      */
     static ResourceRequirements forWait(PodSpec pod, ResourceRequirements sidecar, List<LimitRange> ranges) {
         ResourceRequirementsBuilder chosen = new ResourceRequirementsBuilder(sidecar);
@@ -72,7 +77,7 @@ final class SidecarResources {
                     .mapToLong(container ->
                             resource.requestIn(container.getResources()).orElse(0L))
                     .sum();
-            // The class Guaranteed needs equal requests and limits in all containers.
+            // The Guaranteed QoS class requires equal requests and limits in all containers.
             boolean mayBeGuaranteed = limit.equals(Optional.of(request)) && ofApplication > 0;
             if (ofApplication < request && !mayBeGuaranteed) {
                 Bounds bounds = Bounds.of(resource, ranges);
@@ -136,7 +141,7 @@ final class SidecarResources {
         }
     }
 
-    /** The limit of a pod that asks for none. Empty if the sidecar needs none. */
+    /** Returns the sidecar's limit if no annotation sets one, or empty if it needs no limit. */
     private Optional<Long> limitFor(long request) throws Refusal {
         Optional<Long> ofChart = resource.in(configured.getLimits());
         if (ofChart.isPresent() && bounds.max() < Math.min(ofChart.get(), resource.leastLimit)) {
@@ -145,7 +150,8 @@ final class SidecarResources {
         return ofChart.or(() -> demandedLimit(request)).map(wanted -> {
             long limit = Math.min(wanted, resource.limitIn(pod.getResources()).orElse(wanted));
             if (askedRequest.isPresent()) {
-                // Not below the least limit, so that requireFit names the request.
+                // Stay at or above the minimum limit, so that a ratio violation is reported against the request
+                // annotation.
                 long greatest = Math.max(resource.leastLimit, bounds.greatestLimit(request));
                 limit = Math.max(request, Math.min(limit, greatest));
             }
@@ -153,7 +159,10 @@ final class SidecarResources {
         });
     }
 
-    /** Under a ratio, a generous default limit would force every sidecar to request much more than it uses. */
+    /**
+     * Returns a limit if a LimitRange requires one. With a maximum ratio, it may be below the LimitRange's default,
+     * because a generous limit would force every sidecar to request far more than it uses.
+     */
     private Optional<Long> demandedLimit(long request) {
         if (bounds.defaultLimit().isEmpty() && bounds.ratio().isEmpty()) {
             return Optional.empty();
@@ -181,10 +190,11 @@ final class SidecarResources {
     }
 
     /**
-     * Warns if the pod's own resources leave its new sidecar too little, and if the sidecar costs the pod its QoS class.
+     * Returns warnings if the pod-level resources leave too little for a new sidecar, or if the sidecar lowers the
+     * pod's QoS class.
      *
-     * @param configured what {@link #of} was given
-     * @param chosen what it returned
+     * @param configured the resources that were passed to {@link #of}
+     * @param chosen the resources that it returned
      */
     static List<String> warnings(
             Pod pod, ResourceRequirements configured, ResourceRequirements chosen, List<LimitRange> ranges) {
@@ -194,7 +204,7 @@ final class SidecarResources {
             long usual = Math.min(
                     resource.requestIn(configured).orElse(0L),
                     resource.limitIn(chosen).orElse(ComputeResource.ENDLESS));
-            // A LimitRange may demand more, and then the API server refuses the pod.
+            // A LimitRange may require more, in which case the API server rejects the pod.
             long wanted = Math.max(usual, resource.requestIn(chosen).orElse(0L));
             if (room < wanted && Setting.of(pod, resource.requestAnnotation).isEmpty()) {
                 warnings.add("spec.resources leaves the Holdfast sidecar " + resource.format(room) + " of the "
@@ -215,7 +225,10 @@ final class SidecarResources {
         return warnings;
     }
 
-    /** If a pod has resources of its own, only those decide about its class. */
+    /**
+     * Whether the pod's containers give it the Guaranteed QoS class. False if it has pod-level resources, because then
+     * only those determine the class.
+     */
     private static boolean isGuaranteedByContainers(PodSpec pod) {
         return Stream.of(ComputeResource.values())
                 .allMatch(resource -> resource.requestIn(pod.getResources()).isEmpty()
@@ -223,7 +236,10 @@ final class SidecarResources {
                                 .allMatch(container -> requestsItsLimit(resource, container.getResources())));
     }
 
-    /** What the sidecar leaves open, it gets from a LimitRange after this webhook. */
+    /**
+     * Whether the sidecar can qualify for the Guaranteed QoS class. A resource that it leaves unset gets the
+     * LimitRange's default after this webhook.
+     */
     private static boolean mayBeGuaranteed(ResourceRequirements sidecar, List<LimitRange> ranges) {
         return Stream.of(ComputeResource.values())
                 .allMatch(resource -> resource.requestIn(sidecar).isEmpty()
@@ -236,7 +252,7 @@ final class SidecarResources {
         return limit.orElse(0L) > 0 && limit.equals(resource.requestIn(resources));
     }
 
-    /** Warns of a CPU limit under which a new sidecar misses the timeouts of so many shards. */
+    /** Returns a warning if the sidecar's CPU limit is too low to acquire this many shards without timeouts. */
     static Optional<String> warningFor(Container sidecar, int shards) {
         int millicores = Math.min(4 * shards, 500);
         return Optional.ofNullable(sidecar.getResources())

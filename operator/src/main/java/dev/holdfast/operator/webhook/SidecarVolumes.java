@@ -24,21 +24,22 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * Builds the volumes with the sidecar's files. One contains the configuration of the locks. The other contains the
- * credentials of their nodes, access to the API server, the pod's labels, and requests to hand over. If someone deletes
- * a lock while its pods run, the kubelet stops updating the volume with its file. The other locks of the pod still need a current token
- * and password.
+ * Builds the sidecar's two projected volumes. One contains the lock files. The other contains the Redis credentials,
+ * the API server token and CA, the pod's labels, and hand-over requests.
+ *
+ * <p>They are separate because the kubelet stops updating a volume when one of its Secrets is deleted. If someone
+ * deletes a lock while its pods run, their other locks still need a current token and password.
  */
 final class SidecarVolumes {
     private static final long TOKEN_SECONDS = 3600;
     /**
-     * Readable for all users, because root owns the files and the sidecar runs as any user. The kubelet restricts only
-     * the token, and only in two cases. If all containers run as one user, that user owns the token. If the pod has an
-     * fsGroup, that group can read it.
+     * The files are world-readable, because root owns them and the sidecar may run as any user. The kubelet restricts
+     * only the token: to the user if all containers run as the same one, and to the group if the pod has an
+     * {@code fsGroup}.
      */
     private static final int MODE = 0444;
 
-    /** The name of the volume with the configuration of the locks. */
+    /** The name of the volume with the lock files. */
     static final String LOCKS = "holdfast-locks";
 
     private SidecarVolumes() {}
@@ -58,7 +59,10 @@ final class SidecarVolumes {
                 volume(LOCKS, locks.stream().map(SidecarVolumes::lockFile).toList()));
     }
 
-    /** The volume in which a sidecar of an older webhook saves its leases. A copy of its pod still needs it. */
+    /**
+     * Returns the volume in which a sidecar from an older webhook version saves its leases, if this sidecar mounts it.
+     * A copy of such a pod still needs the volume.
+     */
     static Optional<Volume> stateOf(Container sidecar) {
         return sidecar.getVolumeMounts().stream()
                 .filter(mount -> "/var/run/holdfast".equals(mount.getMountPath()))
@@ -82,7 +86,9 @@ final class SidecarVolumes {
                 .build();
     }
 
-    /** The locks that the volume was created for. Empty if the webhook did not create it. */
+    /**
+     * Returns the names of the locks whose files the volume projects. Empty if the webhook did not create the volume.
+     */
     static Set<String> locksIn(Volume volume) {
         if (volume.getProjected() == null) {
             return Set.of();
@@ -120,7 +126,7 @@ final class SidecarVolumes {
                 .build();
     }
 
-    /** The sidecar's own token, because the pod may mount none for its application. */
+    /** Projects a service account token for the sidecar, because the pod may have disabled automounting. */
     private static VolumeProjection token() {
         return new VolumeProjectionBuilder()
                 .withNewServiceAccountToken()
@@ -139,7 +145,10 @@ final class SidecarVolumes {
                 .build();
     }
 
-    /** For {@code prefer}. Every pod gets them, because a lock may get that field while its pods run. */
+    /**
+     * Projects the pod's labels, which {@code prefer} matches against. Every pod gets them, because {@code prefer} may
+     * be added to a lock while its pods run.
+     */
     private static VolumeProjection labels() {
         return new VolumeProjectionBuilder()
                 .withNewDownwardAPI()
@@ -151,7 +160,7 @@ final class SidecarVolumes {
                 .build();
     }
 
-    /** The annotation that requests a hand-over. The kubelet updates the file within about a second. */
+    /** Projects the annotation that requests a hand-over. The kubelet updates the file within about a second. */
     private static VolumeProjection resignAnnotation(WantedLock lock) {
         return new VolumeProjectionBuilder()
                 .withNewDownwardAPI()
@@ -164,8 +173,9 @@ final class SidecarVolumes {
     }
 
     /**
-     * No process reads this file. A copy by {@code kubectl debug} may lose its annotations and its sidecar, but keeps
-     * its volumes. By this entry, the policy {@code holdfast-pod-mistakes} knows that the copy must not run.
+     * Projects a file that no process reads, but that marks the pod as {@code WhenHeld}. A copy made by {@code kubectl
+     * debug} may lose its annotations and its sidecar, but keeps its volumes. The admission policy
+     * {@code holdfast-pod-mistakes} uses this entry to reject such a copy.
      */
     private static VolumeProjection whenHeldMark() {
         return new VolumeProjectionBuilder()
@@ -183,16 +193,16 @@ final class SidecarVolumes {
     }
 
     /**
-     * Files from the Secret with the credentials of a node set.
+     * The files to project from a node set's credentials Secret.
      *
-     * @param isOptional whether the pod starts without them, and still gets changes of other files after the Secret was
-     *     deleted
+     * @param isOptional whether the pod may start without the files. The volume's other files are then still updated
+     *     after the Secret is deleted
      */
     record WantedCredentials(String nodeSet, String secret, List<String> files, boolean isOptional) {
 
         private static final List<String> LOGIN = List.of(SidecarFiles.USERNAME, SidecarFiles.PASSWORD);
 
-        /** The CA is optional, because only nodes with TLS have one. */
+        /** The credentials of the default node set. The CA is optional, because it exists only with TLS. */
         static final List<WantedCredentials> OF_CLUSTER = List.of(
                 new WantedCredentials(PodContract.CLUSTER_NODE_SET, PodContract.CLUSTER_CREDENTIALS, LOGIN, false),
                 new WantedCredentials(
@@ -201,7 +211,7 @@ final class SidecarVolumes {
                         List.of(SidecarFiles.NODE_AUTHORITY),
                         true));
 
-        /** Empty if the nodes need no credentials. */
+        /** Returns the credentials files for a node set, or empty if its nodes need no credentials. */
         static Optional<WantedCredentials> of(RedisNodeSet nodeSet) {
             String name = nodeSet.getMetadata().getName();
             External external = nodeSet.getSpec().external();
@@ -210,7 +220,8 @@ final class SidecarVolumes {
                             name,
                             PodContract.credentialsSecret(name),
                             nodeSet.getSpec().tls(),
-                            // It is deleted with the set, and the pod may have other locks.
+                            // Optional, because the Secret is deleted with the node set, and the pod may have other
+                            // locks.
                             true))
                     : Optional.ofNullable(external.credentialsSecret())
                             .map(secret -> of(name, secret, external.tls(), false));

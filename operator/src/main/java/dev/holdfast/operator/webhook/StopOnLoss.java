@@ -23,18 +23,26 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Implements {@code holdfast.dev/on-lost: Stop}. Each container gets a liveness probe that asks the sidecar. So the
- * kubelet ends the work, and needs neither the API server nor the operator for it. The sidecar learns how long that
- * takes, and lets a probe succeed only while its locks are certain for that long.
+ * Implements {@code holdfast.dev/on-lost: Stop}, which terminates a pod's containers before its lock can be lost.
+ *
+ * <p>Each container gets a liveness probe that calls the sidecar, so the kubelet stops it without needing the API
+ * server or the operator. The sidecar is told how long stopping can take, and passes the probe only while its locks
+ * remain valid for that long.
  */
 final class StopOnLoss {
     private static final String STOP = "Stop";
     private static final String CONTINUE = "Continue";
 
-    /** The work survives five seconds without answers, in which a sidecar restarts. */
+    /**
+     * The liveness probe's failure threshold. It tolerates five seconds without responses, enough for a sidecar
+     * restart.
+     */
     private static final int FAILURES = 6;
 
-    /** From the last successful probe until the kubelet acts: the failures, the last one's timeout, and a margin. */
+    /**
+     * The longest time from the last successful probe until the kubelet acts: the failed probes, the last one's
+     * timeout, and a margin.
+     */
     private static final long NOTICE_SECONDS = FAILURES + 1 + 2;
 
     /** The kubelet waits at least this long after SIGTERM, also if a preStop hook has used up the grace period. */
@@ -42,7 +50,7 @@ final class StopOnLoss {
 
     private static final long DEFAULT_GRACE_SECONDS = 30;
 
-    /** Longer than any lease, and too short for an overflow. */
+    /** Caps the grace period in calculations. It is longer than any lease, and prevents an overflow. */
     private static final long LONGEST_GRACE_SECONDS = 86_400;
 
     private final PodSpec pod;
@@ -54,8 +62,9 @@ final class StopOnLoss {
     }
 
     /**
-     * It has every field that the API server fills in, so a second call recognizes it. It has no grace period of its
-     * own: when the kubelet ends the last container of a pod that restarts none, it uses the pod's.
+     * Builds the liveness probe. It sets every field that the API server would default, so that it is recognized on
+     * reinvocation. It sets no probe-level grace period, because the kubelet uses the pod's when it stops the last
+     * container of a pod that never restarts.
      */
     private static Probe probe(SidecarPorts ports) {
         return new ProbeBuilder()
@@ -71,12 +80,15 @@ final class StopOnLoss {
                 .build();
     }
 
-    /** Empty if the pod does not ask for it. */
+    /** Returns an instance if the pod has {@code holdfast.dev/on-lost: Stop}, and otherwise empty. */
     static Optional<StopOnLoss> of(Pod pod, SidecarPorts ports) {
         return asked(pod).equals(STOP) ? Optional.of(new StopOnLoss(pod.getSpec(), ports)) : Optional.empty();
     }
 
-    /** Refuses an unknown value, and a pod whose work the kubelet would not end in time. */
+    /**
+     * Rejects a pod with an unknown {@code holdfast.dev/on-lost} value, or whose containers the kubelet could not stop
+     * in time.
+     */
     static void check(Pod pod, Start start, SidecarPorts ports, List<WantedLock> locks) throws Refusal {
         String asked = asked(pod);
         Optional<String> problem = switch (asked) {
@@ -107,7 +119,8 @@ final class StopOnLoss {
                     "the pod is a copy of one without that annotation; remove the init container \"holdfast\" from the copy");
         }
         return pod.getInitContainers().stream()
-                // Other webhooks may put theirs before the sidecar, where they do not run under the lock.
+                // Skip init containers that other webhooks have put before the sidecar, because they do not run under
+                // the lock.
                 .skip(sidecarIndex().orElse(0))
                 .filter(container -> !"Always".equals(container.getRestartPolicy()) && !WaitContainer.isOurs(container))
                 .findFirst()
@@ -142,7 +155,10 @@ final class StopOnLoss {
         return Optional.empty();
     }
 
-    /** Just before a renewal, a little more than half of a lease is certain. */
+    /**
+     * Returns an error if the lock's lease or {@code maxHold} is shorter than twice the pod's stop time. Just before a
+     * renewal, only a little more than half of a lease is still valid.
+     */
     private Optional<String> obstacleIn(WantedLock lock) {
         Duration needed = Duration.ofSeconds(2 * seconds());
         String field = isShorter(lock.spec().leaseDuration(), needed)
@@ -163,12 +179,15 @@ final class StopOnLoss {
         return time != null && time.compareTo(needed) < 0;
     }
 
-    /** How long the containers may run after their last successful probe. */
+    /** Returns how long the containers may keep running after their last successful probe. */
     private long seconds() {
         return seconds(Math.min(grace(), LONGEST_GRACE_SECONDS));
     }
 
-    /** The kubelet may end the containers one after the other, and needs a second to notice each end. */
+    /**
+     * Returns the worst-case stop time for a grace period. The kubelet may stop the containers one after another, and
+     * takes a second to notice each exit.
+     */
     private long seconds(long grace) {
         return NOTICE_SECONDS
                 + pod.getContainers().stream()
@@ -186,14 +205,19 @@ final class StopOnLoss {
         return container.getLifecycle() != null && container.getLifecycle().getPreStop() != null;
     }
 
-    /** The sidecar, with the time that it must promise. */
+    /**
+     * Returns the sidecar with a variable for the pod's stop time, which is the validity that it needs to pass a probe.
+     */
     Container tell(Container sidecar) {
         return new ContainerBuilder(sidecar)
                 .addToEnv(new EnvVar(SidecarVariables.STOP_WITHIN, seconds() + "s", null))
                 .build();
     }
 
-    /** Adds the missing probes. Corrects the time of a sidecar that is there, because the pod may have changed since. */
+    /**
+     * Returns a patch that adds the missing probes. It also updates an existing sidecar's stop time, because the pod
+     * may have changed since injection.
+     */
     List<Addition> additions() {
         List<Addition> patch = new ArrayList<>();
         for (int i = 0; i < pod.getContainers().size(); i++) {

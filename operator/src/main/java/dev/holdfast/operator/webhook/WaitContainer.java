@@ -20,19 +20,20 @@ import java.util.OptionalInt;
 import java.util.stream.IntStream;
 
 /**
- * Keeps a {@code WhenHeld} pod from starting if the kubelet skips the sidecar's startup probe. An ordinary init container
- * follows the sidecar, and exits when the pod holds its locks.
+ * Builds the init container that keeps a {@code WhenHeld} pod from starting even if the kubelet skips the sidecar's
+ * startup probe. It runs after the sidecar, and exits once the pod holds its locks.
  *
- * <p>After that exit, the kubelet no longer waits for the probe. A holder whose containers cannot be created could then
- * never hand over. So each container also mounts an empty directory that is named by {@code holdfast.dev/may-start}. While
- * the sidecar empties that annotation, the kubelet creates no container. See decision 62.
+ * <p>After it has exited, the kubelet no longer waits for the probe, so a holder whose containers cannot be created
+ * could never safely hand over. Each container therefore also mounts an empty directory whose subpath is the value of
+ * the {@code holdfast.dev/may-start} annotation. While the sidecar keeps that annotation empty, the kubelet cannot
+ * create a container. See decision 62 in docs/decisions.md.
  */
 final class WaitContainer {
     private static final String VOLUME = "holdfast-start";
 
     private WaitContainer() {}
 
-    /** Builds the container from the pod's new sidecar. */
+    /** Builds the wait container, with the image and security context of the pod's new sidecar. */
     static Container of(Container sidecar, SidecarPorts ports, ResourceRequirements resources) {
         Container wait = new ContainerBuilder()
                 .withName(PodContract.WAIT_CONTAINER)
@@ -52,7 +53,10 @@ final class WaitContainer {
                 && container.getArgs().contains(PodContract.WAIT_ARGUMENT);
     }
 
-    /** Its place among the init containers of a pod that has one already, as a copy or in a second review. */
+    /**
+     * Returns the index of an existing wait container among the init containers. A pod has one if it was copied from an
+     * injected pod, or if the webhook is reinvoked.
+     */
     static OptionalInt in(PodSpec pod) {
         List<Container> containers = pod.getInitContainers();
         return IntStream.range(0, containers.size())
@@ -60,12 +64,18 @@ final class WaitContainer {
                 .findFirst();
     }
 
-    /** The sidecar, with the variable that shows it what the kubelet knew of the annotation. */
+    /**
+     * Returns the sidecar with a variable that holds the {@code holdfast.dev/may-start} value that the kubelet saw when
+     * it started the sidecar.
+     */
     static Container tell(Container sidecar) {
         return new ContainerBuilder(sidecar).addToEnv(variable()).build();
     }
 
-    /** Inserts the container, or replaces that of a copy. Apply it after the sidecar is inserted as the first one. */
+    /**
+     * Returns a patch operation that inserts the wait container, or replaces the one in a copied pod. Apply it after
+     * the sidecar is inserted at index 0.
+     */
     static Addition insertion(PodSpec pod, Container wait) {
         OptionalInt present = in(pod);
         return present.isPresent()
@@ -73,7 +83,10 @@ final class WaitContainer {
                 : new Addition("/spec/initContainers/1", wait);
     }
 
-    /** It has no files, because the application can choose the mounted path. */
+    /**
+     * Builds the volume that gates container creation. It is empty, because the application can choose which subpath is
+     * mounted.
+     */
     static Volume volume() {
         return new VolumeBuilder()
                 .withName(VOLUME)
@@ -82,7 +95,10 @@ final class WaitContainer {
                 .build();
     }
 
-    /** Adds the annotation, and the missing mounts. Apply them after {@link Environments}, which gives each container a variable. */
+    /**
+     * Returns a patch that adds the {@code holdfast.dev/may-start} annotation and the missing mounts. Apply it after
+     * the patch of {@link Environments}, which ensures that each container has an {@code env} list.
+     */
     static List<Addition> additions(Pod pod) {
         List<Addition> patch = new ArrayList<>();
         if (!"true".equals(pod.getMetadata().getAnnotations().get(PodContract.MAY_START_ANNOTATION))) {
@@ -112,7 +128,10 @@ final class WaitContainer {
                 .build();
     }
 
-    /** In /dev, because that is neither part of the image nor read-only. */
+    /**
+     * Builds the mount that gates container creation. It is under {@code /dev}, which is neither part of the image nor
+     * read-only.
+     */
     private static VolumeMount mount() {
         return new VolumeMountBuilder()
                 .withName(VOLUME)

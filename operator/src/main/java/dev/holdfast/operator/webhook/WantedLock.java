@@ -9,9 +9,9 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * A lock that the pod names.
+ * A lock that a pod lists in its {@code holdfast.dev/locks} annotation.
  *
- * @param shards the number in force, if the lock has mode Shards
+ * @param shards the effective number of shards in mode Shards, and otherwise 0
  */
 record WantedLock(String name, DistributedLockSpec spec, int shards) {
 
@@ -22,7 +22,7 @@ record WantedLock(String name, DistributedLockSpec spec, int shards) {
         return new WantedLock(name, lock.getSpec(), shards);
     }
 
-    /** {@code cluster} if the lock names none. */
+    /** Returns the name of the lock's node set, which is {@code cluster} if it names none. */
     String nodeSet() {
         return Objects.requireNonNullElse(spec.nodeSet(), PodContract.CLUSTER_NODE_SET);
     }

@@ -26,19 +26,25 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The HTTPS endpoint that the API server calls for new pods. It starts to listen when it gets its first certificate.
+ * The HTTPS server of the mutating admission webhook. It starts listening when it gets its first certificate.
  * Thread-safe.
  */
 public final class WebhookServer implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(WebhookServer.class);
     private static final String PATH = "/mutate";
-    /** The API server's limit for a request. A review contains the object of such a request. */
+    /**
+     * The maximum request body size. It matches the API server's own limit, because a review contains the object of an
+     * API request.
+     */
     private static final int BODY_LIMIT = 3 << 20;
 
-    /** An API server opens a connection for each pod that it creates at the same time. */
+    /**
+     * The limits on connections, buffered bytes and the duration of each phase of a request. An API server opens one
+     * connection for each pod that it creates concurrently.
+     */
     static final Limits LIMITS = new Limits(512, 16L << 20, Duration.ofSeconds(5));
 
-    /** By default Java remembers 20,480 TLS sessions, which any caller can create. */
+    /** The size of the TLS session cache. Java's default is 20,480 sessions, which any client could fill. */
     private static final int MOST_SESSIONS = 256;
 
     private static final long PATIENCE_SECONDS = 10;
@@ -51,7 +57,11 @@ public final class WebhookServer implements AutoCloseable {
     private volatile @Nullable String listenFailure;
     private @Nullable HttpServer server;
 
-    /** @param port 0 for any */
+    /**
+     * Creates a server that does not listen yet.
+     *
+     * @param port the port to listen on, or 0 for any free port
+     */
     public WebhookServer(Vertx vertx, int port, AdmissionHandler handler) {
         this(vertx, port, handler, LIMITS);
     }
@@ -64,11 +74,10 @@ public final class WebhookServer implements AutoCloseable {
     }
 
     /**
-     * Presents this certificate on new connections. Open connections keep the old one. The first call starts the
-     * server.
+     * Sets the certificate for new connections. Open connections keep the old one. The first call starts the server.
      *
-     * @param chain PEM
-     * @param key PEM, PKCS #8
+     * @param chain the certificate chain in PEM format
+     * @param key the PKCS #8 private key in PEM format
      */
     public synchronized void present(String chain, String key) {
         tls = tls(chain, key);
@@ -90,12 +99,15 @@ public final class WebhookServer implements AutoCloseable {
         log.atInfo().addKeyValue("port", port()).log("webhook listens");
     }
 
-    /** Why the last attempt to listen has failed. On the host's network, another process may have the port. */
+    /**
+     * Returns why the last attempt to listen failed, if it did. On the host network, another process may be using the
+     * port.
+     */
     public Optional<String> listenFailure() {
         return Optional.ofNullable(listenFailure);
     }
 
-    /** The port it listens on; 0 before the first certificate. */
+    /** Returns the port that the server listens on, or 0 before it has a certificate. */
     public synchronized int port() {
         return server == null ? 0 : server.actualPort();
     }
@@ -114,7 +126,7 @@ public final class WebhookServer implements AutoCloseable {
                     .addKeyValue(Buffer.buffer(key))
                     .getKeyManagerFactory(vertx);
             SSLContext context = SSLContext.getInstance("TLS");
-            // It asks for no certificates of callers, so it need not load Java's authorities.
+            // Client certificates are not requested, so there is no need to load Java's trust store.
             context.init(keys.getKeyManagers(), new TrustManager[0], null);
             context.getServerSessionContext().setSessionCacheSize(MOST_SESSIONS);
             return context;

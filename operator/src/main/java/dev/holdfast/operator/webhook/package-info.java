@@ -1,9 +1,10 @@
 /**
- * Adds Holdfast's sidecar to new pods that opted in, and refuses pods that cannot get it. {@code WebhookServer} is the
- * HTTPS endpoint, {@code AdmissionHandler} reads and writes reviews, and {@code PodInjector} decides. {@code
- * Refusals} has the reasons to refuse a pod. {@code LockBinding} gives new locks the nodes of their namespace, if it asks for its own.
+ * The mutating admission webhook, which injects the sidecar into pods that opt in and rejects those that cannot run it.
+ * {@code WebhookServer} is the HTTPS endpoint, {@code AdmissionHandler} parses reviews and builds responses, and
+ * {@code PodInjector} decides on each pod. {@code Refusals} contains the reasons for rejecting a pod.
+ * {@code LockBinding} binds new locks to their namespace's dedicated node set, if the namespace requests one.
  *
- * <p>While no replica answers, the API server's failure policy decides about new pods.
+ * <p>While no replica responds, the webhook configuration's failure policy decides whether new pods are admitted.
  */
 @NullMarked
 package dev.holdfast.operator.webhook;
