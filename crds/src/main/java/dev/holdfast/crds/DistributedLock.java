@@ -13,7 +13,10 @@ import io.fabric8.kubernetes.model.annotation.Version;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** A lock that the sidecars of one workload compete for, or whose keys applications acquire. */
+/**
+ * The custom resource that declares a lock. Depending on its mode, the sidecars of a workload elect a leader, divide
+ * shards, or acquire keys on demand.
+ */
 @Group(DistributedLock.GROUP)
 @Version(DistributedLock.VERSION)
 @Singular("distributedlock")
@@ -56,7 +59,10 @@ public class DistributedLock extends CustomResource<DistributedLockSpec, Distrib
 
     private static final long serialVersionUID = 1;
 
-    /** The CRD's default of {@code status.observedGeneration}. Helm and Flux would count a lock without a status as ready. */
+    /**
+     * The CRD's default for {@code status.observedGeneration}. Without a default status, Helm and Flux would treat a
+     * new lock as ready.
+     */
     static final long NOT_OBSERVED = -1;
 
     private static final DistributedLockStatus DEFAULT_STATUS =

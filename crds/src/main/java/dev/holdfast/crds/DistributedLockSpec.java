@@ -22,7 +22,7 @@ import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/** The desired behaviour of a lock, and how Kubernetes shows its holder. */
+/** The desired behavior of a lock, and how its holder is exposed in Kubernetes. */
 @JsonInclude(JsonInclude.Include.NON_NULL)
 @ValidationRule(
         value = "self.mode == 'Leader' || !has(self.exposure) || (self.exposure.readinessGate != 'Holder' &&"
@@ -109,7 +109,8 @@ public record DistributedLockSpec(
                 value = "self != '" + PodContract.CLUSTER_NODE_SET + "'",
                 message =
                         "leave nodeSet out to use the cluster's Redis; it names a RedisNodeSet of the lock's own namespace")
-        // Only for a new lock. A stored one cannot correct the name, and must still accept other changes.
+        // This rule applies only on creation. An existing lock cannot fix the immutable name, and must still accept
+        // other changes.
         @ValidationRule(
                 value = "oldSelf.hasValue() || " + IS_NAME,
                 optionalOldSelf = true,
@@ -225,7 +226,8 @@ public record DistributedLockSpec(
         @Nullable
         Duration handOverTimeout,
 
-        // Released definitions reject every edit of a Shards lock with handOverTimeout, but prune an unknown field.
+        // This is a separate field because released CRDs reject every edit of a Shards lock that has handOverTimeout,
+        // whereas they prune an unknown field.
         @JsonPropertyDescription(
                 "How long a shard that must move waits for its running round, from 10s to 24h. The default is 30s. Set"
                         + " it above your longest round. A pod's grace period and suspend end the wait sooner. Only for"
@@ -240,16 +242,21 @@ public record DistributedLockSpec(
 
     private static final String IS_NAME = "self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')";
 
-    /** A label's value, or its name after the prefix. */
+    /** The regular expression for a label's value, or for its name after the prefix. */
     private static final String LABEL_WORD = "[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?";
 
     public static final Duration DEFAULT_LEASE = Duration.ofSeconds(10);
+
+    /** The minimum {@code leaseDuration}. */
     public static final Duration SHORTEST_LEASE = Duration.ofSeconds(1);
+
+    /** The maximum {@code leaseDuration}. */
     public static final Duration LONGEST_LEASE = Duration.ofMinutes(10);
 
+    /** The maximum value of {@code holders}. */
     public static final int MOST_HOLDERS = 50;
 
-    /** The API server fills in most defaults. A resource that was read from a file has none yet. */
+    /** Applies the defaults. The API server fills in most of them, but a resource that is read from a file has none. */
     public DistributedLockSpec {
         mode = mode == null ? Mode.Leader : mode;
         holders = holders == 0 ? 1 : holders;
@@ -259,7 +266,7 @@ public record DistributedLockSpec(
         prefer = prefer == null ? null : List.copyOf(prefer);
     }
 
-    /** A spec without a timeout for the hand-overs of shards. */
+    /** Creates a spec without {@code shardHandOverTimeout}. */
     public DistributedLockSpec(
             Mode mode,
             int holders,
@@ -293,7 +300,7 @@ public record DistributedLockSpec(
                 null);
     }
 
-    /** A spec without {@code keepIdleHolder} and {@code handOverTimeout}. */
+    /** Creates a spec without {@code keepIdleHolder} and the hand-over timeouts. */
     public DistributedLockSpec(
             Mode mode,
             int holders,
@@ -324,7 +331,7 @@ public record DistributedLockSpec(
                 null);
     }
 
-    /** A spec that does not limit its callers' leases. */
+    /** Creates a spec without {@code maxLeaseDuration} and the fields after it. */
     public DistributedLockSpec(
             Mode mode,
             int holders,
@@ -352,7 +359,7 @@ public record DistributedLockSpec(
                 null);
     }
 
-    /** A spec without {@code shards} and {@code prefer}. */
+    /** Creates a spec without {@code shards} and the fields after it. */
     public DistributedLockSpec(
             Mode mode,
             int holders,
@@ -366,7 +373,7 @@ public record DistributedLockSpec(
         this(mode, holders, nodeSet, leaseDuration, lockDelay, maxHold, exposure, appHealth, suspend, null, null);
     }
 
-    /** A spec without {@code suspend}. */
+    /** Creates a spec without {@code suspend} and the fields after it. */
     public DistributedLockSpec(
             Mode mode,
             int holders,
@@ -379,24 +386,27 @@ public record DistributedLockSpec(
         this(mode, holders, nodeSet, leaseDuration, lockDelay, maxHold, exposure, appHealth, null);
     }
 
-    /** Whether the lock must be paused. */
+    /** Whether {@code suspend} is true, so that the lock must be paused. */
     public boolean suspends() {
         return Boolean.TRUE.equals(suspend);
     }
 
-    /** The entries of {@code prefer}; empty for none. */
+    /** Returns the entries of {@code prefer}, or an empty list if it is not set. */
     public List<Map<String, String>> preferred() {
         return prefer == null ? List.of() : prefer;
     }
 
-    /** What a pod must have done to count as able to work; empty if no pod counts as idle. */
+    /**
+     * Returns when a pod stops counting as idle: once its application has requested the lock or, if the lock has an
+     * exposure, once the pod is ready. Empty if idle holders do not hand over.
+     */
     public Optional<LockFile.IdleUntil> idleUntil() {
         return mode != Mode.Leader || Boolean.TRUE.equals(keepIdleHolder)
                 ? Optional.empty()
                 : Optional.of(exposure.equals(Exposure.NONE) ? LockFile.IdleUntil.Asked : LockFile.IdleUntil.Ready);
     }
 
-    /** What the sidecars of a lock with this spec read. */
+    /** Builds the lock file, which is the configuration that the lock's sidecars read. */
     public LockFile file(String lock, String namespace, LockFile.Nodes nodes) {
         return new LockFile(
                 lock,
@@ -429,7 +439,7 @@ public record DistributedLockSpec(
         Leader,
         /** Applications acquire keys of the lock on demand. */
         Mutex,
-        /** The pods whose applications ask divide the shards of the lock among them. */
+        /** The lock's shards are divided among the pods whose applications request them. */
         Shards
     }
 
@@ -437,7 +447,7 @@ public record DistributedLockSpec(
         Off,
         /** Only the holder's pod is Ready. */
         Holder,
-        /** The same as {@link #Off}, and YAML needs no quotes for it. An {@link Exposure} returns {@code Off} for both. */
+        /** An alias of {@link #Off} that needs no quotes in YAML. {@link Exposure} normalizes it to {@code Off}. */
         Disabled
     }
 
@@ -460,7 +470,7 @@ public record DistributedLockSpec(
         }
     }
 
-    /** A Service whose only endpoints are holders. By default, it has the name of the lock. */
+    /** A Service whose only endpoints are the lock's holders. By default, it has the lock's name. */
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record HolderService(
             @JsonPropertyDescription("The Service's name. The default is the lock's name.")
@@ -497,7 +507,7 @@ public record DistributedLockSpec(
             @JsonPropertyDescription("The container's port or its name. The default is the Service's port.") @Nullable
             IntOrString targetPort) {}
 
-    /** An unhealthy application resigns and does not campaign. */
+    /** An HTTP health check of the application. While it fails, the pod resigns and does not campaign. */
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record AppHealth(
             @JsonPropertyDescription(
@@ -527,13 +537,13 @@ public record DistributedLockSpec(
         public static final int DEFAULT_PERIOD_SECONDS = 5;
         public static final int DEFAULT_FAILURE_THRESHOLD = 3;
 
-        /** Java reads an absent number as 0, so 0 stands for the default. */
+        /** Applies the defaults. An absent number is deserialized as 0, so 0 selects the default. */
         public AppHealth {
             periodSeconds = periodSeconds == 0 ? DEFAULT_PERIOD_SECONDS : periodSeconds;
             failureThreshold = failureThreshold == 0 ? DEFAULT_FAILURE_THRESHOLD : failureThreshold;
         }
 
-        /** A health check without {@code startupTimeout}. */
+        /** Creates a health check without {@code startupTimeout}. */
         public AppHealth(HttpGet httpGet, int periodSeconds, int failureThreshold) {
             this(httpGet, periodSeconds, failureThreshold, null);
         }

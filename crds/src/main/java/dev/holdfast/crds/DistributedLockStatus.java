@@ -93,19 +93,21 @@ public record DistributedLockStatus(
         @Nullable
         List<String> degradedPods) {
 
-    /** The longest {@code degradedPods}. */
+    /** The maximum number of entries in {@code degradedPods}. */
     public static final int MOST_DEGRADED_PODS = 32;
 
-    /** How many turns the history has. */
+    /** The number of terms that {@code history} normally keeps. */
     public static final int TURNS = 20;
 
-    /** So many turns that have ended stay, however many still run. */
+    /** The minimum number of ended terms that {@code history} keeps, however many terms are still running. */
     public static final int ENDED_TURNS = 10;
 
-    /** As {@link #ENDED_TURNS}, in mode Shards. There, one pod that stops ends many turns. */
+    /** Like {@link #ENDED_TURNS}, but for mode Shards, in which stopping one pod ends many terms. */
     public static final int ENDED_SHARD_TURNS = 32;
 
-    /** A lock can have more shards than holders. */
+    /**
+     * The maximum number of entries in {@code history}. It is based on the shard limit, which exceeds the holder limit.
+     */
     public static final int LONGEST_HISTORY = LockFile.MOST_SHARDS + ENDED_SHARD_TURNS;
 
     public DistributedLockStatus {
@@ -116,7 +118,7 @@ public record DistributedLockStatus(
         degradedPods = degradedPods == null || degradedPods.isEmpty() ? null : List.copyOf(degradedPods);
     }
 
-    /** A status without {@code degradedPods}. */
+    /** Creates a status without {@code degradedPods}. */
     public DistributedLockStatus(
             List<Condition> conditions,
             @Nullable Holder holder,
@@ -148,7 +150,7 @@ public record DistributedLockStatus(
                 null);
     }
 
-    /** A status without {@code shards}. */
+    /** Creates a status without {@code shards} and {@code degradedPods}. */
     public DistributedLockStatus(
             List<Condition> conditions,
             @Nullable Holder holder,
@@ -178,7 +180,7 @@ public record DistributedLockStatus(
                 null);
     }
 
-    /** A status without a history and a pause. */
+    /** Creates a status without {@code history} and the fields after it. */
     public DistributedLockStatus(
             List<Condition> conditions,
             @Nullable Holder holder,
@@ -202,7 +204,7 @@ public record DistributedLockStatus(
                 null);
     }
 
-    /** The part that one cluster has in a lock. */
+    /** One cluster's participation in a lock that several clusters share. */
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record ClusterShare(
             @JsonPropertyDescription("The cluster's name.") @Size(max = 63)
@@ -216,7 +218,7 @@ public record DistributedLockStatus(
             @Nullable
             Boolean suspended) {}
 
-    /** A request to move the lock to a cluster. The operator carries it out once. */
+    /** The progress of a request to move the lock to a cluster. The operator carries out each request once. */
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record HandOverRequest(
             @JsonPropertyDescription("The value of the annotation.") @Size(max = 320)
@@ -246,13 +248,13 @@ public record DistributedLockStatus(
             @Nullable
             String cluster) {
 
-        /** The holder of a lock that one cluster uses. */
+        /** Creates the holder of a lock that is not shared between clusters. */
         public Holder(String pod, String uid, @Nullable Integer slot, long fencingToken, @Nullable String since) {
             this(pod, uid, slot, fencingToken, since, null);
         }
     }
 
-    /** The time for which one pod held the lock with one fencing token. */
+    /** A term: the period during which one pod held the lock with one fencing token. */
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record Turn(
             @JsonPropertyDescription("The pod that held the lock. A pod of another cluster is pod.cluster.")
@@ -284,7 +286,10 @@ public record DistributedLockStatus(
             @JsonPropertyDescription("A sentence for people about why the term ended.") @Size(max = 256) @Nullable
             String message) {
 
-        /** The operator has each lock in several caches, and turns repeat their texts. So they share them. */
+        /**
+         * Interns the strings to save memory. The operator keeps each lock in several caches, and terms repeat the same
+         * values.
+         */
         public Turn {
             pod = pod == null ? "" : pod.intern();
             since = since == null ? "" : since.intern();

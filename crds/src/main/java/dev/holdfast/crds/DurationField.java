@@ -18,7 +18,7 @@ import java.lang.annotation.Target;
 import java.time.Duration;
 import java.util.Optional;
 
-/** A duration that resources write as {@link DurationText}. */
+/** Marks a {@code Duration} field that is serialized as text such as {@code 1m30s}; see {@link DurationText}. */
 @Retention(RetentionPolicy.RUNTIME)
 @Target({ElementType.FIELD, ElementType.METHOD, ElementType.PARAMETER})
 @JacksonAnnotationsInside
@@ -26,7 +26,7 @@ import java.util.Optional;
 @JsonDeserialize(using = DurationField.Reader.class)
 @interface DurationField {
 
-    /** What the API server answers to a text that is no duration. */
+    /** The validation message with which the API server rejects a value that is not a duration. */
     String ADVICE =
             "not a duration; write numbers with the units h, m, s or ms and no spaces, such as 10s, 1.5s or 1m30s";
 
@@ -54,7 +54,7 @@ import java.util.Optional;
         public Duration deserialize(JsonParser json, DeserializationContext context) throws IOException {
             String text = json.getText();
             Optional<Duration> duration = DurationText.ofResource(text);
-            // By default, this throws. The operator reads an unknown format as absent.
+            // By default, this call throws. The operator's mapper instead treats an unknown format as absent.
             return duration.isPresent()
                     ? duration.get()
                     : (Duration) context.handleWeirdStringValue(

@@ -3,17 +3,17 @@ package dev.holdfast.crds;
 import java.time.Duration;
 import java.util.Optional;
 
-/** The older name of {@link dev.holdfast.contract.DurationText}. */
+/** A compatibility alias of {@link dev.holdfast.contract.DurationText}, which parses and formats durations. */
 public final class DurationText {
 
     private DurationText() {}
 
-    /** See {@link dev.holdfast.contract.DurationText#ofResource}. */
+    /** Parses a duration as it is written in a resource. See {@link dev.holdfast.contract.DurationText#ofResource}. */
     public static Optional<Duration> parse(String text) {
         return dev.holdfast.contract.DurationText.ofResource(text);
     }
 
-    /** See {@link dev.holdfast.contract.DurationText#format}. */
+    /** Formats a duration. See {@link dev.holdfast.contract.DurationText#format}. */
     public static String format(Duration duration) {
         return dev.holdfast.contract.DurationText.format(duration);
     }

@@ -6,12 +6,12 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 
-/** The older name of {@link dev.holdfast.contract.LockFile}. It can only write. */
+/** A compatibility wrapper for {@link dev.holdfast.contract.LockFile}. It can write lock files, but not read them. */
 public final class LockFile {
 
     private LockFile() {}
 
-    /** Creates the file of a lock and of the nodes that vote on it. */
+    /** Builds the JSON configuration that sidecars read, for a lock and the Redis nodes that vote on it. */
     public static ObjectNode of(
             ObjectMapper mapper, String lock, String namespace, DistributedLockSpec spec, Nodes nodes) {
         var voters = new dev.holdfast.contract.LockFile.Nodes(
@@ -29,7 +29,7 @@ public final class LockFile {
                 .toJson());
     }
 
-    /** See {@link dev.holdfast.contract.LockFile.Nodes}. */
+    /** The Redis nodes that vote on a lock. See {@link dev.holdfast.contract.LockFile.Nodes}. */
     public record Nodes(
             String name,
             String uid,
@@ -40,7 +40,7 @@ public final class LockFile {
             List<String> addresses,
             boolean external) {
 
-        /** Nodes that the operator runs. */
+        /** Describes Redis nodes that the operator runs, as opposed to external ones. */
         public Nodes(
                 String name,
                 String uid,

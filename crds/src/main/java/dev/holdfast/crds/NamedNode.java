@@ -9,7 +9,10 @@ import io.fabric8.generator.annotation.Size;
 import io.fabric8.generator.annotation.ValidationRule;
 import java.util.Map;
 
-/** An entry of {@code external.nodes}: a node that several clusters reach, and who runs it. */
+/**
+ * An entry of {@code external.nodes}: the address of a Redis node that several clusters share, and whether an operator
+ * runs it.
+ */
 @JsonInclude(JsonInclude.Include.NON_EMPTY)
 @ValidationRule(
         value = "self.run || !has(self.serviceAnnotations) && self.serviceType == 'LoadBalancer'",
@@ -58,7 +61,7 @@ public record NamedNode(
         serviceAnnotations = serviceAnnotations == null ? Map.of() : Map.copyOf(serviceAnnotations);
     }
 
-    /** How other clusters reach the node's pod. */
+    /** The type of the Service through which other clusters reach the Redis node. */
     public enum ServiceType {
         LoadBalancer,
         NodePort

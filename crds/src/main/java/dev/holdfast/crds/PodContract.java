@@ -1,6 +1,9 @@
 package dev.holdfast.crds;
 
-/** The older name of {@link dev.holdfast.contract.PodContract}, which describes each member. It gets no new ones. */
+/**
+ * A compatibility alias of {@link dev.holdfast.contract.PodContract}, which documents each member. New members are
+ * added only there.
+ */
 public final class PodContract {
 
     public static final String INJECT_LABEL = dev.holdfast.contract.PodContract.INJECT_LABEL;

@@ -11,7 +11,7 @@ import io.fabric8.kubernetes.model.annotation.ShortNames;
 import io.fabric8.kubernetes.model.annotation.Singular;
 import io.fabric8.kubernetes.model.annotation.Version;
 
-/** A set of independent Redis masters that vote on leases. */
+/** The custom resource that declares a set of independent Redis masters that vote on leases. */
 @Group(DistributedLock.GROUP)
 @Version(DistributedLock.VERSION)
 @Singular("redisnodeset")

@@ -16,7 +16,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
-/** The nodes of a set: their number, image, storage and placement. */
+/** The desired state of a node set: the number, image, storage and placement of its Redis nodes. */
 @JsonInclude(JsonInclude.Include.NON_NULL)
 @ValidationRule(
         value = "has(self.storage) == has(oldSelf.storage)",
@@ -151,10 +151,13 @@ public record RedisNodeSetSpec(
         @Nullable
         Boolean podDisruptionBudget) {
 
-    /** Limits the size of the sets and StatefulSets that the operator caches. */
+    /**
+     * The limit on the total length of {@code podAnnotations}. It keeps the node sets and StatefulSets in the
+     * operator's cache small.
+     */
     static final int MAX_ANNOTATION_CHARS = 8192;
 
-    /** The part of a label's or an annotation's key after its prefix. A label's value has the same form. */
+    /** The regular expression for a label or annotation key after its prefix. A label's value has the same form. */
     private static final String KEY_NAME = "[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?";
 
     private static final String DNS_LABEL = "[a-z0-9]([-a-z0-9]*[a-z0-9])?";
@@ -165,33 +168,42 @@ public record RedisNodeSetSpec(
     private static final String HAS_NO_OWN_KEYS = "!self.exists(key, key.matches('(^|[.])holdfast[.]dev/'))";
     private static final String OWN_KEY_ADVICE = "the keys of holdfast.dev belong to the operator; remove them";
 
-    /** A rule's term for a spec with {@code external}: whether an operator runs any of its nodes. */
+    /** A CEL expression for a spec with {@code external}: whether an operator runs any of its Redis nodes. */
     static final String RUNS_ANY =
             "(has(self.external.nodes) && self.external.nodes.exists(n, self.external.nodes[n].run))";
 
     private static final String TLS_DESCRIPTION =
             "Whether connections to the Redis nodes use TLS: Enabled or Disabled. \"On\" and \"Off\" are their older names.";
 
-    /** Checked first, because isQuantity('1e-999999999') keeps the API server busy for minutes. */
+    /**
+     * A CEL suffix that limits a quantity's digits and exponent. It is checked first, because
+     * {@code isQuantity('1e-999999999')} keeps the API server busy for minutes.
+     */
     private static final String IS_BOUNDED = ".matches('^[0-9.]{1,16}([eE][-+]?[0-9]{1,2}|[a-zA-Z]{0,2})$')";
 
+    /** The default number of Redis nodes. */
     public static final int NODES = 3;
+
+    /** The default number of pods that may use the set's locks. */
     public static final int PODS = 1000;
-    /** An even number of nodes tolerates no more failures than one node less. */
+    /**
+     * The allowed numbers of Redis nodes. They are odd, because an even number tolerates no more failures than one node
+     * fewer.
+     */
     public static final List<Integer> NODE_COUNTS = List.of(1, 3, 5, 7, 9);
 
     /** The name of the default image on Docker Hub, without the registry. */
     public static final String DEFAULT_IMAGE = "valkey/valkey:8.1-alpine";
 
     /**
-     * The default image. To raise it, write the new name here, because the released constant above keeps its value. CRI-O refuses a name
-     * without a registry if a Kubernetes node searches several.
+     * The default image with its registry, which CRI-O requires if a Kubernetes node searches several registries. To
+     * upgrade the default, write the new name here, because the released {@link #DEFAULT_IMAGE} must keep its value.
      */
     private static final String QUALIFIED_IMAGE = "docker.io/" + DEFAULT_IMAGE;
 
     public static final Duration DEFAULT_MAX_LEASE = Duration.ofSeconds(60);
 
-    /** The API server fills in most defaults. A resource that was read from a file has none yet. */
+    /** Applies the defaults. The API server fills in most of them, but a resource that is read from a file has none. */
     public RedisNodeSetSpec {
         nodes = nodes == 0 ? NODES : nodes;
         pods = pods == 0 ? PODS : pods;
@@ -205,7 +217,7 @@ public record RedisNodeSetSpec(
         podAnnotations = podAnnotations == null ? Map.of() : Map.copyOf(podAnnotations);
     }
 
-    /** A spec without {@code podLabels}, {@code podAnnotations} and {@code podDisruptionBudget}. */
+    /** Creates a spec without {@code podLabels}, {@code podAnnotations} and {@code podDisruptionBudget}. */
     public RedisNodeSetSpec(
             int nodes,
             int pods,
@@ -238,6 +250,7 @@ public record RedisNodeSetSpec(
         return !Boolean.FALSE.equals(podDisruptionBudget);
     }
 
+    /** Creates a spec with this number of Redis nodes, and defaults for everything else. */
     public static RedisNodeSetSpec ofNodes(int nodes) {
         return ofNodes(nodes, DEFAULT_MAX_LEASE);
     }
@@ -256,14 +269,14 @@ public record RedisNodeSetSpec(
                 null);
     }
 
-    /** A Secret of the node set's namespace. */
+    /** A reference to an image pull Secret in the node set's namespace. */
     public record PullSecret(
             @JsonPropertyDescription("The Secret's name.") @Required @Size(min = 1, max = 253)
             String name) {}
 
     /**
-     * Whether connections use TLS. People write {@code Enabled} and {@code Disabled}, for which YAML needs no quotes. A
-     * spec always returns {@code On} or {@code Off}, which every version of the operator can read.
+     * Whether connections use TLS. Users write {@code Enabled} or {@code Disabled}, which need no quotes in YAML. A
+     * spec normalizes them to {@code On} and {@code Off}, which every operator version can read.
      */
     public enum Tls {
         Off,
@@ -276,7 +289,10 @@ public record RedisNodeSetSpec(
         }
     }
 
-    /** Without storage, a node loses its data when it restarts, and goes into quarantine. */
+    /**
+     * The persistent volume of each Redis node. Without one, a node loses its data when it restarts, and goes into
+     * quarantine.
+     */
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record Storage(
             @JsonPropertyDescription("The volume's size, such as 1Gi.")
@@ -289,7 +305,8 @@ public record RedisNodeSetSpec(
 
             @JsonPropertyDescription("The volume's StorageClass. The default is that of the cluster.")
             @Size(min = 1, max = 253)
-            // Only for a new set. A stored one cannot correct the name, and must still accept other changes.
+            // This rule applies only on creation. An existing set cannot fix the immutable name, and must still accept
+            // other changes.
             @ValidationRule(
                     value = "oldSelf.hasValue() || self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')",
                     optionalOldSelf = true,
@@ -297,7 +314,7 @@ public record RedisNodeSetSpec(
             @Nullable
             String storageClassName) {}
 
-    /** Kubernetes quantities by resource name. */
+    /** The requests and limits of a Redis container, as Kubernetes quantities by resource name. */
     public record Resources(
             @JsonPropertyDescription("What each Redis node requests.")
             @ValidationRule(value = IS_QUANTITIES, message = "write amounts such as 100m for cpu and 128Mi for memory")
@@ -318,9 +335,9 @@ public record RedisNodeSetSpec(
     }
 
     public enum Spread {
-        /** Kubernetes tries to use different machines, and the operator moves nodes that share one. */
+        /** The scheduler prefers different Kubernetes nodes, and the operator moves Redis nodes that share one. */
         Preferred,
-        /** A node waits for a machine of its own. */
+        /** A Redis pod stays Pending until it can have a Kubernetes node without another Redis pod of the set. */
         Required
     }
 
@@ -482,13 +499,16 @@ public record RedisNodeSetSpec(
 
         static final String RUNS_ANY = "(has(self.nodes) && self.nodes.exists(n, self.nodes[n].run))";
 
-        /** Only for a new set. A stored one cannot correct its endpoints, and must still accept other changes. */
+        /**
+         * The start of a CEL rule that checks each endpoint {@code e}, but only on creation. An existing set cannot fix
+         * its immutable endpoints, and must still accept other changes.
+         */
         private static final String EACH_NEW = "oldSelf.hasValue() || self.all(e, ";
 
-        /** A name or an IPv4 address, or an IPv6 address with or without brackets. */
+        /** The regular expression for a host name, an IPv4 address, or an IPv6 address with or without brackets. */
         static final String HOST = "[A-Za-z0-9._-]+|\\[[A-Za-z0-9.:%_-]+\\]|[0-9A-Fa-f]*:[0-9A-Fa-f:]*:[0-9A-Fa-f.]+";
 
-        /** From 1 to 65535. */
+        /** The regular expression for a port from 1 to 65535. */
         static final String PORT =
                 "0*([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])";
 
@@ -496,11 +516,11 @@ public record RedisNodeSetSpec(
             endpoints = endpoints == null ? List.of() : List.copyOf(endpoints);
             tls = Tls.normalize(tls);
             clusters = clusters == null ? List.of() : List.copyOf(clusters);
-            // The order of the names gives each node the same place in all clusters.
+            // Sort by name, so that each Redis node has the same index in all clusters.
             nodes = nodes == null ? Map.of() : Collections.unmodifiableMap(new TreeMap<>(nodes));
         }
 
-        /** Nodes that somebody else runs. */
+        /** Describes Redis nodes that are listed by their endpoints, none of which an operator runs. */
         public External(
                 List<String> endpoints,
                 @Nullable String credentialsSecret,
@@ -510,7 +530,7 @@ public record RedisNodeSetSpec(
             this(endpoints, credentialsSecret, tls, clusters, durable, Map.of());
         }
 
-        /** Nodes that one cluster uses, and that may lose their memory. */
+        /** Describes non-durable Redis nodes that only one cluster uses. */
         public External(List<String> endpoints, @Nullable String credentialsSecret, Tls tls) {
             this(endpoints, credentialsSecret, tls, List.of(), null);
         }

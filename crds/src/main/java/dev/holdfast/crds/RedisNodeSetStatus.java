@@ -34,7 +34,7 @@ public record RedisNodeSetStatus(
         @Nullable
         String quorumExpectedAt) {
 
-    /** A status without {@code quorumExpectedAt}. */
+    /** Creates a status without {@code quorumExpectedAt}. */
     public RedisNodeSetStatus(
             List<Condition> conditions, List<Node> nodes, int voting, int quorum, long observedGeneration) {
         this(conditions, nodes, voting, quorum, observedGeneration, null);
@@ -45,7 +45,7 @@ public record RedisNodeSetStatus(
         nodes = nodes == null ? List.of() : List.copyOf(nodes);
     }
 
-    /** Whether a node votes. */
+    /** The voting state of a Redis node. */
     public enum State {
         Voting,
         /** The node may have lost data. It cannot vote until every lease that it may have forgotten has expired. */
@@ -53,7 +53,7 @@ public record RedisNodeSetStatus(
         Unreachable
     }
 
-    /** One node. */
+    /** The observed state of one Redis node. */
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record Node(
             @JsonPropertyDescription(
@@ -74,7 +74,7 @@ public record RedisNodeSetStatus(
             @Nullable
             String clusterIP) {
 
-        /** A node without {@code clusterIP}. */
+        /** Creates a node status without {@code clusterIP}. */
         public Node(String name, String address, State state, @Nullable String reason) {
             this(name, address, state, reason, null);
         }
