@@ -117,6 +117,7 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
         return locked.result;
     }
 
+    /** One invocation of a {@link Locked} method, which runs once the key is held. */
     private final class LockedCall {
 
         private final MethodInvocation call;
