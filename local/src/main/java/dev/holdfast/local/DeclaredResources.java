@@ -24,11 +24,13 @@ import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** The locks and node sets that files declare, and the default node set if a lock uses it. */
+/** The locks and node sets declared in the user's resource files, plus the default node set if a lock uses it. */
 record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> locks) {
     private static final List<String> KINDS = List.of(DistributedLock.KIND, RedisNodeSet.KIND);
 
-    /** kubectl writes the first kind, and the API server answers with the others. */
+    /**
+     * The kinds of list resources: {@code List} as kubectl writes it, and the typed lists that the API server returns.
+     */
     private static final List<String> LISTS =
             List.of("List", DistributedLock.KIND + "List", RedisNodeSet.KIND + "List");
 
@@ -43,7 +45,10 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
             @Nullable JsonNode spec,
             @Nullable JsonNode status) {}
 
-    /** The part of the metadata that this command reads. Other fields of Kubernetes are valid, but misspelt ones not. */
+    /**
+     * The metadata fields that this command reads. The other standard Kubernetes fields are ignored, and unknown ones
+     * are rejected.
+     */
     @JsonIgnoreProperties({
         "creationTimestamp",
         "deletionGracePeriodSeconds",
@@ -118,8 +123,8 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
     }
 
     /**
-     * The same resources with a shorter quarantine, because the demo waits for a restarted node to vote again. Each
-     * node set's {@code maxLeaseDuration} becomes the longest lease of its locks.
+     * Returns a copy with the shortest possible quarantine, because the demo waits for a restarted Redis node to vote
+     * again. Each node set's {@code maxLeaseDuration} becomes the longest lease of its locks.
      */
     DeclaredResources withShortQuarantine() {
         var quick = new LinkedHashMap<DeclaredNodeSet, DeclaredNodeSet>();
@@ -153,12 +158,18 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
         return single;
     }
 
-    /** Whether it comes from a cluster. Such a resource is valid there, and its user has not chosen its fields for us. */
+    /**
+     * Whether the resource was exported from a cluster, as its UID shows. Such a resource was not written for this
+     * command, so settings that work only in a cluster are replaced instead of rejected.
+     */
     private static boolean isExported(YamlDocument document) {
         return !document.text("metadata.uid").isEmpty();
     }
 
-    /** Adds a node set for exported locks whose own set stayed in the cluster. It allows the longest of their leases. */
+    /**
+     * Adds a substitute node set for exported locks whose own set is not in the files. Its {@code maxLeaseDuration}
+     * covers the longest of their leases.
+     */
     private static void addStandIns(Collection<YamlDocument> locks, Map<String, DeclaredNodeSet> nodeSets)
             throws Usage {
         var longest = new LinkedHashMap<String, Duration>();
@@ -242,7 +253,7 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
 
     private static RedisNodeSetSpec nodeSet(YamlDocument document) throws Usage {
         var spec = document.read("spec", RedisNodeSetSpec.class);
-        // Checks the text, because the record replaces a written 0 with its default.
+        // Check the raw value, because the record replaces an explicit 0 with its default.
         var nodes = document.text("spec.nodes");
         if (!nodes.isEmpty() && !RedisNodeSetSpec.NODE_COUNTS.contains(Integer.valueOf(nodes))) {
             throw document.wrong("spec.nodes", "is " + nodes + "; write 1, 3, 5, 7 or 9");

@@ -10,19 +10,22 @@ import java.util.List;
 import java.util.function.Predicate;
 
 /**
- * Implements {@code ./holdfast demo}. It kills and freezes parts of a running cluster, and fails if the lock breaks a
+ * Implements {@code ./holdfast demo}. It kills and freezes parts of a running cluster, and fails if the lock violates a
  * guarantee.
  */
 final class Demo {
     /**
-     * How much longer than {@code leaseDuration} a take-over may take on a busy laptop. Usually a fifth of this is
+     * How much longer than {@code leaseDuration} a failover may take on a busy laptop. A fifth of this is usually
      * enough.
      */
     private static final Duration TAKE_OVER_SLACK = Duration.ofMillis(500);
 
     private static final Duration HANDOVER_LIMIT = Duration.ofMillis(500);
     private static final int RESIGNATIONS = 3;
-    /** A pod does not campaign for one second after it resigns. The next step needs all pods to campaign. */
+    /**
+     * The wait after each resignation. A pod does not campaign for one second after it resigns, and the next step needs
+     * all pods to campaign.
+     */
     private static final Duration STAND_DOWN = Duration.ofMillis(1200);
 
     private static final Duration REPLY = Duration.ofSeconds(5);
@@ -34,10 +37,7 @@ final class Demo {
     private final HolderWatch watch = new HolderWatch();
     private final Ledger ledger = new Ledger();
 
-    /**
-     * The smallest resource that is safe from a stale holder. It remembers the greatest token, and refuses smaller
-     * ones.
-     */
+    /** A minimal fenced resource. It remembers the highest fencing token that it has seen, and rejects lower ones. */
     static final class Ledger {
         private long greatest;
 
@@ -93,7 +93,10 @@ final class Demo {
         return next;
     }
 
-    /** Resigns several times, because the first time in a new Java process also loads classes. */
+    /**
+     * Makes the holder resign several times, and checks the median hand-over time. A single measurement would be
+     * skewed, because the first hand-over in a new JVM also loads classes.
+     */
     private Sample resign(Sample holder) throws LocalFailure {
         screen.step("resign, median of " + RESIGNATIONS);
         warmUp(holder);
@@ -139,7 +142,7 @@ final class Demo {
         watch.sampleOften(true);
         int seen = watch.count();
         pod.program().thaw();
-        // A request that was sent while the pod was frozen waits for it, so its answer is the first after the thaw.
+        // A request sent while the pod was frozen blocks, so its response is the first one after the thaw.
         Predicate<Sample> answer = sample -> sample.pod().equals(pod.name()) && sample.sentAt() - frozenAt > 0;
         watch.await("an answer of the thawed " + pod.name(), seen, REPLY, answer);
         Program.pause(Duration.ofMillis(500));
@@ -192,8 +195,8 @@ final class Demo {
     }
 
     /**
-     * Sends a POST to each follower, which refuses it. The first POST of a Java process also loads classes, and the
-     * measurement must not include that.
+     * Warms up each follower with a resign request, which it rejects. The first POST in a JVM loads classes, and that
+     * must not be part of the measured hand-over time.
      */
     private void warmUp(Sample holder) {
         for (var pod : cluster.pods()) {
@@ -201,7 +204,7 @@ final class Demo {
                 try {
                     pod.api().resign(lock.name(), REPLY);
                 } catch (IOException _) {
-                    // The follower answers 409, as expected.
+                    // The follower responds with 409, as expected.
                 }
             }
         }
@@ -212,7 +215,10 @@ final class Demo {
         void strike() throws LocalFailure;
     }
 
-    /** Kills or freezes the holder. Another pod must take over when the lease has expired. */
+    /**
+     * Kills or freezes the holder, checks that another pod takes over once the lease has expired, and returns the new
+     * holder.
+     */
     private Sample silence(Sample holder, Fault fault) throws LocalFailure {
         watch.sampleOften(true);
         int seen = watch.count();

@@ -13,20 +13,22 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Predicate;
 
 /**
- * Checks from outside that there are never two holders and that tokens rise. It polls the lock's state from every pod.
- * It raises no false alarm, because it counts a pod as a holder only when the pod's answers prove it.
+ * Verifies from the outside that a lock never has two holders and that its fencing tokens increase, by polling every
+ * pod. It has no false positives, because it counts a pod as the holder only for the time that the pod's responses
+ * prove.
  *
  * <ul>
- *   <li>An answer is true at some unknown instant between the request and its receipt. Two answers with the same token
- *       prove that the pod held the lock from the <em>receipt</em> of the first answer to the <em>request</em> for the
- *       last one. The pod cannot have lost the lock in between, because it would then have a new token.
+ *   <li>A response was true at some unknown instant between sending the request and receiving the response. Two
+ *       responses with the same token prove that the pod held the lock from the <em>receipt</em> of the first response
+ *       to the <em>sending</em> of the last request. The pod cannot have lost the lock in between, because it would
+ *       then have a new token.
  *   <li>A pod that is killed or frozen while it holds the lock cannot release it. So it holds the lock for the
- *       {@code validForMs} of its last answer, counted from the <em>request</em>. That is the earliest instant at which
- *       the pod can have computed the answer. No other pod may hold the lock within that time, even after a crash.
+ *       {@code validForMs} of its last response, counted from the <em>sending</em> of the request, which is the
+ *       earliest instant at which the pod can have computed the response. No other pod may hold the lock within that
+ *       time, even after a crash.
  * </ul>
  *
- * The check misses little. With a sample every few milliseconds, it proves all but the first and last few milliseconds
- * of each hold.
+ * <p>With a sample every few milliseconds, the check covers all but the first and last few milliseconds of each term.
  */
 final class HolderWatch implements AutoCloseable {
     private static final Duration CALM = Duration.ofMillis(8);
@@ -34,25 +36,25 @@ final class HolderWatch implements AutoCloseable {
     private static final Duration REPLY = Duration.ofSeconds(2);
 
     private final List<Sample> samples = new ArrayList<>();
-    /** When each pod was killed or frozen, by the pod's name. */
+    /** The {@link System#nanoTime} values at which each pod was killed or frozen, by pod name. */
     private final Map<String, List<Long>> silencedAt = new HashMap<>();
 
     private volatile Duration interval = CALM;
     private volatile boolean closed;
 
     /**
-     * One answer of a sidecar. Both times are readings of this process's monotonic clock.
+     * One response of a sidecar. Both times are {@link System#nanoTime} values of this process.
      *
-     * @param token 0 if the pod does not hold the lock
+     * @param token the fencing token, or 0 if the pod does not hold the lock
      */
     record Sample(String pod, long sentAt, long receivedAt, boolean held, long token, Duration validFor) {}
 
     /**
-     * The time in which one pod held the lock with one token, as far as samples prove it. The pod held the lock at
-     * every instant from {@code certainFrom} to {@code certainUntil}. If the samples prove no instant,
-     * {@code certainUntil} is the smaller one.
+     * One term of a pod, as far as the samples prove it. The pod held the lock at every instant from
+     * {@code certainFrom} to {@code certainUntil}. If the samples prove no such instant, {@code certainUntil} is the
+     * earlier of the two.
      *
-     * @param firstSentAt when the request of the first sample was sent
+     * @param firstSentAt when the request of the term's first sample was sent
      */
     record Hold(String pod, long token, long firstSentAt, long certainFrom, long certainUntil) {
         private boolean certainlyOverlaps(Hold other) {
@@ -66,8 +68,8 @@ final class HolderWatch implements AutoCloseable {
         }
 
         /**
-         * Whether this hold has the larger token although a sample proves that it began before the other one was first
-         * seen.
+         * Whether the tokens are out of order: this term has the higher token, although it was observed before the
+         * request that first observed the other term was sent.
          */
         private boolean contradictsOrderOf(Hold other) {
             return certainFrom - other.firstSentAt < 0 && token > other.token;
@@ -101,7 +103,7 @@ final class HolderWatch implements AutoCloseable {
         }
     }
 
-    /** Samples more often while the lock gets another holder. */
+    /** Switches between normal polling and the fast polling that is used while the lock changes holders. */
     void sampleOften(boolean often) {
         interval = often ? TIGHT : CALM;
     }
@@ -115,7 +117,7 @@ final class HolderWatch implements AutoCloseable {
         samples.add(sample);
     }
 
-    /** Records that a pod is about to be killed or frozen, without a request to release the lock. */
+    /** Records that a pod is about to be killed or frozen, so that it cannot release the lock. */
     synchronized void silenced(String pod, long at) {
         silencedAt.computeIfAbsent(pod, _ -> new ArrayList<>()).add(at);
     }
@@ -129,8 +131,8 @@ final class HolderWatch implements AutoCloseable {
     }
 
     /**
-     * Waits for the first matching answer after that position. Fails five seconds after {@code atMost}, so that a late
-     * answer still shows how long it took.
+     * Waits for the first matching sample from the given index on. It times out only five seconds after {@code atMost},
+     * so that the caller can still report how long an overdue response took.
      */
     Sample await(String what, int position, Duration atMost, Predicate<Sample> wanted) throws LocalFailure {
         var deadline = System.nanoTime() + atMost.plusSeconds(5).toNanos();
@@ -144,7 +146,7 @@ final class HolderWatch implements AutoCloseable {
         throw new LocalFailure("timed out waiting for " + what);
     }
 
-    /** All holds, in the order of their first samples. */
+    /** Returns the terms that the samples show, in the order of their first samples. */
     synchronized List<Hold> holds() {
         var byToken = new LinkedHashMap<List<Object>, List<Sample>>();
         samples.stream()
@@ -163,7 +165,9 @@ final class HolderWatch implements AutoCloseable {
         return new Hold(first.pod(), first.token(), first.sentAt(), first.receivedAt(), until);
     }
 
-    /** Whether the pod was killed or frozen while its last answer was valid, without another answer in between. */
+    /**
+     * Whether the pod was killed or frozen while its last response was still valid, with no other response in between.
+     */
     private boolean wasSilencedWithin(Sample last, long promisedUntil) {
         return silencedAt.getOrDefault(last.pod(), List.of()).stream()
                 .filter(at -> at - last.sentAt() > 0 && at - promisedUntil < 0)
@@ -172,7 +176,7 @@ final class HolderWatch implements AutoCloseable {
                         .noneMatch(sample -> sample.sentAt() - last.sentAt() > 0 && sample.receivedAt() - at < 0));
     }
 
-    /** One sentence for each broken guarantee; empty if there is none. */
+    /** Returns a message for each violated guarantee, or an empty list if there is none. */
     List<String> violations() {
         var holds = holds();
         var violations = new ArrayList<String>();

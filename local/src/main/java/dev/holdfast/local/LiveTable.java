@@ -11,7 +11,10 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Shows the pods' states. On a terminal it redraws a table in place. Elsewhere it prints one line for each change. */
+/**
+ * Displays the lock state of each pod. On a terminal, it redraws a table in place. Otherwise it prints one line per
+ * change.
+ */
 final class LiveTable {
     private static final List<String> HEADER = List.of("pod", "lock", "state", "holder", "fencing token");
 
@@ -23,7 +26,11 @@ final class LiveTable {
         this.screen = screen;
     }
 
-    /** One pod's view of one lock. A pod that does not answer has no state. */
+    /**
+     * One pod's view of one lock.
+     *
+     * @param state the state that the pod's sidecar reported, or null if it did not respond
+     */
     record TableRow(String pod, String lock, @Nullable LockAnswer state) {
         private List<String> cells() {
             if (state == null) {
@@ -79,7 +86,7 @@ final class LiveTable {
         }
     }
 
-    /** Prints an event, which stays above the table. */
+    /** Prints a timestamped event above the table, where redraws do not erase it. */
     synchronized void say(String event) {
         var line = LocalTime.now(ZoneId.systemDefault()).truncatedTo(ChronoUnit.SECONDS) + "  " + event;
         if (screen.terminal()) {
@@ -104,7 +111,7 @@ final class LiveTable {
                 text.append(line.get(i))
                         .append(" ".repeat(width + 2 - line.get(i).length()));
             }
-            // A line that wraps would spoil the next redraw.
+            // Truncate the line, because a wrapped line would break the cursor movement of the next redraw.
             var cut = text.substring(0, Math.min(text.length(), screen.columns() - 1))
                     .stripTrailing();
             boolean holds = !lines.isEmpty() && rows.get(lines.size() - 1).holdsAnything();

@@ -14,7 +14,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/** Implements {@code ./holdfast local}, which runs and shows a cluster until Ctrl-C. */
+/** Implements {@code ./holdfast local}, which runs a local cluster and displays its state until Ctrl-C. */
 final class Local {
     private static final Duration BETWEEN_LOOKS = Duration.ofMillis(250);
     private static final Duration REPLY = Duration.ofMillis(500);
@@ -47,7 +47,7 @@ final class Local {
         }
     }
 
-    /** Shows the cluster, and returns when a signal has closed it. */
+    /** Polls the cluster and updates the terminal table and the web UI, until a signal closes the cluster. */
     void run(int portOfPage) throws LocalFailure {
         var locks = new ShownLocks(cluster, Instant.now());
         try (var page = new PageServer(portOfPage, locks::shown)) {
@@ -90,7 +90,7 @@ final class Local {
         screen.line("");
     }
 
-    /** Polls all pods at once, so that a frozen pod does not delay the others. */
+    /** Polls the status of every lock from all pods in parallel, so that a frozen pod does not delay the others. */
     static List<TableRow> rows(LocalCluster cluster, Duration timeout) {
         var answers = cluster.pods().stream()
                 .map(pod ->
@@ -116,11 +116,11 @@ final class Local {
         }
     }
 
-    /** Restarts a program one second after it ends, because a kubelet would restart a container too. */
+    /** Restarts a program one second after it exits, as the kubelet would restart a container. */
     private void restartWhenItEnds(Program program) {
         program.onExit().thenAccept(exitCode -> {
             if (!cluster.isClosed()) {
-                // Shells and Java report the end by a signal as 128 plus the signal's number.
+                // Shells and Java report termination by a signal as exit code 128 plus the signal number.
                 var reason = exitCode > 128 ? "signal " + (exitCode - 128) : "exit " + exitCode;
                 table.say(program.name() + " ended (" + reason + "); restarting it");
                 CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS).execute(() -> restart(program));

@@ -26,9 +26,12 @@ import java.util.UUID;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
 
-/** The Redis nodes and sidecars of one run. */
+/** The Redis nodes and sidecars that one run of the launcher starts as local processes. */
 final class LocalCluster implements AutoCloseable {
-    /** Generous, because a sidecar that cannot start exits, which is reported at once. */
+    /**
+     * How long a sidecar may take to start responding. It can be generous, because a sidecar that fails to start exits,
+     * which is detected immediately.
+     */
     private static final Duration START_PATIENCE = Duration.ofSeconds(60);
 
     private static final Duration STOP_PATIENCE = Duration.ofMillis(1500);
@@ -44,9 +47,9 @@ final class LocalCluster implements AutoCloseable {
     private final Map<DeclaredNodeSet, NodeSet> admitted = new HashMap<>();
     private volatile boolean closed;
 
-    /** One sidecar, as a pod would run it. Probes and metrics have their own port. */
+    /** A simulated pod: one sidecar process, with its API client and its separate port for probes and metrics. */
     record Pod(String name, int healthPort, Program program, SidecarApi api) {
-        /** Starts the sidecar, and returns when its API answers. */
+        /** Starts the sidecar, and waits until its API responds. */
         void start() throws LocalFailure {
             program.start();
             awaitAnswer();
@@ -97,7 +100,7 @@ final class LocalCluster implements AutoCloseable {
         return options.nodes().orElse(set.spec().nodes());
     }
 
-    /** Asks each node of a set whether it votes. */
+    /** Queries the status of each Redis node of a set: voting, quarantined or unreachable. */
     List<NodeStatus> inspect(DeclaredNodeSet set) {
         return NodeSetAdmin.inspect(requireNonNull(admitted.get(set)));
     }
@@ -133,8 +136,8 @@ final class LocalCluster implements AutoCloseable {
     }
 
     /**
-     * Admits the nodes, with the code that the operator uses. This is safe, because the nodes are new and no sidecar
-     * knows them yet.
+     * Initializes the Redis nodes as a node set that can vote immediately, using the same code as the operator.
+     * Skipping the quarantine is safe, because the nodes are new and no sidecar knows them yet.
      */
     private LockFile.Nodes admit(DeclaredNodeSet set, List<RedisServer> servers) throws LocalFailure {
         var uid = UUID.randomUUID().toString();
@@ -156,7 +159,7 @@ final class LocalCluster implements AutoCloseable {
     void startPods() throws LocalFailure {
         var config = processes.directory().resolve("config");
         writeLockFiles(config.resolve("locks"));
-        // A start needs seconds of CPU time. If many sidecars shared a core, each of them would exceed its timeout.
+        // Limit concurrent starts. Each needs seconds of CPU time, so if too many shared a core, all would time out.
         int atOnce = 2 * Runtime.getRuntime().availableProcessors();
         for (int i = 0; i < options.pods(); i++) {
             if (i >= atOnce) {
@@ -181,7 +184,8 @@ final class LocalCluster implements AutoCloseable {
                         folder.resolve(LockFile.name(lock.name())).toFile(),
                         lock.spec()
                                 .file(lock.name(), lock.namespace(), requireNonNull(voters.get(lock.nodeSet())))
-                                // No Service or readiness gate sends work to these pods.
+                                // These pods have no Service or readiness gate, so only a request from the application
+                                // shows that a pod is in use.
                                 .withIdleUntil(lock.spec().idleUntil().map(_ -> LockFile.IdleUntil.Asked))
                                 .toJson());
             }
@@ -217,8 +221,8 @@ final class LocalCluster implements AutoCloseable {
     }
 
     /**
-     * The command of a sidecar, with the Java runtime and the class path of this process. Its options keep the sidecar
-     * small and quick to start.
+     * Returns the command line of a sidecar, which uses this process's Java runtime and class path. The JVM options
+     * minimize memory use and startup time.
      */
     private static List<String> sidecar() {
         return List.of(
@@ -235,7 +239,10 @@ final class LocalCluster implements AutoCloseable {
                 "dev.holdfast.sidecar.SidecarMain");
     }
 
-    /** The end of the run and a signal may both call this. The second call waits for the first. */
+    /**
+     * Stops all processes. Both the main thread and the shutdown hook may call this; the second call waits for the
+     * first.
+     */
     @Override
     public synchronized void close() {
         if (closed) {

@@ -17,7 +17,7 @@ public final class LocalMain {
     private LocalMain() {}
 
     public static void main(String[] arguments) {
-        ProxySelector.setDefault(ProxySelector.of(null)); // Every connection stays on this machine.
+        ProxySelector.setDefault(ProxySelector.of(null)); // Use no proxy, because every connection is to this machine.
         System.exit(new LocalMain().run(List.of(arguments)));
     }
 
@@ -49,7 +49,7 @@ public final class LocalMain {
                     case LOCAL -> new Local(screen, cluster).run(options.portOfPage());
                 }
             } catch (LocalFailure e) {
-                // After a signal, every step fails, so the user needs no message.
+                // Once a signal has closed the cluster, every step fails. Those failures are not worth reporting.
                 if (!cluster.isClosed()) {
                     screen.failed(String.valueOf(e.getMessage()));
                     processes.keepLogs();
@@ -75,7 +75,9 @@ public final class LocalMain {
         return Screen.seconds(Duration.ofNanos(System.nanoTime() - startedAt));
     }
 
-    /** Closes the cluster after a signal. A command that ends by itself has already closed its cluster. */
+    /**
+     * The shutdown hook, which closes the cluster after a signal. A command that exits normally has already closed it.
+     */
     private void stop(LocalCluster cluster) {
         if (!cluster.isClosed()) {
             screen.line("");

@@ -33,12 +33,15 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Says whether a local lock needs a person, and why each pod does or does not hold it. It uses the words of the kubectl plugin.
- * Most causes of the plugin need Kubernetes, so they cannot occur here. For the others, a test compares both
- * with the examples in {@code clients/kubectl/testdata/examples.json}.
+ * Diagnoses a local lock for the web UI: whether it needs attention, and why each pod does or does not hold it. The
+ * messages match those of the kubectl plugin. Most of the plugin's findings require Kubernetes and cannot occur here.
+ * For the rest, a test checks both implementations against {@code clients/kubectl/testdata/examples.json}.
  */
 final class LockDiagnosis {
-    /** How much longer than its lease and its delay a failover may take. */
+    /**
+     * How much longer than {@code leaseDuration} plus {@code lockDelay} a failover may take before it is reported as a
+     * problem.
+     */
     private static final Duration GRACE = Duration.ofSeconds(10);
 
     private final DeclaredLock lock;
@@ -52,14 +55,24 @@ final class LockDiagnosis {
     private final ShardOwners owners;
     private final List<PodVerdict> pods;
 
-    /** @param answer what the pod's sidecar says about the lock; null if it does not respond */
+    /**
+     * The observed state of one pod.
+     *
+     * @param runs whether its sidecar process is alive
+     * @param answer the lock state that its sidecar reported, or null if it did not respond
+     */
     record SeenPod(
             String name,
             SidecarApi api,
             boolean runs,
             @Nullable LockAnswer answer) {}
 
-    /** @param nodes how many Redis nodes the lock has */
+    /**
+     * Diagnoses a lock from the latest poll of its pods.
+     *
+     * @param nodes the number of Redis nodes in the lock's node set
+     * @param started when the local cluster was started
+     */
     LockDiagnosis(DeclaredLock lock, int nodes, LockTurns turns, List<SeenPod> seen, Instant started, Instant now) {
         this.lock = lock;
         this.nodes = nodes;
@@ -136,17 +149,18 @@ final class LockDiagnosis {
             return verdict(pod, CANNOT, report.message());
         }
         if (spec.suspends()) {
-            // The sidecars have had this setting since their start, so none has campaigned.
+            // The lock has been suspended since the sidecars started, so none of them has campaigned.
             return verdict(pod, PAUSED, "the lock is paused");
         }
         if (isShards()) {
-            // The API does not say whether a pod takes part. One that does gets shards within seconds.
+            // The API does not report whether a pod has asked for shards. One that has gets some within seconds, unless
+            // there are none to spare.
             return owners.hasNoneToSpare()
                     ? verdict(pod, READY, "takes part, and has no shard")
                     : verdict(pod, CANNOT, "its application does not ask for shards with GET /v1/locks/" + lock.name());
         }
-        // The API does not say whether a sidecar campaigns. But all sidecars check the same application here, so
-        // only that check can keep a lock with a quorum free.
+        // The API does not report whether a sidecar is campaigning. But here all sidecars check the health of the same
+        // application, so if a lock with a quorum stays free, that check must be failing.
         var health = spec.appHealth();
         if (health != null && turns.holders().isEmpty() && isFreeFor(Duration.ZERO)) {
             var check = health.httpGet();
@@ -241,7 +255,7 @@ final class LockDiagnosis {
         return in(CANNOT).isEmpty() ? idle("no pod uses it now") : needsYou(lack + commonestFault());
     }
 
-    /** Among equally common faults, the first one wins. */
+    /** Describes the most common reason why pods cannot hold the lock. In a tie, the first reason wins. */
     private String commonestFault() {
         var counts = in(CANNOT).stream().collect(groupingBy(PodVerdict::why, LinkedHashMap::new, counting()));
         var most = Collections.max(counts.entrySet(), Map.Entry.comparingByValue());
@@ -257,7 +271,10 @@ final class LockDiagnosis {
         return spec.mode() == Mode.Shards;
     }
 
-    /** The lease of a holder that has vanished must expire first, so the time counts from then. */
+    /**
+     * Whether the lock has been available for at least the given time. The count starts once {@code leaseDuration} and
+     * {@code lockDelay} have passed, because the lease of a vanished holder must expire first.
+     */
     private boolean isFreeFor(Duration time) {
         return !now.isBefore(
                 freeSince.plus(spec.leaseDuration()).plus(spec.lockDelay()).plus(time));
@@ -275,7 +292,7 @@ final class LockDiagnosis {
         return span(Duration.between(since, now));
     }
 
-    /** Writes a time with one unit, rounded down. */
+    /** Formats a duration with a single unit, rounded down, such as {@code 45 s} or {@code 3 min}. */
     static String span(Duration span) {
         if (span.toSeconds() < 100) {
             return Math.max(0, span.toSeconds()) + " s";

@@ -15,7 +15,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** The turns of a lock of any mode. Each shard is a lock of its own, so it has its own {@link TurnLog}. */
+/** The term history of a lock of any mode. Each shard is a separate lock, so it has its own {@link TurnLog}. */
 final class LockTurns {
     private final DistributedLockSpec spec;
     private final List<TurnLog> logs;
@@ -27,7 +27,11 @@ final class LockTurns {
                 .toList();
     }
 
-    /** @param rows the answer of each pod about this lock */
+    /**
+     * Updates the history from one poll.
+     *
+     * @param rows each pod's response for this lock
+     */
     void saw(List<TableRow> rows, Instant now) {
         if (spec.shards() == null) {
             logs.getFirst().saw(rows, now);
@@ -60,7 +64,7 @@ final class LockTurns {
                         own.filter(SidecarApi.ListedShard::leaving).isPresent()));
     }
 
-    /** The last turns of each shard, newest last. */
+    /** Returns the most recent terms of all shards, newest last. */
     List<SeenTurn> turns() {
         return logs.stream()
                 .flatMap(log -> log.turns().stream())
@@ -68,7 +72,7 @@ final class LockTurns {
                 .toList();
     }
 
-    /** Adds to each turn for how long nobody held its slot before. */
+    /** Returns the terms, each with the time for which its slot had no holder before it began. */
     List<ShownTurn> withGaps() {
         var ends = new HashMap<Integer, Instant>();
         var shown = new ArrayList<ShownTurn>();
@@ -92,7 +96,7 @@ final class LockTurns {
         return turns().stream().map(SeenTurn::until).filter(Objects::nonNull).max(Comparator.naturalOrder());
     }
 
-    /** Owners of shards come in the order of their shards. */
+    /** Returns the current terms. For a sharded lock, they are sorted by shard number. */
     List<SeenTurn> holders() {
         return logs.stream().flatMap(log -> log.holders().stream()).toList();
     }

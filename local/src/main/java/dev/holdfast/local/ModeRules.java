@@ -6,7 +6,10 @@ import dev.holdfast.crds.DistributedLockSpec.Exposure;
 import dev.holdfast.crds.DistributedLockSpec.Mode;
 import dev.holdfast.local.LocalFailure.Usage;
 
-/** Which fields of a lock go with which mode. Tests check these rules and those of {@link DistributedLockSpec} against {@code docs/modes.md}. */
+/**
+ * Validates that a lock sets only the fields that its mode supports. Tests check these rules, and those of
+ * {@link DistributedLockSpec}, against {@code docs/modes.md}.
+ */
 final class ModeRules {
     private ModeRules() {}
 

@@ -11,12 +11,14 @@ import java.util.OptionalInt;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The command line.
+ * The parsed command-line options.
  *
- * @param files the files with resources; if there are none, the file of the example
- * @param nodes the size of each node set; by default, the size in the files
- * @param port the port of pod 0; if it is absent, all pods use free ports
- * @param listen the address at which containers reach the sidecars. They always listen on 127.0.0.1 too
+ * @param files the resource files to read; if empty, the example lock is used
+ * @param pods the number of pods to simulate
+ * @param nodes the number of Redis nodes in each set; if empty, the number that the files declare
+ * @param port the API port of pod 0; if empty, all pods use arbitrary free ports
+ * @param listen the address at which containers can reach the sidecars, which always listen on 127.0.0.1 too
+ * @param redisServer the Redis executable that the user chose, or null to search for one
  */
 record Options(
         Command command,
@@ -48,12 +50,16 @@ record Options(
         return port.orElseThrow() + PORTS_BETWEEN_PODS * pod;
     }
 
-    /** The last of the ports of pod 0, which its sidecar does not use. */
+    /** Returns the web UI's port: the last one in pod 0's port range, which its sidecar does not use. */
     int portOfPage() {
         return portOf(1) - 1;
     }
 
-    /** @param redisServer the server from the environment, which an option overrides */
+    /**
+     * Parses the command line.
+     *
+     * @param redisServer the Redis executable from the environment, which {@code --redis-server} overrides
+     */
     static Options parse(List<String> arguments, @Nullable String redisServer) throws Usage {
         var name = arguments.isEmpty() ? "" : arguments.getFirst();
         var command = switch (name) {
@@ -69,7 +75,7 @@ record Options(
         var port = command == Command.LOCAL ? OptionalInt.of(4040) : OptionalInt.empty();
         var rest = new ArrayDeque<>(arguments.subList(1, arguments.size()));
         while (!rest.isEmpty()) {
-            // A script with the line ends of Windows appends a carriage return to its last word.
+            // Strip the argument, because a script with Windows line endings appends a carriage return to its last one.
             var parts = rest.remove().strip().split("=", 2);
             var option = parts[0].equals("--filename") ? "-f" : parts[0];
             if (command == Command.LOCAL && option.matches("(?i).*\\.(ya?ml|json)") && !option.startsWith("-")) {
@@ -99,7 +105,7 @@ record Options(
 
     private static InetAddress address(String value) throws Usage {
         var wrong = "--listen is \"" + value + "\"; write an IP address without a port, such as 172.17.0.1 or 0.0.0.0";
-        // Java would read a port as the number of an address.
+        // Reject a plain number. It is probably a port, but Java would parse it as an IPv4 address.
         if (value.matches("[0-9]+")) {
             throw new Usage(wrong);
         }

@@ -23,7 +23,10 @@ import java.util.TreeMap;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
 
-/** Serves the page of {@code kubectl holdfast ui}, and the pictures that it draws, to this machine only. */
+/**
+ * Serves the web UI of {@code kubectl holdfast ui}, and the stream of lock snapshots that it displays, on loopback
+ * only.
+ */
 final class PageServer implements AutoCloseable {
     private static final Duration BETWEEN_PICTURES = Duration.ofMillis(250);
 
@@ -39,7 +42,9 @@ final class PageServer implements AutoCloseable {
             .registerModule(new SimpleModule().addSerializer(Instant.class, ToStringSerializer.instance))
             .setDefaultPropertyInclusion(JsonInclude.Include.NON_NULL);
 
-    /** Takes any free port if the wanted one is taken, because no program depends on the page's port. */
+    /**
+     * Starts the server. If the requested port is taken, it uses any free one, because no program depends on this port.
+     */
     PageServer(int port, Supplier<List<ShownLock>> locks) throws IOException {
         this.locks = locks;
         server = listen(port);
@@ -65,13 +70,13 @@ final class PageServer implements AutoCloseable {
             var headers = exchange.getResponseHeaders();
             headers.set("Cache-Control", "no-store");
             headers.set("X-Content-Type-Options", "nosniff");
-            // The page has the rest of its policy in itself. This part works only as a header.
+            // The rest of the policy is in the page's HTML, but frame-ancestors works only as a header.
             headers.set("Content-Security-Policy", "frame-ancestors 'none'");
             var host = Objects.requireNonNullElse(exchange.getRequestHeaders().getFirst("Host"), "");
             var path = Objects.requireNonNullElse(exchange.getRequestURI().getRawPath(), "");
             var file = FILE.matcher(path.equals("/") ? "/index.html" : path);
             if (!LOCAL_HOST.matcher(host).matches()) {
-                // A foreign page can make its own name lead to this machine.
+                // Prevents DNS rebinding, in which a foreign site points its own host name at this machine.
                 refuse(exchange, HTTP_FORBIDDEN, "open the page as " + url());
             } else if (!exchange.getRequestMethod().equals("GET")) {
                 headers.set("Allow", "GET");
@@ -98,7 +103,10 @@ final class PageServer implements AutoCloseable {
         }
     }
 
-    /** Writes one line of JSON for each picture. Ends with an IOException when the browser or this server closes the connection. */
+    /**
+     * Streams snapshots of the locks, one line of JSON each. Runs until the browser or this server closes the
+     * connection, which causes an IOException.
+     */
     private void pictures(HttpExchange exchange) throws IOException, InterruptedException {
         var asked = NAMESPACE.matcher(
                 Objects.requireNonNullElse(exchange.getRequestURI().getRawQuery(), ""));
@@ -130,7 +138,7 @@ final class PageServer implements AutoCloseable {
 
     private static void send(HttpExchange exchange, int code, String type, byte[] body) throws IOException {
         exchange.getResponseHeaders().set("Content-Type", type);
-        // The server logs a warning if the answer to HEAD has a length.
+        // HttpServer logs a warning if the response to HEAD has a content length.
         boolean withBody = !exchange.getRequestMethod().equals("HEAD");
         exchange.sendResponseHeaders(code, withBody ? body.length : -1);
         if (withBody) {

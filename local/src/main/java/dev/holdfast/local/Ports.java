@@ -7,11 +7,14 @@ import java.net.ServerSocket;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * Hands out free TCP ports, each once. They are below the range that operating systems use for outgoing connections, so
- * a restarted process finds its port free.
+ * Allocates free TCP ports, each only once. They are below the operating system's ephemeral port range, so a restarted
+ * process finds its port still free.
  */
 final class Ports {
-    /** Java's own loopback address may be ::1, on which no process of a run listens. */
+    /**
+     * The IPv4 loopback address. Java's default loopback address may be ::1, on which the local processes do not
+     * listen.
+     */
     static final InetAddress LOOPBACK = InetAddress.ofLiteral("127.0.0.1");
 
     private static final int FIRST = 20_000;

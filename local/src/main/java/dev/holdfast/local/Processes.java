@@ -11,13 +11,16 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The processes of one run and their private directory. No process outlives the launcher, however the launcher ends.
+ * Starts the child processes of one run, and owns their private temporary directory. No child outlives the launcher,
+ * however the launcher exits.
  *
- * <p>A watchdog reads a pipe that only the launcher can write to. It is a small shell in its own session. End of file
- * means that the launcher has ended, even if by SIGKILL. The watchdog then kills every registered process with SIGKILL,
- * which also ends stopped ones, and removes the directory. A process registers itself before it runs its program, and
- * can do so only while the register exists. The watchdog moves the register away first, so that no process escapes
- * between its start and its registration.
+ * <p>A watchdog, which is a small shell script in its own session, reads from a pipe that only the launcher can write
+ * to. End of file means that the launcher has exited, even if by SIGKILL. The watchdog then sends SIGKILL, which also
+ * terminates suspended processes, to every registered process, and removes the directory.
+ *
+ * <p>Each child registers itself by creating a file named after its PID before it executes its program, which fails if
+ * the PID directory is gone. The watchdog renames that directory first, so no child can escape between its start and
+ * its registration.
  */
 final class Processes implements AutoCloseable {
     private static final String WATCHDOG = """
@@ -29,7 +32,10 @@ final class Processes implements AutoCloseable {
         [ "$keep" = keep ] && rm -rf "$run/ended" "$run"/redis-server* && exit
         rm -rf "$run" || { sleep 0.2; rm -rf "$run"; }
         """;
-    /** The program gets the process id of the shell, because {@code exec} replaces the shell and does not fork. */
+    /**
+     * A shell script that registers its own PID and then runs the program. The program keeps that PID, because
+     * {@code exec} replaces the shell without forking.
+     */
     private static final String REGISTER_AND_RUN = "register=$1; shift; : > \"$register/$$\" && exec \"$@\"";
 
     private final Path directory;
@@ -54,7 +60,7 @@ final class Processes implements AutoCloseable {
         }
     }
 
-    /** Each program writes its log here. */
+    /** Returns the run's temporary directory, which holds the logs and configuration files. */
     Path directory() {
         return directory;
     }
@@ -73,7 +79,7 @@ final class Processes implements AutoCloseable {
                     .redirectErrorStream(true)
                     .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()))
                     .start();
-            // The system may reuse the process id for a foreign process, so it must not stay registered.
+            // Unregister on exit, or the watchdog could kill an unrelated process that reuses the PID.
             process.onExit().thenAccept(ended -> unregister(ended.pid()));
             return process;
         } catch (IOException e) {
@@ -94,7 +100,7 @@ final class Processes implements AutoCloseable {
         try {
             watchdog.outputWriter().append("keep\n").flush();
         } catch (IOException _) {
-            // The watchdog has already ended, as in close.
+            // The watchdog has already exited, so there is nobody to notify.
         }
     }
 
@@ -107,13 +113,16 @@ final class Processes implements AutoCloseable {
                 watchdog.destroyForcibly();
             }
         } catch (IOException _) {
-            // The watchdog has already ended. It has killed the processes, unless the launcher stopped them before.
+            // The watchdog has already exited. It has killed the processes, unless the launcher stopped them earlier.
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         }
     }
 
-    /** The command that moves a program into its own session without a new process. macOS has no setsid. */
+    /**
+     * Returns the command prefix that runs a program in a new session without forking. It falls back to Perl, because
+     * macOS has no {@code setsid}, and is empty if neither is installed.
+     */
     private static List<String> ownSession() {
         if (isOnPath("setsid")) {
             return List.of("setsid");

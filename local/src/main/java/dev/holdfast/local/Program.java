@@ -12,9 +12,12 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** A program that can be started again and again, one process at a time. */
+/** A restartable child process, such as a sidecar or a Redis node. At most one instance runs at a time. */
 final class Program {
-    /** A sidecar must not use the launcher's settings, or detect the cluster that the launcher runs in. */
+    /**
+     * The prefixes of environment variables that child processes do not inherit. A sidecar must not pick up the
+     * launcher's settings, or detect a Kubernetes cluster that the launcher runs in.
+     */
     private static final List<String> NOT_INHERITED = List.of("HOLDFAST_", "KUBERNETES_");
 
     private final Processes processes;
@@ -44,7 +47,9 @@ final class Program {
         process = processes.start(builder, log);
     }
 
-    /** Returns when the program answers, or fails with the last line of its log. */
+    /**
+     * Polls until the process responds. If it exits or the timeout passes first, fails with the last line of its log.
+     */
     void awaitAnswer(int port, BooleanSupplier answers, Duration patience) throws LocalFailure {
         var deadline = System.nanoTime() + patience.toNanos();
         while (!answers.getAsBoolean()) {
@@ -71,13 +76,13 @@ final class Program {
         return started().onExit().thenApply(Process::exitValue);
     }
 
-    /** SIGKILL. */
+    /** Sends SIGKILL, and waits up to five seconds for the process to exit. */
     void kill() {
         started().destroyForcibly();
         awaitExit(Duration.ofSeconds(5));
     }
 
-    /** Sends SIGTERM to all programs at once, and SIGKILL to those that have not ended in time. */
+    /** Sends SIGTERM to all the processes at once, and SIGKILL to those that have not exited within the timeout. */
     static void stop(List<Program> programs, Duration patience) {
         var running = programs.stream().filter(Program::isAlive).toList();
         running.forEach(program -> program.started().destroy());
@@ -89,17 +94,17 @@ final class Program {
         }
     }
 
-    /** SIGSTOP. */
+    /** Suspends the process with SIGSTOP. */
     void freeze() throws LocalFailure {
         signal("STOP");
     }
 
-    /** SIGCONT. */
+    /** Resumes the suspended process with SIGCONT. */
     void thaw() throws LocalFailure {
         signal("CONT");
     }
 
-    /** The last line of the log, which usually says why a program ended. */
+    /** Returns the last non-blank line of the log, which usually says why the process exited. */
     String lastLogLine() {
         try {
             var lines = Files.readAllLines(log, StandardCharsets.UTF_8).stream()
@@ -111,7 +116,9 @@ final class Program {
         }
     }
 
-    /** Sleeps between two checks of something outside this process, which cannot notify this process of a change. */
+    /**
+     * Sleeps between two polls of another process, which cannot notify this one of changes. An interrupt fails the run.
+     */
     static void pause(Duration duration) throws LocalFailure {
         try {
             Thread.sleep(duration);
@@ -131,8 +138,8 @@ final class Program {
     }
 
     /**
-     * Uses the kill command that is built into bash. Java has no call for it, and not every machine has a program named
-     * kill.
+     * Sends a signal with bash's built-in {@code kill}. Java has no API for arbitrary signals, and not every machine
+     * has a {@code kill} executable.
      */
     private void signal(String signal) throws LocalFailure {
         try {

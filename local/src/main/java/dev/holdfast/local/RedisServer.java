@@ -15,14 +15,14 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import redis.embedded.core.ExecutableProvider;
 
-/** One Redis node. */
+/** One Redis node, which runs as a child process on the given port. */
 record RedisServer(Program program, int port) {
     private static final Duration PATIENCE = Duration.ofSeconds(10);
 
     static RedisServer of(Processes processes, Binary binary, String name, int port) throws LocalFailure {
         try {
             var config = processes.directory().resolve(name + ".conf");
-            // A lock node must not evict anything.
+            // Eviction is disabled, because an evicted key would be a lost lock.
             Files.writeString(config, """
                     port %d
                     bind 127.0.0.1
@@ -42,7 +42,7 @@ record RedisServer(Program program, int port) {
         return "127.0.0.1:" + port;
     }
 
-    /** Starts the node, and returns when it answers. */
+    /** Starts the Redis node, and waits until it responds to PING. */
     void start() throws LocalFailure {
         program.start();
         awaitAnswer();
@@ -64,13 +64,21 @@ record RedisServer(Program program, int port) {
     }
 
     /**
-     * A Redis server that runs on this machine. If the user chooses none, an installed one comes before the bundled one.
+     * A Redis or Valkey executable that works on this machine. Unless the user chooses one, an installed server is
+     * preferred to the bundled one.
      */
     record Binary(String path, String version) {
-        /** Version 6.2 or later. Older servers lack commands that Holdfast uses. */
+        /**
+         * Matches version 6.2 or later in the output of {@code --version}. Older servers lack commands that Holdfast
+         * uses.
+         */
         private static final Pattern VERSION = Pattern.compile("v=((?:6\\.[2-9]|[7-9]|\\d\\d)[\\d.]*)");
 
-        /** @param wanted the user's choice, or null. With a choice, this tries no other server. */
+        /**
+         * Finds a usable server executable.
+         *
+         * @param wanted the executable that the user chose, or null. If given, no other server is tried.
+         */
         static Binary find(@Nullable String wanted, Path directory) throws LocalFailure {
             if (wanted != null) {
                 return probe(wanted)
@@ -87,7 +95,9 @@ record RedisServer(Program program, int port) {
                                     + " \"brew install openssl@3\""));
         }
 
-        /** The library has servers for some operating systems and processors, and throws on others. */
+        /**
+         * Extracts the bundled server and returns its path, or empty on a platform for which the library has no binary.
+         */
         private static Optional<String> bundled(Path directory) {
             try {
                 var provider = ExecutableProvider.newJarResourceProvider(directory.toFile());

@@ -5,13 +5,16 @@ import java.time.Duration;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
-/** Prints what the user's terminal can show. */
+/** Prints progress to standard output, adapted to the terminal's support for color and Unicode, and to its width. */
 record Screen(PrintStream out, boolean terminal, boolean colour, boolean unicode, int columns) {
     private static final int USUAL_COLUMNS = 100;
-    /** From this width on, a step and its outcome fit side by side. */
+    /** The minimum terminal width at which a step and its outcome are printed on the same line. */
     private static final int WIDE = 78;
 
-    /** The launcher script knows whether standard output is a terminal, and how wide it is. */
+    /**
+     * Creates the output for this process. The launcher script passes in system properties whether standard output is a
+     * terminal, and how wide it is.
+     */
     static Screen ofProcess() {
         boolean terminal = Boolean.getBoolean("holdfast.terminal");
         var noColour = System.getenv("NO_COLOR");
@@ -24,7 +27,7 @@ record Screen(PrintStream out, boolean terminal, boolean colour, boolean unicode
         return text != null && text.matches("[1-9][0-9]{1,3}") ? Integer.parseInt(text) : USUAL_COLUMNS;
     }
 
-    /** Prints the current step. Its outcome completes the line. */
+    /** Prints the name of a step that is starting. {@link #done} or {@link #failed} then prints its outcome. */
     void step(String what) {
         print(
                 columns < WIDE
@@ -52,7 +55,7 @@ record Screen(PrintStream out, boolean terminal, boolean colour, boolean unicode
         return colour ? "\u001b[" + code + "m" + text + "\u001b[0m" : text;
     }
 
-    /** Prints text at once, without ending the line. */
+    /** Prints and flushes text, without a line break. */
     void print(String text) {
         out.print(text);
         out.flush();
@@ -66,7 +69,7 @@ record Screen(PrintStream out, boolean terminal, boolean colour, boolean unicode
         return String.format(Locale.ROOT, "%.1f s", duration.toMillis() / 1e3);
     }
 
-    /** Shows tenths of short times, because a hand-over takes only a few milliseconds. */
+    /** Formats a duration in milliseconds, with one decimal below 100 ms, because a hand-over takes only a few. */
     static String millis(Duration duration) {
         var format = duration.toMillis() < 100 ? "%,.1f ms" : "%,.0f ms";
         return String.format(Locale.ROOT, format, duration.toNanos() / 1e6);

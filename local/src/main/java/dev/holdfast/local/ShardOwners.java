@@ -11,17 +11,21 @@ import java.util.Objects;
 import java.util.stream.IntStream;
 
 /**
- * Who owns the shards of a lock.
+ * The current owners of a lock's shards.
  *
- * @param holders one for each shard that has an owner, with the shard as its slot
+ * @param of the total number of shards
+ * @param holders the current term of each shard that has an owner, with the shard number as its slot
  */
 record ShardOwners(int of, List<SeenTurn> holders) {
-    // The kubectl plugin has the same limits.
+    // The thresholds for flapping shards. They must match those of the kubectl plugin.
     private static final Duration RESTLESS_WINDOW = Duration.ofMinutes(10);
     private static final int MOST_CHANGES = 5;
     private static final int MOST_CRASHES = 2;
 
-    /** The shards that a poison message may drive from pod to pod, and how often each has lost its owner. */
+    /**
+     * The shards that change owners suspiciously often, as when a poison message crashes each owner, and how many times
+     * each of them has lost its owner.
+     */
     record RestlessShards(List<Integer> shards, int times) {}
 
     List<Integer> withoutOwner() {
@@ -32,7 +36,7 @@ record ShardOwners(int of, List<SeenTurn> holders) {
                 .toList();
     }
 
-    /** Whether each shard has another pod, so that none is left for a further pod. */
+    /** Whether every shard is owned by a different pod, so that an additional pod would get none. */
     boolean hasNoneToSpare() {
         return holders.stream().map(SeenTurn::pod).distinct().count() >= of;
     }
@@ -44,7 +48,10 @@ record ShardOwners(int of, List<SeenTurn> holders) {
                 .toList();
     }
 
-    /** Returns the suspects that have lost their owner most often. */
+    /**
+     * Returns the flapping shards: of those above a threshold in the recent window, the ones that lost their owner most
+     * often.
+     */
     RestlessShards restless(List<SeenTurn> turns, Instant now) {
         int[] losses = IntStream.range(0, of)
                 .map(shard -> suspiciousLosses(shard, turns, now.minus(RESTLESS_WINDOW)))
@@ -54,6 +61,7 @@ record ShardOwners(int of, List<SeenTurn> holders) {
         return new RestlessShards(shards.boxed().toList(), times);
     }
 
+    /** Returns how often a shard has lost its owner since the given time, or 0 if that is within both thresholds. */
     private static int suspiciousLosses(int shard, List<SeenTurn> turns, Instant since) {
         var losses = turns.stream()
                 .filter(turn -> Objects.equals(turn.slot(), shard)
@@ -66,12 +74,12 @@ record ShardOwners(int of, List<SeenTurn> holders) {
         return losses.size() > MOST_CHANGES || crashes > MOST_CRASHES ? losses.size() : 0;
     }
 
-    /** Such as {@code shards 0-3, 7}. */
+    /** Describes shard numbers for a message, such as {@code shards 0-3, 7}. */
     static String named(List<Integer> shards) {
         return (shards.size() == 1 ? "shard " : "shards ") + ranges(shards).replace(",", ", ");
     }
 
-    /** Such as {@code 0-3,7}, so that 64 shards fit into a line. The numbers must rise. */
+    /** Formats ascending shard numbers as ranges, such as {@code 0-3,7}, so that 64 shards fit on one line. */
     static String ranges(List<Integer> shards) {
         var ranges = new ArrayList<String>();
         int first = 0;

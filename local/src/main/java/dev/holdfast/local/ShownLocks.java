@@ -13,9 +13,12 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 
-/** Keeps what the page shows of the local locks up to date. */
+/** Maintains the snapshots of the local locks that the web UI displays. */
 final class ShownLocks {
-    /** A change in the number of Redis nodes that vote starts an inspection at once. */
+    /**
+     * The time between two inspections of the Redis nodes. A change in the number of voting nodes makes the next one
+     * due immediately.
+     */
     private static final Duration BETWEEN_INSPECTIONS = Duration.ofSeconds(15);
 
     private final Map<String, LockTurns> turns = new HashMap<>();
@@ -31,7 +34,7 @@ final class ShownLocks {
         this.started = started;
     }
 
-    /** Only one thread may call this. */
+    /** Rebuilds the snapshots from the latest poll of the pods. Must be called from a single thread. */
     void saw(List<TableRow> rows, Instant now) {
         var next = new ArrayList<ShownLock>();
         for (var lock : cluster.resources().locks()) {
@@ -59,8 +62,9 @@ final class ShownLocks {
     }
 
     /**
-     * Any thread may call this. The Redis nodes are inspected only while a page asks, and in the background, because that takes
-     * some seconds if a Redis node is frozen.
+     * Returns the latest snapshots, and starts an inspection of the Redis nodes if one is due. Thread-safe. So nodes
+     * are inspected only while the web UI is open, and in the background, because a frozen node makes that take
+     * seconds.
      */
     List<ShownLock> shown() {
         if (Instant.now().isAfter(nextInspection) && inspection.tryAcquire()) {

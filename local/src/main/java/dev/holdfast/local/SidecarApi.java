@@ -14,21 +14,25 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The HTTP API of one sidecar. The calling thread also reads the answer, and the connection stays open. So the times
- * before and after a call are close to those of the request and the answer, which {@link HolderWatch} needs for its
- * proof.
+ * A client for the HTTP API of one sidecar. It reads the response on the calling thread and keeps the connection open.
+ * So timestamps taken around a call are close to the real request and response times, which {@link HolderWatch} relies
+ * on.
  */
 record SidecarApi(int port) {
     private static final ObjectMapper JSON = new ObjectMapper();
 
-    /** One of a pod's shards. One that is leaving is still its own. */
+    /**
+     * A shard that a pod owns.
+     *
+     * @param leaving whether the shard is being handed over. The pod still owns it until that completes.
+     */
     record ListedShard(int shard, long fencingToken, boolean leaving) {}
 
     /**
      * The state of one lock, as a sidecar reports it.
      *
-     * @param of how many shards the lock has; 0 unless its mode is Shards
-     * @param shards those of this pod, in their order
+     * @param of the lock's total number of shards; 0 unless its mode is Shards
+     * @param shards the shards that this pod owns, sorted by shard number
      */
     record LockAnswer(
             String lock,
@@ -43,7 +47,7 @@ record SidecarApi(int port) {
             int of,
             List<ListedShard> shards) {
 
-        /** The answer about a lock without shards. */
+        /** Creates the state of a lock that has no shards. */
         LockAnswer(
                 String lock,
                 String state,
@@ -65,7 +69,7 @@ record SidecarApi(int port) {
             return state.equals("NoQuorum");
         }
 
-        /** Whether the sidecar has a quorum, and does not lead. */
+        /** Whether the sidecar has a quorum and is not the leader. */
         boolean isStandingBy() {
             return state.equals("Following") || state.equals("Serving");
         }
@@ -102,12 +106,15 @@ record SidecarApi(int port) {
         return "http://127.0.0.1:" + port;
     }
 
-    /** Returns if the sidecar responds. It claims nothing. */
+    /** Throws unless the sidecar responds. Has no effect on any lock. */
     void ping(Duration timeout) throws IOException {
         send("/openapi.yaml", null, timeout);
     }
 
-    /** Unlike {@link #lock}, this claims nothing: it gives no validity, and does not make the pod take part in shards. */
+    /**
+     * Reads a lock's state without side effects. Unlike {@link #lock}, it grants no validity, and does not make the pod
+     * a candidate for shards.
+     */
     LockAnswer status(String lock, Duration timeout) throws IOException {
         return LockAnswer.read(JSON.readTree(send("/v1/locks/" + lock + "/status", null, timeout)));
     }
@@ -116,12 +123,14 @@ record SidecarApi(int port) {
         return LockAnswer.read(JSON.readTree(send("/v1/locks/" + lock, null, timeout)));
     }
 
-    /** Makes the pod hand over. It releases the lock when its last promise expires. */
+    /** Asks the pod to hand over the lock. The pod releases it once the validity that it last granted has expired. */
     void resign(String lock, Duration timeout) throws IOException {
         send("/v1/locks/" + lock + "/resign", "{}", timeout);
     }
 
-    /** Makes the pod release the lock at once. The token says that the application has stopped its work under it. */
+    /**
+     * Asks the pod to release the lock immediately. Passing the token confirms that the work of that term has stopped.
+     */
     void resign(String lock, long token, Duration timeout) throws IOException {
         send("/v1/locks/" + lock + "/resign", "{\"fencingToken\":" + token + "}", timeout);
     }
@@ -134,7 +143,7 @@ record SidecarApi(int port) {
         if (body != null) {
             connection.setRequestProperty("Content-Type", "application/json");
             connection.setDoOutput(true);
-            // Uses streaming, because Java would otherwise repeat the request when its connection breaks.
+            // Streaming mode keeps HttpURLConnection from resending the request if the connection breaks.
             connection.setFixedLengthStreamingMode(body.length());
             try (var output = connection.getOutputStream()) {
                 output.write(body.getBytes(StandardCharsets.US_ASCII));

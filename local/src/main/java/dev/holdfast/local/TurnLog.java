@@ -12,8 +12,8 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Records which pods held one lock, from the answers of its sidecars, as the operator does in a cluster. It misses a turn
- * that begins and ends between two answers.
+ * The history of one lock's terms, derived from polling its sidecars, like the one that the operator keeps in a
+ * cluster. A term that begins and ends between two polls is missed.
  */
 final class TurnLog {
     private static final int KEPT = 20;
@@ -22,12 +22,19 @@ final class TurnLog {
     private final Duration lease;
     private long transitions;
 
-    /** @param lease for how long a pod that stops answering may keep its turn */
+    /**
+     * Creates an empty history.
+     *
+     * @param lease the lease duration, for which a pod that stops responding still counts as the holder
+     */
     TurnLog(Duration lease) {
         this.lease = lease;
     }
 
-    /** The words of {@code status.history} that can occur without Kubernetes. */
+    /**
+     * The reasons why a term ends, named as in {@code status.history}. Only those that can occur without Kubernetes are
+     * listed.
+     */
     enum Ending {
         Released,
         HandedOver,
@@ -35,7 +42,13 @@ final class TurnLog {
         Vanished
     }
 
-    /** An entry of {@code status.history}. */
+    /**
+     * One term of a pod, in the JSON format of an entry of {@code status.history}.
+     *
+     * @param slot the slot or shard number, or null if the lock has a single holder
+     * @param until when the term ended, or null while it lasts
+     * @param ended why the term ended, or null while it lasts
+     */
     record SeenTurn(
             String pod,
             @Nullable Integer slot,
@@ -65,7 +78,7 @@ final class TurnLog {
 
         private void follow(@Nullable LockAnswer answer, boolean superseded, Instant now) {
             if (answer != null && !superseded && Objects.equals(answer.fencingToken(), token)) {
-                // This also opens a turn again that had ended only because its pod answered too slowly.
+                // This also reopens a term that was closed only because its pod responded too slowly.
                 lastSeen = now;
                 promisedUntil = now.plus(lease);
                 endsAs = answer.handingOver() ? Ending.HandedOver : Ending.Released;
@@ -81,7 +94,11 @@ final class TurnLog {
         }
     }
 
-    /** @param rows the answer of each pod about this lock */
+    /**
+     * Updates the history from one poll.
+     *
+     * @param rows each pod's response for this lock
+     */
     void saw(List<TableRow> rows, Instant now) {
         for (var row : rows) {
             var answer = row.state();
@@ -108,7 +125,7 @@ final class TurnLog {
         return entries.stream().noneMatch(entry -> Objects.equals(entry.slot, slot) && entry.token >= token);
     }
 
-    /** The last turns, newest last. */
+    /** Returns the most recent terms, newest last. */
     List<SeenTurn> turns() {
         return entries.stream()
                 .map(entry -> new SeenTurn(

@@ -52,7 +52,7 @@ final class YamlDocument {
     private static final ObjectMapper MAPPER = mapper();
 
     private final YamlText file;
-    /** By path, such as {@code spec.ports[0].name}. The path of the document itself is empty. */
+    /** The document's YAML nodes by path, such as {@code spec.ports[0].name}. The root has the empty path. */
     private final Map<String, Node> nodes = new HashMap<>();
 
     private final JsonNode json;
@@ -117,7 +117,7 @@ final class YamlDocument {
         }
     }
 
-    /** The entries of the list at a path of one step, each as a document. A missing list has none. */
+    /** Returns each entry of a top-level list field as a document of its own, or none if the field is missing. */
     List<YamlDocument> entries(String path) throws Usage {
         var entries = new ArrayList<YamlDocument>();
         if (nodes.get(path) instanceof SequenceNode list) {
@@ -133,12 +133,15 @@ final class YamlDocument {
         return entries;
     }
 
-    /** The text of a field; empty when there is none. */
+    /** Returns the value at a dot-separated path as text, or an empty string if there is none. */
     String text(String path) {
         return json.at("/" + path.replace('.', '/')).asText("");
     }
 
-    /** Reads the mapping at a path of one step. A missing mapping has no fields. */
+    /**
+     * Deserializes and validates a top-level field, or the whole document for an empty path. A missing field is read as
+     * an empty mapping.
+     */
     <T> T read(String path, Class<T> type) throws Usage {
         var mapping = path.isEmpty() ? json : json.path(path);
         try {
@@ -165,8 +168,8 @@ final class YamlDocument {
     }
 
     /**
-     * Checks the schema's rules beyond types. A record cannot check them, because it replaces a written 0 with its
-     * default.
+     * Validates the {@code Required}, {@code Min} and {@code Max} constraints against the raw JSON. The record cannot
+     * do that itself, because it replaces an explicit 0 with its default.
      */
     private void requireSchema(String path, JsonNode mapping, Class<?> type) throws Usage {
         for (var component : type.getRecordComponents()) {
@@ -206,12 +209,18 @@ final class YamlDocument {
                 || (field.isTextual() ? field.textValue().isBlank() : field.isArray() && field.isEmpty());
     }
 
-    /** An error about a field: {@code wrong("spec.nodes", "is 2; write 1 or 3")}. */
+    /**
+     * Returns an error whose message starts with the field's path, as in
+     * {@code wrong("spec.nodes", "is 2; write 1 or 3")}.
+     */
     Usage wrong(String path, String what) {
         return error(path, (path.isEmpty() ? "the document" : path) + " " + what);
     }
 
-    /** Names the line of the field. If the field is missing, names the line of the mapping that it belongs to. */
+    /**
+     * Returns an error located at the field's line or, if the field is missing, at the line of its nearest existing
+     * parent.
+     */
     private Usage error(String path, String what) {
         var place = path;
         while (!nodes.containsKey(place) && !place.isEmpty()) {
@@ -270,7 +279,7 @@ final class YamlDocument {
 
     private static ObjectMapper mapper() {
         return JsonMapper.builder()
-                // As in the API server, "field:" without a value is no field.
+                // As in the API server, a field without a value counts as absent.
                 .defaultPropertyInclusion(JsonInclude.Value.construct(Include.ALWAYS, Include.NON_NULL))
                 .defaultSetterInfo(JsonSetter.Value.forContentNulls(Nulls.FAIL))
                 .disable(MapperFeature.ALLOW_COERCION_OF_SCALARS)

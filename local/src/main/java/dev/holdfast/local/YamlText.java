@@ -13,15 +13,19 @@ import java.util.List;
 import java.util.regex.Pattern;
 
 /**
- * The text of a YAML or JSON file, as editors and shells save it.
+ * The decoded text of a YAML or JSON file, normalized so that the YAML parser accepts what common editors and shells
+ * write.
  *
- * @param name of the file, for messages
- * @param text with the same line numbers as the file
+ * @param name the file name, for error messages
+ * @param text the content, with the same line numbers as the file
  */
 record YamlText(String name, String text) {
     private static final Path STANDARD_INPUT = Path.of("-");
 
-    /** They come with text from web pages and chats, and look like a space or like nothing. */
+    /**
+     * Matches an invisible or non-standard space character outside a comment. Such characters come from text that was
+     * pasted from web pages and chats.
+     */
     private static final Pattern INVISIBLE = Pattern.compile("^[^#]*?([\\p{Z}\\p{Cf}&&[^ ]])");
 
     /** Reads a file, the standard input for {@code -}, or the YAML and JSON files of a directory, as kubectl does. */
@@ -51,18 +55,22 @@ record YamlText(String name, String text) {
     }
 
     private static YamlText of(String name, byte[] bytes) throws Usage {
-        // Each of several joined files may begin with a byte order mark.
+        // Remove byte order marks on any line, because the input may be several concatenated files.
         var text = decode(name, bytes).replaceAll("(?m)^\uFEFF", "");
         if (text.matches("(?s)\\s*\\{\\s*\".*")) {
             // Unlike YAML, JSON may be indented with tabs, and jq writes several objects without "---" between them.
             text = text.replace('\t', ' ').replaceAll("(\\}\\s*\n)\\{", "$1--- {");
-            // JSON may escape a slash, which the YAML parser refuses. An escaped backslash before a slash stays.
+            // Unescape slashes, which JSON may escape but the YAML parser rejects. An escaped backslash before a slash
+            // is kept.
             text = text.replaceAll("(\\\\\\\\)|\\\\(/)", "$1$2");
         }
         return new YamlText(name, text);
     }
 
-    /** Windows PowerShell saves the output of a command as UTF-16 with a byte order mark. */
+    /**
+     * Decodes the bytes as UTF-8, or as UTF-16 if they start with its byte order mark, as output saved by Windows
+     * PowerShell does.
+     */
     private static String decode(String name, byte[] bytes) throws Usage {
         var input = ByteBuffer.wrap(bytes);
         int mark = bytes.length < 2 ? 0 : input.getChar(0);
@@ -77,7 +85,10 @@ record YamlText(String name, String text) {
         return text;
     }
 
-    /** An error in a line, counted from 1. It also names an invisible character, which may be the true cause. */
+    /**
+     * Returns an error for a 1-based line number. The message also points out the file's first invisible character, if
+     * any, which may be the real cause.
+     */
     Usage error(int line, String what) {
         var lines = text.lines().toList();
         var message = name + ":" + line + ": " + what;
