@@ -51,17 +51,17 @@ const (
 // A replica is a real manager with real informers. ConfigMaps and locks are in memory.
 type replica struct {
 	*testing.T
-	locks         *holdfasttest.Locks
-	configMaps    *fakesource.FakeControllerSource
-	webhookPort   int
-	isCutOff      atomic.Bool
-	failureStatus int // the status while the pod is cut off
-	hasOldSidecar bool
-	api           *httptest.Server
-	listed        chan bool
-	exits         chan int
-	startResult   chan error
-	stop          context.CancelFunc
+	locks           *holdfasttest.Locks
+	configMaps      *fakesource.FakeControllerSource
+	webhookPort     int
+	isCutOff        atomic.Bool
+	failureStatus   int // the status while the pod is cut off
+	hasOldSidecar   bool
+	api             *httptest.Server
+	informerCreated chan bool
+	exits           chan int
+	startResult     chan error
+	stop            context.CancelFunc
 }
 
 func newReplica(t *testing.T) *replica {
@@ -73,7 +73,7 @@ func newReplica(t *testing.T) *replica {
 
 func newReplicaWithLocks(t *testing.T, locks *holdfasttest.Locks) *replica {
 	r := &replica{T: t, locks: locks, configMaps: fakesource.NewFakeControllerSource(), startResult: make(chan error, 1), failureStatus: http.StatusBadGateway}
-	r.listed, r.exits = make(chan bool, 10), make(chan int, 10)
+	r.informerCreated, r.exits = make(chan bool, 10), make(chan int, 10)
 	r.api = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		if r.isCutOff.Load() && request.URL.Path != "/version" {
 			w.WriteHeader(r.failureStatus)
@@ -133,7 +133,7 @@ func (r *replica) options() ctrl.Options {
 		WebhookServer:  r.webhookServer(),
 		MapperProvider: func(*rest.Config, *http.Client) (meta.RESTMapper, error) { return mapper, nil },
 		Cache: cache.Options{NewInformer: func(_ toolscache.ListerWatcher, kind runtime.Object, resync time.Duration, indexers toolscache.Indexers) toolscache.SharedIndexInformer {
-			r.listed <- true
+			r.informerCreated <- true
 			return toolscache.NewSharedIndexInformer(r.configMaps, kind, resync, indexers)
 		}},
 	}
@@ -254,7 +254,7 @@ func TestStandbyFillsItsCacheAndServesButQueuesNothing(t *testing.T) {
 	})
 
 	receive(r, standby)
-	receive(r, r.listed)
+	receive(r, r.informerCreated)
 	insecure := http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	response, err := insecure.Post("https://127.0.0.1:"+strconv.Itoa(r.webhookPort)+"/mutate--v1-configmap", "application/json", strings.NewReader("{}"))
 	r.requireNoError(err)

@@ -109,7 +109,7 @@ func (t *termManager) runInPhase(p *phase, step func(context.Context) error) err
 // needsLeaderElection reports whether a runnable may only run on the leader, by the same rules as controller-runtime.
 func needsLeaderElection(runnable manager.Runnable) bool {
 	switch it := runnable.(type) {
-	case hasCache:
+	case cacheProvider:
 		return false
 	case manager.LeaderElectionRunnable:
 		return it.NeedLeaderElection()

@@ -16,8 +16,8 @@ import (
 // A warmable is a controller that can start its informers before it is elected.
 type warmable interface{ Warmup(context.Context) error }
 
-// hasCache matches a runnable that owns an informer cache, such as an additional cluster.
-type hasCache interface{ GetCache() cache.Cache }
+// cacheProvider matches a runnable that owns an informer cache, such as an additional cluster.
+type cacheProvider interface{ GetCache() cache.Cache }
 
 // A warmUpManager is the manager that Lead passes to the first setup call. Its controllers never reconcile, and only
 // start the informers for their watches. If the next term's controllers did that instead, a standby's work queues would
@@ -35,7 +35,7 @@ func (w *warmUpManager) Add(runnable manager.Runnable) error {
 	defer w.mu.Unlock()
 	if it, ok := runnable.(warmable); ok {
 		w.controllers = append(w.controllers, it)
-	} else if _, ok := runnable.(hasCache); ok {
+	} else if _, ok := runnable.(cacheProvider); ok {
 		w.caches = append(w.caches, runnable)
 	}
 	return nil

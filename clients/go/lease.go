@@ -107,11 +107,11 @@ func (t *term) extendLocked(g grant, sentAt time.Duration) {
 	}
 	t.scheduleExpiryCheckLocked()
 	if report := supervision.FromContext(t.ctx); report != nil {
-		report.AwaitsHealth.Store(g.Unhealthy != "")
-		report.IsUnhealthy.Store(g.Unhealthy != "" && g.HandingOver)
+		report.AwaitsHealth.Store(g.UnhealthyReason != "")
+		report.IsUnhealthy.Store(g.UnhealthyReason != "" && g.HandingOver)
 	}
-	if g.HandingOver && g.Unhealthy != "" {
-		t.markLostLocked(fmt.Errorf("%w, because %s", errHandingOver, g.Unhealthy))
+	if g.HandingOver && g.UnhealthyReason != "" {
+		t.markLostLocked(fmt.Errorf("%w, because %s", errHandingOver, g.UnhealthyReason))
 	} else if g.HandingOver {
 		t.markLostLocked(errHandingOver)
 	}

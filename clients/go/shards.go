@@ -143,12 +143,12 @@ func (s *shardRunner) warnAboutLongRounds(r response) {
 func (s *shardRunner) applyResponse(ctx context.Context, r response) {
 	s.warnAboutLongRounds(r)
 	grants := map[int]grant{}
-	for i, g := range append(r.Shards, r.Leaving...) {
+	for i, g := range append(r.Shards, r.LeavingShards...) {
 		g.HandingOver = i >= len(r.Shards)
 		grants[g.Shard] = g
 	}
 	running := s.runningTasks()
-	if len(running) > 0 && running[0].shard.shardCount != r.Of {
+	if len(running) > 0 && running[0].shard.shardCount != r.ShardCount {
 		// The shard count has changed. An old shard can overlap with any new one, so stop all old work first.
 		clear(grants)
 	}
@@ -158,7 +158,7 @@ func (s *shardRunner) applyResponse(ctx context.Context, r response) {
 	}
 	for number, g := range grants {
 		t := newTerm(ctx, fmt.Sprintf("shard %d of %s", number, s.lock), g, r.sentAt)
-		task := &shardTask{shard: Shard{t.newLease(s.lock, "", number, t.token), r.Of, g.ShardSelector}}
+		task := &shardTask{shard: Shard{t.newLease(s.lock, "", number, t.token), r.ShardCount, g.ShardSelector}}
 		if last := s.tasks[number]; last != nil {
 			task.backoff, task.failedAt = last.backoff, last.failedAt
 		}

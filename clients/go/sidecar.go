@@ -40,11 +40,11 @@ type grant struct {
 	// WaitedMs is how long the request waited in the sidecar. ValidForMs counts from the end of that wait.
 	WaitedMs int64 `json:"waitedMs"`
 	// HandingOver means that the lock is moving to another pod, so the work must stop.
-	HandingOver   bool   `json:"handingOver"`
-	Unhealthy     string `json:"unhealthy"`
-	Slot          int    `json:"slot"`
-	Shard         int    `json:"shard"`
-	ShardSelector string `json:"shardSelector"`
+	HandingOver     bool   `json:"handingOver"`
+	UnhealthyReason string `json:"unhealthy"`
+	Slot            int    `json:"slot"`
+	Shard           int    `json:"shard"`
+	ShardSelector   string `json:"shardSelector"`
 }
 
 // noSlot is the value of grant.Slot if the response has no slot, which means that the lock allows only one holder.
@@ -57,17 +57,17 @@ type response struct {
 	FencingTokens map[string]int64 `json:"fencingTokens"`
 	Mode          string           `json:"mode"`
 	PollAfterMs   int64            `json:"pollAfterMs"`
-	Of            int              `json:"of"`
+	ShardCount    int              `json:"of"`
 	Shards        []grant          `json:"shards"`
-	// Shards that are being handed over. They are still renewed while their work stops.
-	Leaving      []grant            `json:"leaving"`
-	KeptForMs    int64              `json:"keptForMs"`
-	RetryAfterMs int64              `json:"retryAfterMs"`
-	Holder       json.RawMessage    `json:"holder"`
-	HasStandby   bool               `json:"hasStandby"`
-	Detail       string             `json:"detail"`
-	Code         string             `json:"code"`
-	Polls        []*json.RawMessage `json:"polls"`
+	// LeavingShards are being handed over. They are still renewed while their work stops.
+	LeavingShards []grant            `json:"leaving"`
+	KeptForMs     int64              `json:"keptForMs"`
+	RetryAfterMs  int64              `json:"retryAfterMs"`
+	Holder        json.RawMessage    `json:"holder"`
+	HasStandby    bool               `json:"hasStandby"`
+	Detail        string             `json:"detail"`
+	Code          string             `json:"code"`
+	Polls         []*json.RawMessage `json:"polls"`
 
 	HandOverTimeoutMs int64 `json:"handOverTimeoutMs"`
 

@@ -35,7 +35,7 @@ def on_sigterm(*_):
     sys.exit()
 
 
-def stray(lease, has_begun):
+def read_validity_forever(lease, has_begun):
     while True:
         lease.valid_for()
         has_begun()
@@ -126,7 +126,9 @@ class ThreadCall(Call):
                 self.run()
             elif self.behavior == "stray":
                 has_begun = threading.Event()
-                threading.Thread(target=contextvars.copy_context().run, args=[stray, leases[0], has_begun.set]).start()
+                threading.Thread(
+                    target=contextvars.copy_context().run, args=[read_validity_forever, leases[0], has_begun.set]
+                ).start()
                 has_begun.wait()
             elif self.behavior == "busy":
                 time.sleep(0.3)
@@ -170,7 +172,9 @@ class TaskCall(Call):
                 await self.run()
             elif self.behavior == "stray":
                 has_begun = threading.Event()
-                stray_tasks.append(asyncio.create_task(asyncio.to_thread(stray, leases[0], has_begun.set)))
+                stray_tasks.append(
+                    asyncio.create_task(asyncio.to_thread(read_validity_forever, leases[0], has_begun.set))
+                )
                 while not has_begun.is_set():
                     await asyncio.sleep(0.01)
             elif self.behavior == "busy":
@@ -183,7 +187,7 @@ class TaskCall(Call):
                 await asyncio.sleep(int(self.behavior) / 1000)
 
 
-def obey(line, kind, cancels):
+def handle_command(line, kind, cancels):
     words = [unquote(word) for word in line.split()]
     if words[1] == "cancel":
         cancels[words[0]]()
@@ -194,7 +198,7 @@ def obey(line, kind, cancels):
 def serve_threads():
     cancels = {}
     for line in sys.stdin:
-        obey(line, ThreadCall, cancels)
+        handle_command(line, ThreadCall, cancels)
     os._exit(0)
 
 
@@ -204,7 +208,7 @@ async def serve_tasks():
     loop.set_default_executor(ThreadPoolExecutor(100))  # Each stray task keeps a thread.
     await loop.connect_read_pipe(lambda: asyncio.StreamReaderProtocol(lines), sys.stdin)
     async for line in lines:
-        obey(line.decode(), TaskCall, cancels)
+        handle_command(line.decode(), TaskCall, cancels)
     os._exit(0)
 
 

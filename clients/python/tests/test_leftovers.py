@@ -144,11 +144,11 @@ async def async_generator():
     yield
 
 
-def hidden(function):
+def wrap_in_decorator(function):
     return functools.wraps(function)(lambda: function())
 
 
-@pytest.mark.parametrize("wrap", [lambda function: function, hidden])
+@pytest.mark.parametrize("wrap", [lambda function: function, wrap_in_decorator])
 @pytest.mark.parametrize("function", [coroutine, generator, async_generator, contextlib.contextmanager(generator)])
 def test_decorator_refuses_a_body_that_would_run_after_the_release(locks, function, wrap):
     client = locks.pod()

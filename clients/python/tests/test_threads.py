@@ -44,7 +44,7 @@ async def run_under_lock(locks, kind, work):
         await client.run_shards(kind, lambda shard: asyncio.sleep(100) if shard.number else work(shard))
 
 
-async def take_over(locks, kind):
+async def assert_rival_acquires(locks, kind):
     works = asyncio.Event()
 
     async def work(_):
@@ -74,7 +74,7 @@ def short_leases(monkeypatch):
 
 
 @pytest.fixture
-def stuck():
+def stuck_call():
     """A call that lasts for the whole test. Unlike the loop's own executor, its pool lets asyncio.run return."""
     end = threading.Event()
 
@@ -183,7 +183,7 @@ def test_lease_is_renewed_while_the_program_exits(locks, kind, way, end):
 
     assert step.was_renewed
     assert ASYNCIO_RUNTIME._tasks <= earlier
-    asyncio.run(take_over(locks, kind))
+    asyncio.run(assert_rival_acquires(locks, kind))
 
 
 def test_work_is_told_of_a_loss_while_the_program_exits(locks):
@@ -208,25 +208,25 @@ def test_work_is_told_of_a_loss_while_the_program_exits(locks):
 
 
 @pytest.mark.parametrize("kind", ["key", "leader", "shards"])
-def test_task_that_outlives_the_work_gets_only_the_last_validity(locks, kind, short_leases, stuck, caplog):
+def test_task_that_outlives_the_work_gets_only_the_last_validity(locks, kind, short_leases, stuck_call, caplog):
     leases, tasks = [], []
 
     async def work(lease):
         if not leases:
             leases.append(lease)
-            tasks.append(asyncio.create_task(asyncio.to_thread(stuck)))
+            tasks.append(asyncio.create_task(asyncio.to_thread(stuck_call)))
             await asyncio.sleep(0.05)
         raise ArithmeticError
 
     async def main():
-        stuck.use_pool()
+        stuck_call.use_pool()
         first = asyncio.create_task(run_under_lock(locks, kind, work))
         await wait_until(lambda: "may belong to the work" in caplog.text)
         valid_until = time.monotonic() + leases[0].valid_for()
         if kind == "shards":
             first.cancel()  # In memory, a shard returns to the same worker.
 
-        await take_over(locks, kind)
+        await assert_rival_acquires(locks, kind)
 
         assert time.monotonic() >= valid_until
         if kind != "shards":
@@ -255,7 +255,7 @@ def test_anyio_job_of_an_unknown_shape_keeps_the_lock(locks, monkeypatch, caplog
         await wait_until(lambda: "may belong to the work" in caplog.text)
         assert not first.done()
         end.set()
-        await take_over(locks, "key")
+        await assert_rival_acquires(locks, "key")
 
     asyncio.run(main())
 
@@ -294,24 +294,24 @@ def test_thread_of_an_unknown_owner_keeps_the_lock(locks, change, monkeypatch, c
         await wait_until(lambda: "may belong to the work" in caplog.text)
         assert not first.done()
         end.set()
-        await take_over(locks, "key")
+        await assert_rival_acquires(locks, "key")
 
     asyncio.run(main())
 
 
-def test_threads_of_others_hold_up_no_block(locks, stuck, caplog):
+def test_threads_of_others_hold_up_no_block(locks, stuck_call, caplog):
     async def others(inside):
         await inside.wait()
         loop = asyncio.get_running_loop()
-        threading.Thread(target=stuck).start()
-        concurrent.futures.ThreadPoolExecutor().submit(stuck)
+        threading.Thread(target=stuck_call).start()
+        concurrent.futures.ThreadPoolExecutor().submit(stuck_call)
         with contextlib.suppress(TimeoutError):
-            await asyncio.wait_for(asyncio.to_thread(stuck), 0.02)
-        calls = [asyncio.to_thread(stuck), anyio.to_thread.run_sync(stuck, abandon_on_cancel=True)]
-        await asyncio.gather(loop.run_in_executor(None, stuck), *calls)
+            await asyncio.wait_for(asyncio.to_thread(stuck_call), 0.02)
+        calls = [asyncio.to_thread(stuck_call), anyio.to_thread.run_sync(stuck_call, abandon_on_cancel=True)]
+        await asyncio.gather(loop.run_in_executor(None, stuck_call), *calls)
 
     async def main():
-        stuck.use_pool()
+        stuck_call.use_pool()
         task = asyncio.create_task(others(inside := asyncio.Event()))
         with pytest.raises(TimeoutError):
             async with locks.async_pod().key("key", "a"), asyncio.timeout(0.2):
@@ -323,13 +323,15 @@ def test_threads_of_others_hold_up_no_block(locks, stuck, caplog):
     assert not caplog.text
 
 
-def test_cancelled_call_without_a_context_holds_up_no_later_block(locks, short_leases, stuck, caplog):
+def test_cancelled_call_without_a_context_holds_up_no_later_block(locks, short_leases, stuck_call, caplog):
     async def main():
-        stuck.use_pool()
+        stuck_call.use_pool()
         for has_call in (True, False):
             with pytest.raises(TimeoutError):
                 async with locks.async_pod().key("key", "a"), asyncio.timeout(0.05):
-                    await (asyncio.get_running_loop().run_in_executor(None, stuck) if has_call else asyncio.sleep(100))
+                    await (
+                        asyncio.get_running_loop().run_in_executor(None, stuck_call) if has_call else asyncio.sleep(100)
+                    )
 
     asyncio.run(main())
     assert caplog.text.count("may belong to the work") == 1

@@ -49,13 +49,13 @@ const (
 var version = "0.1.0-SNAPSHOT"
 
 type options struct {
-	lock, key, install   string
-	once, ready, version bool
-	noWait               bool
-	grace                time.Duration
-	liveAfter, keepFor   *time.Duration
-	stopSignal           syscall.Signal
-	command              []string
+	lock, key, installPath string
+	once, ready, version   bool
+	noWait                 bool
+	grace                  time.Duration
+	liveAfter, keepFor     *time.Duration
+	stopSignal             syscall.Signal
+	command                []string
 }
 
 // init pins the main goroutine to the main thread. The kernel sends Pdeathsig to the program when the thread that
@@ -87,8 +87,8 @@ func run(arguments []string, abort func(int, error)) (int, error) {
 	case o.version:
 		fmt.Println("holdfast-run", version)
 		return 0, nil
-	case o.install != "":
-		return installBinary(o.install)
+	case o.installPath != "":
+		return installBinary(o.installPath)
 	case o.ready:
 		return probeReadiness(o)
 	}
@@ -109,7 +109,7 @@ func parseOptions(arguments []string) (o options, err error) {
 	flags := flag.NewFlagSet("holdfast-run", flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	flags.StringVar(&o.key, "key", "", "")
-	flags.StringVar(&o.install, "install", "", "")
+	flags.StringVar(&o.installPath, "install", "", "")
 	flags.BoolVar(&o.once, "once", false, "")
 	flags.BoolVar(&o.noWait, "no-wait", false, "")
 	flags.BoolVar(&o.ready, "ready", false, "")
@@ -132,7 +132,7 @@ func parseOptions(arguments []string) (o options, err error) {
 		o.stopSignal, err = parseSignal(text)
 		return err
 	})
-	if err := flags.Parse(arguments); err != nil || o.version || o.install != "" {
+	if err := flags.Parse(arguments); err != nil || o.version || o.installPath != "" {
 		return o, err
 	}
 	switch o.lock = flags.Arg(0); {

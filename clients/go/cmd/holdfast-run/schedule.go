@@ -13,7 +13,7 @@ const (
 	killMargin = time.Second
 
 	maxGracePeriod = 6 * time.Second
-	never          = time.Duration(math.MaxInt64)
+	noDeadline     = time.Duration(math.MaxInt64)
 )
 
 // A stopSchedule decides when one run of the program gets SIGTERM and SIGKILL. The caller passes in the current time.
@@ -24,7 +24,7 @@ type stopSchedule struct {
 }
 
 func newStopSchedule(grace time.Duration) stopSchedule {
-	return stopSchedule{grace: grace, killAt: never}
+	return stopSchedule{grace: grace, killAt: noDeadline}
 }
 
 // minValidityToStart returns the validity that the lease needs before the program may start. With less, SIGTERM would

@@ -11,7 +11,7 @@ import (
 )
 
 // The server reports each signal. After the first one, it ends when its child has finished, as a pool does.
-const server = `$| = 1;
+const serverScript = `$| = 1;
 for my $name (qw(TERM INT QUIT WINCH)) { $SIG{$name} = sub { print "$who got $name.\n"; $stops = 1 } }
 $who = "server";
 pipe(my $out, my $in);
@@ -22,7 +22,7 @@ wait;`
 
 func TestOnlyTheServerGetsTheStopSignal(t *testing.T) {
 	entries := map[string][]string{
-		"alone":   {"perl", "-e", server},
+		"alone":   {"perl", "-e", serverScript},
 		"sh":      {"sh", "-c", `perl -e "$SERVER"; exit`},
 		"scripts": {"bash", "-c", `sh -c 'perl -e "$SERVER"; exit'; exit`},
 		"sh su":   {"sh", "-c", `perl -e '$SIG{TERM} = sub { select(undef, undef, undef, 0.1); exit }; sleep 60' & su -m -s /bin/sh nobody -c 'exec perl -e "$SERVER"'; exit`},
@@ -39,7 +39,7 @@ func TestOnlyTheServerGetsTheStopSignal(t *testing.T) {
 					p := newPod(t)
 					p.validForMs.Store(9000)
 					run := p.command(append([]string{"--once", "--stop-signal", name, "beat", "--"}, command...)...)
-					run.Env = append(run.Env, "SERVER="+server)
+					run.Env = append(run.Env, "SERVER="+serverScript)
 					p.start(run, "working")
 					if event == "end" {
 						_ = run.Process.Signal(stopSignals[name])

@@ -3,7 +3,7 @@ from collections.abc import Iterator
 
 from ._clock import now
 from ._errors import LeaseLostError
-from ._runtime import Event, pause
+from ._runtime import Event, sleep_or_wake
 from ._sidecar import RETRY_DELAY, Sidecar, log
 from ._term import POLLS_PER_LEASE, Term
 from ._worker import Worker, new_worker
@@ -37,7 +37,7 @@ async def await_leadership(worker: Worker) -> Term:
             await term.release()
             await sidecar.sleep(RETRY_DELAY)
         else:
-            await pause(worker.poll_after or RETRY_DELAY, worker.state_changed)
+            await sleep_or_wake(worker.poll_after or RETRY_DELAY, worker.state_changed)
     changed = worker.state_changed
     term.cleanups.append(changed.set)
     first_poll_at = now() + term.refresh_interval(POLLS_PER_LEASE, worker.poll_after)
@@ -89,7 +89,7 @@ async def _poll_during_term(worker: Worker, term: Term, changed: Event, first_po
     """
     delay = first_poll_at - now()  # If this job was cancelled and restarted, the poll may already be due.
     while term.is_renewing:
-        await pause(delay, changed)
+        await sleep_or_wake(delay, changed)
         if not term.is_renewing or not worker.is_running() or not (worker.poll_after or term.is_held()):
             return
         response = await worker.poll_once([term])

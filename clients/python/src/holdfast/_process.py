@@ -12,7 +12,7 @@ from collections.abc import Callable
 
 from ._clock import now
 from ._fork import after_fork
-from ._runtime import AsyncioRuntime, pause
+from ._runtime import AsyncioRuntime, sleep_or_wake
 from ._sidecar import REQUEST_TIMEOUT, STOP_CHECK_INTERVAL, Json, Request, Response, Sidecar
 from ._stream import EventStream
 
@@ -114,7 +114,7 @@ class PollBatcher:
             self._has_polls.set()
             while not entry.is_finished and self.stream.is_running():
                 check()
-                await pause(STOP_CHECK_INTERVAL, entry.done)
+                await sleep_or_wake(STOP_CHECK_INTERVAL, entry.done)
             return entry.response if entry.is_finished else Response(0, {}, now())
         finally:
             entry.is_finished = True
@@ -126,7 +126,7 @@ class PollBatcher:
         """
         while self.stream.is_running():
             if not self._pending:
-                await pause(REQUEST_TIMEOUT, self._has_polls)
+                await sleep_or_wake(REQUEST_TIMEOUT, self._has_polls)
                 continue
             await self._sidecar.sleep(_BATCH_DELAY)
             taken = [self._pending.popleft() for _ in range(len(self._pending))]

@@ -21,7 +21,7 @@ from weakref import WeakKeyDictionary, WeakValueDictionary
 from ._clock import now
 from ._errors import UnavailableError
 from ._fork import after_fork
-from ._runtime import AsyncioRuntime, pause
+from ._runtime import AsyncioRuntime, sleep_or_wake
 from ._sidecar import REQUEST_TIMEOUT, RETRY_DELAY, Response, Sidecar
 
 _MAX_POD_KEYS = 1000  # The sidecar's limit on the keys that a pod holds or requests at once.
@@ -66,7 +66,7 @@ class Waiter:
                 if now() >= deadline:
                     return False
                 # Poll now and then, because a signal handler may raise in the call that should wake this one.
-                await pause(min(deadline - now(), REQUEST_TIMEOUT), self._event)
+                await sleep_or_wake(min(deadline - now(), REQUEST_TIMEOUT), self._event)
             return True
         finally:
             self._is_waiting = False

@@ -92,7 +92,7 @@ def run_despite_signals(job: Job) -> None:
         raise errors[0]
 
 
-async def pause(seconds: float, wake: Event) -> None:
+async def sleep_or_wake(seconds: float, wake: Event) -> None:
     """Sleeps until the time has passed or ``wake`` is set, and then clears ``wake``."""
     if isinstance(wake, Wakeup):
         wake.wait(seconds)
@@ -256,7 +256,7 @@ class AsyncioRuntime:
         loop, ready = asyncio.get_running_loop(), asyncio.Event()
         loop.add_reader(sock.fileno(), ready.set)
         try:
-            await pause(timeout, ready)
+            await sleep_or_wake(timeout, ready)
             return _receive(sock)
         finally:
             loop.remove_reader(sock.fileno())

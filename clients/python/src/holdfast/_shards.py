@@ -9,7 +9,7 @@ from ._fork import ForkDetector
 from ._formats import fence_name
 from ._lease import Shard
 from ._rounds import DEFAULT_HAND_OVER_TIMEOUT, LongRoundMonitor
-from ._runtime import AsyncioRuntime, pause, run_despite_signals
+from ._runtime import AsyncioRuntime, run_despite_signals, sleep_or_wake
 from ._sidecar import RETRY_DELAY, Response, log
 from ._term import POLLS_PER_LEASE, Term
 from ._worker import Worker
@@ -50,7 +50,7 @@ class ShardRunner:
                 )
                 terms = self._running_terms.copy().values()
                 intervals = (term.refresh_interval(POLLS_PER_LEASE, worker.poll_after) for term in terms)
-                await pause(min(intervals, default=worker.poll_after or 1), self._state_changed)
+                await sleep_or_wake(min(intervals, default=worker.poll_after or 1), self._state_changed)
         finally:
             self._stop()
             # Drain in a separate task, so that a second cancellation does not stop the renewals.
@@ -140,10 +140,10 @@ class ShardRunner:
                     self._worker.new_request("?more=false", self._running_terms.copy().values()), 1
                 )
             )
-            await pause(RETRY_DELAY, self._state_changed)
+            await sleep_or_wake(RETRY_DELAY, self._state_changed)
         self._apply_response(await self._sidecar.send(self._worker.resign_request(), 1))
         while self._running_terms:
-            await pause(RETRY_DELAY, self._state_changed)
+            await sleep_or_wake(RETRY_DELAY, self._state_changed)
 
 
 def _must_propagate(error: BaseException) -> bool:

@@ -17,7 +17,7 @@ from urllib.parse import quote
 
 from ._clock import now
 from ._errors import ClosedError, HoldfastError, UnavailableError
-from ._runtime import AsyncioRuntime, ConnectionFailure, ThreadRuntime, call_socket, pause
+from ._runtime import AsyncioRuntime, ConnectionFailure, ThreadRuntime, call_socket, sleep_or_wake
 
 REQUEST_TIMEOUT = 10.0
 RETRY_DELAY = 0.1
@@ -106,7 +106,7 @@ class Sidecar:
             raise ClosedError("the client was closed")
 
     async def sleep(self, seconds: float) -> None:
-        await pause(seconds, self.runtime.new_event())
+        await sleep_or_wake(seconds, self.runtime.new_event())
 
     async def wait_while(self, is_busy: Callable[[], bool]) -> None:
         """Polls until ``is_busy`` returns False. Like a TaskGroup, it defers a cancellation until then."""

@@ -8,7 +8,7 @@ from ._callbacks import EndCallbacks
 from ._clock import now
 from ._errors import ClosedError, HoldfastError, LeaseLostError
 from ._fork import ForkDetector
-from ._runtime import AsyncioRuntime, Wakeup, pause, run_despite_signals
+from ._runtime import AsyncioRuntime, Wakeup, run_despite_signals, sleep_or_wake
 from ._sidecar import REQUEST_TIMEOUT, RETRY_DELAY, Json, Request, Sidecar, log
 from ._threads import LeftoverWork, WorkThreadTracker
 from ._validity import Validity
@@ -171,11 +171,11 @@ class Term:
 
     async def _run_watchdog(self) -> None:
         while not self.stop_error():
-            await pause(self.validity.schedule_next_check(), self._state_changed)
+            await sleep_or_wake(self.validity.schedule_next_check(), self._state_changed)
         valid_at = now()
         while not self.is_released and now() - valid_at < _OVERRUN_GRACE_PERIOD:
             self._callbacks.start_pending()
-            await pause(RETRY_DELAY, self._state_changed)
+            await sleep_or_wake(RETRY_DELAY, self._state_changed)
             if self.is_held():
                 self.validity.schedule_next_check()
             if self.validity.remaining():
