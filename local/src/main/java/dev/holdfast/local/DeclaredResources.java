@@ -38,6 +38,7 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
 
     record DeclaredLock(String name, String namespace, DistributedLockSpec spec, DeclaredNodeSet nodeSet) {}
 
+    /** The top-level fields of a Kubernetes resource. */
     private record Document(
             @Nullable String apiVersion,
             @Nullable String kind,

@@ -97,7 +97,7 @@ final class HolderWatch implements AutoCloseable {
                         token == null ? 0 : token,
                         state.validFor()));
             } catch (IOException _) {
-                // The pod is killed, frozen or starting. A missing answer proves nothing, so there is no sample.
+                // The pod is dead, frozen or starting. A missing response proves nothing, so no sample is recorded.
             }
             LockSupport.parkNanos(sentAt + interval.toNanos() - System.nanoTime());
         }

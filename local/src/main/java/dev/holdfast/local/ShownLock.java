@@ -46,6 +46,7 @@ record ShownLock(
      * plugin.
      */
     enum Group {
+        /** The lock has a problem that needs the user's attention. */
         @JsonProperty("needs-you")
         NEEDS_YOU,
         @JsonProperty("fine")
@@ -65,6 +66,7 @@ record ShownLock(
         READY,
         @JsonProperty("paused")
         PAUSED,
+        /** The pod cannot hold the lock because of a problem, such as an unresponsive sidecar. */
         @JsonProperty("cannot")
         CANNOT,
         @JsonProperty("ended")

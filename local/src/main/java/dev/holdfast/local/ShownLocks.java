@@ -62,9 +62,9 @@ final class ShownLocks {
     }
 
     /**
-     * Returns the latest snapshots, and starts an inspection of the Redis nodes if one is due. Thread-safe. So nodes
-     * are inspected only while the web UI is open, and in the background, because a frozen node makes that take
-     * seconds.
+     * Returns the latest snapshots, and starts an inspection of the Redis nodes if one is due, so that they are
+     * inspected only while the web UI is open. The inspection runs in the background, because it takes seconds if a
+     * Redis node is frozen. Thread-safe.
      */
     List<ShownLock> shown() {
         if (Instant.now().isAfter(nextInspection) && inspection.tryAcquire()) {
