@@ -17,8 +17,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * Measures the time from {@code kill -9} of an application that holds a key with a stream until a waiter at another
- * sidecar holds the key.
+ * Benchmark of failover after an application crash. Measures the time from {@code kill -9} of an application that holds
+ * a key through an event stream until a waiter on another sidecar acquires the key.
  */
 record ApplicationDies(Contestants all) implements Row {
     private static final Duration LEASE = Duration.ofSeconds(10);

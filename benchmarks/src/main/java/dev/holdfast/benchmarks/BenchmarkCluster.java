@@ -8,7 +8,10 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
 
-/** The three machines of {@code e2e/cluster}, with Holdfast. They start at their first use, because they would slow the other rows. */
+/**
+ * The three-node Kubernetes cluster of {@code e2e/cluster}, with Holdfast installed. It starts on first use, because it
+ * would slow down the benchmarks that do not need it.
+ */
 final class BenchmarkCluster implements AutoCloseable {
     private static final Duration TIMEOUT = Duration.ofMinutes(5);
 

@@ -7,7 +7,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 
-/** Runs the rows and prints the report. See README.md. */
+/** Entry point that runs the selected benchmarks ("rows") and prints the report. See README.md. */
 final class BenchmarksMain {
     private final BenchmarkOptions options;
     private final Report report;

@@ -12,7 +12,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 
-/** Measures the loops of the rows pair, callers and http, with and without a load that competes for the cores. */
+/**
+ * Benchmark of CPU contention. Runs the acquire-and-release loops of the benchmarks {@code pair}, {@code callers} and
+ * {@code http} with and without other processes competing for the cores.
+ */
 record Busy(Contestants all) implements Row {
     private static final int CALLERS = 64;
     private static final Duration ALONE = Duration.ofMillis(300);

@@ -8,7 +8,7 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** Measures acquire and release by many callers at once, each with its own key. */
+/** Throughput benchmark: many concurrent callers acquire and release, each with its own key. */
 record Callers(Contestants all) implements Row {
     private static final int CALLERS = 64;
 

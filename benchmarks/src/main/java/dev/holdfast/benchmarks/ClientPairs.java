@@ -12,7 +12,10 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** Measures the client of each language beside bare HTTP calls in that language, and beside its usual library. */
+/**
+ * Benchmark of client overhead. Compares the Holdfast client of each language with bare HTTP calls in that language,
+ * and with that language's usual lock library.
+ */
 record ClientPairs(Contestants all, Path home) implements Row {
     private static final int CALLERS = 64;
     private static final Duration ROUND = Duration.ofMillis(250);

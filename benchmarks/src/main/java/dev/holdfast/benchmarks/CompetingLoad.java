@@ -5,8 +5,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Processes that never sleep, with the priority of the contestants. Each ends when its input ends, so none outlives this
- * process, not even after {@code kill -9}.
+ * Busy-loop processes that compete for CPU at the same scheduling priority as the contestants. Each exits when its
+ * standard input closes, so none outlives this process, even after {@code kill -9}.
  */
 record CompetingLoad(List<Process> processes) implements AutoCloseable {
 

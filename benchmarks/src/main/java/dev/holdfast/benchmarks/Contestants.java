@@ -3,7 +3,7 @@ package dev.holdfast.benchmarks;
 import java.nio.file.Path;
 import java.util.List;
 
-/** All contestants and all rows. */
+/** Registry of all lock implementations under comparison, and of all benchmarks. */
 final class Contestants {
     final Contestant rawDelete = new RawSockets(RawSockets.ReleaseBy.DEL);
     final Contestant rawCompare = new RawSockets(RawSockets.ReleaseBy.COMPARE_AND_DELETE);

@@ -12,7 +12,10 @@ import java.util.List;
 import java.util.Locale;
 import java.util.stream.IntStream;
 
-/** Finds how much CPU a sidecar needs for a number of elections, at their start and in a hand-over of all of them. */
+/**
+ * Benchmark of how much CPU a sidecar needs for a given number of elections, both at startup and when all of them are
+ * handed over.
+ */
 record CpuLimits(Contestants all, Path home) implements Row {
     private static final List<Integer> ELECTIONS = List.of(1, 4, 10, 30, 64);
     private static final List<Integer> MILLICORES = List.of(10, 20, 30, 50, 84, 160, 320);

@@ -8,7 +8,10 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
-/** Draws the completed work in the report of overload as SVG. It has its own background, for light and dark pages. */
+/**
+ * Renders the overload report as an SVG chart of completed work against load. The chart has its own background, so that
+ * it is readable on light and dark pages.
+ */
 record Curves(List<Panel> panels) {
     private static final List<String> COLORS = List.of("#0969da", "#afb8c1", "#57606a", "#bc4c00");
     private static final int PANEL = 250;

@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import java.util.Optional;
 
 /**
- * The ways in which the program in {@code benchmarks/elector} elects a leader.
+ * A leader election implementation that the Go program in {@code benchmarks/elector} can run with.
  *
  * @param flag the value of its option {@code -elector}
  */

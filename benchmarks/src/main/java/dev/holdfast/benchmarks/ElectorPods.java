@@ -7,7 +7,10 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Collectors;
 
-/** The namespace of one contestant, with Deployments of two candidates each. These run on the machines 2 and 3. */
+/**
+ * The namespace of one leader election contestant, with Deployments of two candidate pods each. The pods run on
+ * Kubernetes nodes 2 and 3.
+ */
 record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster) {
     private static final String LOCK = """
             ---

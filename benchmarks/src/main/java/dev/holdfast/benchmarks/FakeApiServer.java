@@ -19,7 +19,10 @@ import java.util.concurrent.atomic.AtomicInteger;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 
-/** Answers every patch of a pod over TLS, with an RSA key as most API servers have. */
+/**
+ * A fake Kubernetes API server that responds to every pod patch over TLS. It uses an RSA key, as most real API servers
+ * do.
+ */
 record FakeApiServer(HttpsServer server, KeyStore keys, AtomicInteger patches) implements AutoCloseable {
     private static final String PASSWORD = "changeit";
 

@@ -10,7 +10,7 @@ import java.util.Locale;
 import java.util.function.ToDoubleFunction;
 import java.util.stream.Stream;
 
-/** Measures the memory of a sidecar, the time to its first answer, and its CPU load while it is idle. */
+/** Benchmark of a sidecar's memory, its time to the first response, and its idle CPU usage. */
 record Footprint(Contestants all, SidecarImage image) implements Row {
 
     @Override

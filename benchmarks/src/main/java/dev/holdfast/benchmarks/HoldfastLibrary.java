@@ -10,7 +10,10 @@ import dev.holdfast.redlock.redis.NodeSet.Endpoint;
 import dev.holdfast.redlock.redis.NodeSet.Security;
 import java.time.Duration;
 
-/** The engine as the sidecar uses it, with fencing tokens, checks of the validity, and automatic renewals. */
+/**
+ * The contestant that calls Holdfast's engine in process, as the sidecar does: with fencing tokens, validity checks and
+ * automatic renewals.
+ */
 final class HoldfastLibrary implements Contestant {
     private static final Duration LONGEST_LEASE = Duration.ofSeconds(60);
     private static final Duration FOREVER = Duration.ofHours(1);

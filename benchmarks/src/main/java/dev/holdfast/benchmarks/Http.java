@@ -10,7 +10,10 @@ import java.util.List;
 import java.util.Locale;
 import java.util.stream.Stream;
 
-/** Measures acquire and release over the sidecar's HTTP API, beside the library that applications would use instead. */
+/**
+ * Benchmark of acquire and release over the sidecar's HTTP API, compared with the lock library that applications would
+ * otherwise use, or with a released sidecar.
+ */
 record Http(String name, Contestants all, List<Contestant> contestants) implements Row {
     private static final int CALLERS = 64;
     private static final Duration ROUND = Duration.ofMillis(500);

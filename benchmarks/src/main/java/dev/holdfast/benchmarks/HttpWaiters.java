@@ -8,7 +8,7 @@ import java.net.http.HttpResponse;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 
-/** Callers that all ask one sidecar for the same key, and release it at once. */
+/** Concurrent HTTP callers that all request the same key from one sidecar, and release it as soon as they get it. */
 record HttpWaiters(MeasuredSidecar sidecar, HttpClient client) implements AutoCloseable {
     private static final String LEASE_ID = "\"leaseId\":\"";
 

@@ -9,7 +9,8 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 
 /**
- * The loop for Java libraries. One caller runs on the calling platform thread, and many callers run on virtual threads.
+ * The acquire-and-release loop for Java libraries. A single caller runs on the calling platform thread, and concurrent
+ * callers run on virtual threads.
  */
 final class InProcessPairs implements PairLoop {
     private final LockClient client;

@@ -8,7 +8,9 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.time.Duration;
 
-/** The Java contestants of the row {@code clients} that call the sidecar. */
+/**
+ * The two Java contestants of the benchmark {@code clients} that call the sidecar: the Holdfast client, and bare HTTP.
+ */
 final class JavaClients {
     private JavaClients() {}
 

@@ -19,7 +19,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** What the callers of one application in {@link Overload} share: a sidecar with the Java client, or etcd. */
+/** The lock service that all callers in {@link Overload} share: either a sidecar with the Java client, or etcd. */
 sealed interface KeyService extends AutoCloseable {
     Duration WAIT = Duration.ofSeconds(30);
 

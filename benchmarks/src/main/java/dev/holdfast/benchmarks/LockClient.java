@@ -2,7 +2,7 @@ package dev.holdfast.benchmarks;
 
 import java.io.IOException;
 
-/** A contestant's client, with the two operations that the rows measure. */
+/** A contestant's client, with the two acquire operations that the benchmarks measure. */
 interface LockClient extends AutoCloseable {
     /** Acquires a free lock without waiting. */
     Hold take(String key) throws Exception;

@@ -14,7 +14,10 @@ import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** Measures on real pods whether many elections get a leader and keep it, and what they cost, with Holdfast and with client-go. */
+/**
+ * Benchmark of many leader elections on real pods, with Holdfast and with client-go. Measures whether each election
+ * gets and keeps a leader, and the resource cost.
+ */
 record ManyElections(BenchmarkCluster cluster) implements Row {
     /** With the default requests, the scheduler finds no room for many more pods. */
     private static final List<Integer> DEPLOYMENTS = List.of(2, 10, 20);

@@ -7,7 +7,10 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.IntStream;
 
-/** Compares the operator with many locks and with a tenth of them. {@code OperatorGrowth} measures, because it needs the operator's fixtures. */
+/**
+ * Benchmark of how the operator scales: compares a run with many locks to a run with a tenth of them.
+ * {@code OperatorGrowth} takes the measurements, because they need the operator's test fixtures.
+ */
 record ManyLocks(Contestants all, Path home) implements Row {
 
     @Override

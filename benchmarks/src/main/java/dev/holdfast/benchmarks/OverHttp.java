@@ -2,7 +2,7 @@ package dev.holdfast.benchmarks;
 
 import java.time.Duration;
 
-/** The sidecar as applications use it, over HTTP on localhost. */
+/** The contestant that calls a sidecar over HTTP on localhost, as applications do. */
 final class OverHttp implements Contestant {
     private static final Duration LEASE = Duration.ofSeconds(30);
 

@@ -15,7 +15,10 @@ import java.util.function.ToDoubleFunction;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 
-/** Measures the completed work while ever more callers of one process ask for keys, up to ten times a pod's limit. */
+/**
+ * Benchmark of overload. Measures the completed work while a growing number of callers in one process request keys, up
+ * to ten times a pod's limit.
+ */
 record Overload(Contestants all, Path home) implements Row {
     private static final List<Integer> CALLERS = List.of(10, 100, 1000, 3000, 10_000);
     private static final Duration LEASE = Duration.ofSeconds(10);

@@ -7,7 +7,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Measures acquire and release of a free lock by one caller. */
+/** Latency benchmark: a single caller acquires and releases an uncontended lock. */
 record Pair(Contestants all) implements Row {
 
     private static final Duration ROUND = Duration.ofMillis(300);

@@ -3,7 +3,9 @@ package dev.holdfast.benchmarks;
 import java.io.IOException;
 import java.time.Duration;
 
-/** Runs acquire and release in a loop, and returns the measured times. */
+/**
+ * A benchmark loop that repeats a "pair" (one acquire and its release), and returns the latencies or the throughput.
+ */
 interface PairLoop extends AutoCloseable {
     /** The nanoseconds of each pair, with one caller and one key. */
     long[] latencies(Duration time) throws Exception;

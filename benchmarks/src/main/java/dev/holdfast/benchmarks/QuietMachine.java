@@ -5,7 +5,7 @@ import java.time.Duration;
 import java.util.Locale;
 import java.util.function.DoubleSupplier;
 
-/** Keeps a benchmark from measuring the other programs of its machine. */
+/** Waits until the host's load average is low, so that other programs do not distort a benchmark. */
 final class QuietMachine {
     private static final double MAX_LOAD_PER_CORE = 0.5;
     private static final int POLLS = 120;

@@ -15,8 +15,9 @@ import java.util.List;
 import java.util.concurrent.ConcurrentLinkedDeque;
 
 /**
- * The lower limit, which is no lock. It sends {@code SET NX PX} to all nodes and reads all replies, and does the same
- * for the release. It checks no quorum, no validity and no fencing token. Each caller has its own three sockets.
+ * The baseline contestant, which shows the minimum cost and is not a real lock. It sends {@code SET NX PX} to all Redis
+ * nodes and reads all replies, and does the same for the release. It checks no quorum, validity or fencing token. Each
+ * caller has its own three sockets.
  */
 final class RawSockets implements Contestant {
     /**

@@ -16,7 +16,10 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import redis.clients.jedis.Jedis;
 
-/** Measures what many locks cost a Redis node while they are only held, and while others wait for them. */
+/**
+ * Benchmark of the load that many locks put on a Redis node while they are only being renewed, with and without
+ * waiters.
+ */
 record Renewals(Contestants all) implements Row {
     private static final int LOCKS = 5000;
     private static final Duration LEASE = Duration.ofSeconds(10);

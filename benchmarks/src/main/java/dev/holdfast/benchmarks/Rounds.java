@@ -9,8 +9,8 @@ import java.util.function.ToDoubleFunction;
 import java.util.stream.IntStream;
 
 /**
- * Rounds in which the contestants take turns (A B C A B C), so that changes of the machine affect all of them. The
- * first rounds only warm up.
+ * Runs a benchmark in interleaved rounds (A B C A B C), so that drift in the host's performance affects all contestants
+ * alike. The first rounds are an unmeasured warm-up.
  */
 record Rounds(int warmUps, int measured) {
     interface Opening<S> {

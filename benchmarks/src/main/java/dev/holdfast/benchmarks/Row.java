@@ -2,7 +2,7 @@ package dev.holdfast.benchmarks;
 
 import java.util.List;
 
-/** One benchmark. It produces one section of the report. */
+/** One benchmark, called a "row" in the options and the README. It produces one section of the report. */
 interface Row {
     String name();
 

@@ -7,7 +7,10 @@ import java.util.concurrent.ConcurrentLinkedDeque;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.params.SetParams;
 
-/** A typical hand-written Redlock. It asks one node after the other, and checks for a majority. */
+/**
+ * The contestant that stands for a typical hand-written Redlock. It calls the Redis nodes sequentially with Jedis, and
+ * checks for a majority.
+ */
 final class SequentialJedis implements Contestant {
     private static final String DELETE_OWN =
             "if redis.call('get',KEYS[1])==ARGV[1] then return redis.call('del',KEYS[1]) else return 0 end";

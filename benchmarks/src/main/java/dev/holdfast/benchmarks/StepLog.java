@@ -7,7 +7,10 @@ import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
-/** What the leaders of many elections have logged, in the order of time. With rare steps, each step is a new term. */
+/**
+ * The work steps that the leaders of many elections have logged, in chronological order. If leaders are configured to
+ * log rarely, each step marks a new term.
+ */
 record StepLog(List<Step> steps) {
     private static final Pattern LINE = Pattern.compile("(\\d+) (\\S+) \\d+ (\\S+)\n");
 

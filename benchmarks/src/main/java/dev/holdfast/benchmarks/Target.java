@@ -4,7 +4,7 @@ import dev.holdfast.benchmarks.Row.Verdict;
 import java.math.BigDecimal;
 import java.util.Locale;
 
-/** All figures by which the reports judge Holdfast. */
+/** The performance targets (bounds and aims) against which the reports evaluate Holdfast. */
 enum Target {
     /** An overload is no failure of a part, so docs/guarantees.md lets it cost no holder its key. */
     KEYS_LOST_IN_OVERLOAD(Kind.BOUND, "held keys that an overload costs", Side.AT_MOST, 0, "keys"),

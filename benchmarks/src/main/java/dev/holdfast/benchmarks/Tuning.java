@@ -13,7 +13,10 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.stream.Stream;
 
-/** Measures what each tuning of the sidecar's image saves, by starting the sidecar without it. */
+/**
+ * Benchmark of what each group of JVM tuning options in the sidecar's image saves, measured by starting the sidecar
+ * without that group.
+ */
 record Tuning(Contestants all, SidecarImage image) implements Row {
 
     private static final int STARTS = 4;

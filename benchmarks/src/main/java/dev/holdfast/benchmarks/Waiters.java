@@ -17,7 +17,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import redis.clients.jedis.Jedis;
 
-/** Measures how the time until all waiters of one key have had it grows with their number. */
+/** Benchmark of how the time to serve all waiters of one key grows with the number of waiters. */
 record Waiters(Contestants all) implements Row {
     private static final Lock KEY = Lock.key("waiters", Duration.ofSeconds(10));
 

@@ -12,7 +12,8 @@ import java.util.Map;
 import java.util.Optional;
 
 /**
- * The result file of a campaign: the names of the columns, and a line for each run of each contestant.
+ * The parsed results of the end-to-end fault campaign, which measures gaps (times without a working holder). The file
+ * has a header line, and one line for each run of each contestant.
  *
  * @param events the runs by the ids of their events, in the order of the file
  */

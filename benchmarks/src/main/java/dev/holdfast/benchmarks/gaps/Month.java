@@ -12,7 +12,8 @@ import java.util.Map;
 import java.util.stream.Stream;
 
 /**
- * Thirty days of operations, each of which costs the time without work that a campaign has measured.
+ * Estimates the availability over thirty days. Each operation in that time, such as a rollout or a drain, adds the
+ * downtime that the fault campaign measured for it.
  *
  * @param rates how often operations happen in these days; others have their ordinary rate
  */

@@ -10,7 +10,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 
-/** Prints the share of time with a working holder. Exit code 2 means wrong options, or a result that it cannot use. */
+/**
+ * Prints the estimated monthly availability, which is the fraction of time with a working holder. Exit code 2 means
+ * invalid options or an unusable result file.
+ */
 public final class MonthMain {
 
     private static final String USAGE = """
