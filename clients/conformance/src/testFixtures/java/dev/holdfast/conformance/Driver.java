@@ -24,7 +24,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** The process of one client in one pod, and what its work has logged. Thread-safe. */
+/** Controls a subprocess that runs one language's client in one pod, and collects the log of its work. Thread-safe. */
 final class Driver implements AutoCloseable {
     /** The folder with the clients of all languages. */
     static final Path CLIENTS = Path.of("..").toAbsolutePath().normalize();

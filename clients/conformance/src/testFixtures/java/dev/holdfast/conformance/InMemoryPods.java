@@ -8,7 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/** Each language's locks in memory stand in for the sidecars of the pods a and b. */
+/** A conformance setup without sidecars: each language's in-memory locks replace the sidecars of the pods a and b. */
 final class InMemoryPods extends Languages {
     private final List<Process> hosts = new ArrayList<>();
 

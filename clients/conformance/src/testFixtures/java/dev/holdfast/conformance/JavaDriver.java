@@ -23,7 +23,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 
-/** Connects the Java client to this suite, whose README describes the protocol. */
+/** The conformance driver program for the Java client. The suite's README describes its protocol. */
 record JavaDriver(Holdfast client, String id, String kind, String lock, Duration longest, List<String> keys) {
 
     public static void main(String[] arguments) {

@@ -16,7 +16,10 @@ import java.util.concurrent.Phaser;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 
-/** The clients of all languages in the pods a and b. Each has its own locks, so that a scenario runs for all at once. */
+/**
+ * The clients of all languages, running in the pods a and b. Each language has its own locks, so that a scenario can
+ * run for all languages concurrently.
+ */
 abstract class Languages implements AutoCloseable {
     static final Duration LONG = Duration.ofSeconds(30);
     static final int SHARDS = 2;

@@ -6,7 +6,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Judges the logs of the workers, without asking a sidecar or a client. */
+/**
+ * Checks mutual exclusion by finding overlapping work in the workers' logs, without relying on a sidecar or a client.
+ */
 final class Overlaps {
     private Overlaps() {}
 

@@ -14,7 +14,10 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Stands between a client and its sidecar, and changes, delays or drops responses. It passes hang-ups on. Thread-safe. */
+/**
+ * A proxy between a client and its sidecar that can modify, delay or drop responses. It propagates disconnects.
+ * Thread-safe.
+ */
 final class ResponseProxy implements AutoCloseable {
 
     private static final Pattern LENGTH = Pattern.compile("(?i)content-length: (\\d+)");

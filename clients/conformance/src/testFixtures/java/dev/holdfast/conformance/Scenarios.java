@@ -24,7 +24,9 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Gives each scenario working pods, and has the steps that scenarios share. */
+/**
+ * Base class of the conformance tests. It provides healthy pods for each scenario, and the steps that scenarios share.
+ */
 @Timeout(150)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)

@@ -21,7 +21,10 @@ import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.DynamicTest;
 
-/** The scenarios of the kind "try". They are dynamic tests, because clients up to 0.0.5 lack it, and CI allows no skipped test. */
+/**
+ * The conformance scenarios for calls of the kind "try". They are dynamic tests, because clients up to 0.0.5 lack that
+ * call, and CI does not allow skipped tests.
+ */
 final class TryScenarios {
     /** Makes today's sidecar respond with 400, as those up to 0.0.5 do. */
     static final ResponseProxy.Filter WITHOUT_OVERDUE = (_, body) -> body.replace("\"overdue\"", "\"unknown\"");

@@ -14,7 +14,10 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 
-/** A sidecar whose lock {@code orders} has the shards that a test says. It records requests, and they change nothing. */
+/**
+ * A fake sidecar whose lock {@code orders} reports the shards that the test sets. It records requests, which do not
+ * change its state.
+ */
 final class ScriptedShards implements AutoCloseable {
 
     /** Each as its method, its path and query after the lock, and its body. */

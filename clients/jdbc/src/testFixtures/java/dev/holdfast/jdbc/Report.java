@@ -3,7 +3,7 @@ package dev.holdfast.jdbc;
 import jakarta.persistence.Entity;
 import jakarta.persistence.Id;
 
-/** A row for JPA. */
+/** A JPA entity for the tests. */
 @Entity
 class Report {
 

@@ -22,7 +22,10 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Timeout;
 import org.postgresql.ds.PGSimpleDataSource;
 
-/** A real PostgreSQL, a holder that the test plays, and a second holder that takes over while the first is stalled. */
+/**
+ * Base class for fencing tests on a real PostgreSQL. The test acts as the first holder, and a second holder takes over
+ * while the first is stalled.
+ */
 @Timeout(60)
 abstract class TwoHolders {
 

@@ -11,7 +11,7 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Lazy;
 import org.springframework.integration.leader.event.OnGrantedEvent;
 
-/** An application for {@link AotTest}. It ends when it leads. */
+/** The sample application of {@link AotTest}. It exits once it becomes the leader. */
 @SpringBootConfiguration(proxyBeanMethods = false)
 @ImportAutoConfiguration(HoldfastAutoConfiguration.class)
 public class AotApplication {

@@ -6,7 +6,7 @@ import org.springframework.boot.autoconfigure.aop.AopAutoConfiguration;
 import org.springframework.boot.test.context.FilteredClassLoader;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 
-/** Applications with the starter, on Spring Boot 3. */
+/** Creates Spring Boot 3 test application contexts with the Holdfast starter. */
 final class Applications {
 
     private Applications() {}
