@@ -8,7 +8,9 @@ import io.fabric8.kubernetes.api.model.Pod;
 import java.time.Duration;
 import java.util.List;
 
-/** The namespace of one scenario of {@code AlertsE2eTest}, with the means to set up locks and pods there, and to break them. */
+/**
+ * The namespace of one {@code AlertsE2eTest} scenario, with helpers that create locks and pods there and inject faults.
+ */
 record AlertNamespace(Installation installation, Kube kube) implements AutoCloseable {
 
     /** A script that keeps a container running. */

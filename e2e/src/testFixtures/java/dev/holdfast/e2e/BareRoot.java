@@ -10,8 +10,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Runs the entry point of an image without the layers of the tests' base image, which has far more libraries than the
- * real one, and on an emulated processor without AVX.
+ * Runs an image's entry point in a minimal root file system, on an emulated processor without AVX. It leaves out the
+ * layers of the tests' base image, which has far more libraries than the production one.
  */
 final class BareRoot implements AutoCloseable {
 

@@ -10,8 +10,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The calls of one client to a leader's Service, in order. Each call starts after the answer to the previous one. So
- * the order of the answers is certain, and the pods' clocks do not matter.
+ * The calls of one client to a leader's Service, in order. Each call starts after the response to the previous one, so
+ * the order of responses is certain and does not depend on the pods' clocks.
  */
 record CallLog(List<Call> calls) {
 

@@ -10,7 +10,10 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.function.Consumer;
 import java.util.stream.Gatherers;
 
-/** Lets events happen, and measures them. A trial that fails leaves the site ready for the next one. */
+/**
+ * Runs the fault campaign: injects incidents, such as a rollout or a lost Kubernetes node, and measures their effect. A
+ * failed trial leaves the environment ready for the next one.
+ */
 record Campaign(Site site) {
 
     /** A trial, and how far it has come. */

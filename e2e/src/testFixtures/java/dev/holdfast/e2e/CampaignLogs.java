@@ -5,7 +5,10 @@ import dev.holdfast.kit.Executables;
 import java.nio.file.Path;
 import java.time.Instant;
 
-/** Saves what the operator and the sidecars have logged during an event, so that a long gap can be explained. */
+/**
+ * Saves the logs that the operator and the sidecars wrote during an incident, so that a long gap in the work can be
+ * diagnosed.
+ */
 final class CampaignLogs {
 
     private static final Path FOLDER = Project.ROOT.resolve("e2e/target/campaign/logs");

@@ -14,7 +14,10 @@ import java.util.Optional;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
-/** The outcomes of a campaign as tab-separated values, a line for each. The benchmarks make the manual's table from them. */
+/**
+ * Writes the outcomes of the fault campaign as tab-separated values, one line per outcome. The benchmarks generate the
+ * manual's table from this file.
+ */
 final class CampaignReport {
 
     private static final String HEADER = String.join(

@@ -11,7 +11,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 
-/** Runs actions on a workload while a client keeps calling the leader's Service, and records what the client saw. */
+/**
+ * Runs disruptive actions on a workload while a client keeps calling the leader's Service, and records the availability
+ * that the client observed.
+ */
 final class Cases {
 
     private record Row(String what, Duration took, CallLog log, int refused) {}

@@ -14,7 +14,10 @@ import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
 
-/** The example celery-beat, whose schedulers log each task to one file. All machines share this computer's files and clock. */
+/**
+ * Controls the example celery-beat, whose schedulers log each task to one file. All Kubernetes nodes share the host's
+ * file system and clock.
+ */
 final class CeleryBeat {
     static final Duration PATIENCE = Duration.ofMinutes(3);
     private static final Path MANIFESTS = Example.named("celery-beat").folder().resolve("manifests");

@@ -15,7 +15,10 @@ import java.util.List;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 
-/** The events of the campaign that hit Holdfast and client-go at the same time. */
+/**
+ * The incidents of the fault campaign that are injected into Holdfast and client-go at the same time, to compare the
+ * two.
+ */
 final class ComparedIncidents {
 
     private static final Duration OUTAGE = Duration.ofMinutes(1);

@@ -4,7 +4,10 @@ import dev.holdfast.e2e.TrialApp.Trait;
 import java.util.List;
 import java.util.Set;
 
-/** What elects the holder of a trial, and in which application. */
+/**
+ * The leader election implementation that a trial of the fault campaign uses, together with the application that runs
+ * it.
+ */
 enum Competitor {
     /** worker.sh, which polls its sidecar. */
     SCRIPT("Holdfast", ""),

@@ -13,8 +13,9 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.LinkedBlockingQueue;
 
 /**
- * A load balancer on this computer for one port of a machine. It delays what comes from other machines, in both directions,
- * because the kernel may lack netem. A machine that does not answer leaves its callers in silence.
+ * A TCP proxy on the host that simulates network latency to one port of a Kubernetes node. It delays connections from
+ * other Kubernetes nodes in both directions, in user space because the kernel may lack netem. If the target does not
+ * respond, callers get no response and no error.
  */
 final class Distance implements AutoCloseable {
 

@@ -6,7 +6,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
 
-/** Runs each example in its own namespace. */
+/** Base class for tests that run each example in its own namespace. */
 @TestInstance(Lifecycle.PER_CLASS)
 abstract class EachInItsNamespace {
 

@@ -9,8 +9,9 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * Two pods of the Go program in benchmarks/elector, on the machines without the control plane. They log to a folder of
- * this computer, which the test can read during any outage. So they need the machines of e2e/cluster.
+ * A trial application with two pods of the Go program in benchmarks/elector, on the Kubernetes nodes without the
+ * control plane. The pods log to a folder on the host, which the test can read during any outage, so they require the
+ * cluster of e2e/cluster.
  */
 record ElectorApp(String name, Set<Trait> traits, Competitor competitor) implements TrialApp {
 

@@ -20,7 +20,10 @@ import java.util.concurrent.Semaphore;
 import java.util.function.UnaryOperator;
 import org.awaitility.core.ConditionFactory;
 
-/** Web servers behind locks in one namespace, judged by real requests and by {@code kubectl holdfast check}. Thread-safe. */
+/**
+ * Deploys web servers behind locks in one namespace, and verifies their routing with real requests and with
+ * {@code kubectl holdfast check}. Thread-safe.
+ */
 final class ExposedLocks {
 
     private static final String API = "holdfast.dev/v1alpha1";

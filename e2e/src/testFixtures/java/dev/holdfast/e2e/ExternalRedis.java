@@ -6,7 +6,10 @@ import static org.awaitility.Awaitility.await;
 import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 
-/** The external node set {@code yours}. Each of its three endpoints is a Service that a test can lead to other servers. */
+/**
+ * The external node set {@code yours}. Each of its three endpoints is a Service that a test can reroute to another
+ * Redis server.
+ */
 record ExternalRedis(Kube kube) {
 
     private static final Duration PATIENCE = Duration.ofMinutes(3);

@@ -4,7 +4,7 @@ import java.math.BigDecimal;
 import java.time.Duration;
 import java.util.Locale;
 
-/** A time that trials measure. e2e/README.md explains them. */
+/** A duration that the trials of the fault campaign measure. e2e/README.md explains each one. */
 enum Figure {
     /** The longest time between two steps of work, or between two responses of an application that serves. */
     GAP("gap"),

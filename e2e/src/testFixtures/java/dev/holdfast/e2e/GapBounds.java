@@ -7,8 +7,9 @@ import static dev.holdfast.e2e.Figure.SERVICE;
 import dev.holdfast.e2e.Figure.Limit;
 
 /**
- * The bounds of the campaign. Each is a sum of what the manual promises and of timers, so none changes with the
- * processor. Never raise one because a run misses it. A time that only measurements support is an aim.
+ * The upper limits on downtime that the fault campaign enforces. Each is a sum of documented guarantees and timers, so
+ * none depends on the processor. Never raise one because a run exceeds it. A limit that only measurements support is an
+ * aim, not a bound.
  *
  * <p>All times are in seconds. The locks have the default lease, and no {@code lockDelay}.
  */

@@ -11,7 +11,9 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
-/** Keeps asking every pod of an example whether it leads, and records broken guarantees. */
+/**
+ * Continuously polls every pod of an example for whether it is the leader, and records violations of the guarantees.
+ */
 final class HolderRecorder implements AutoCloseable {
 
     private static final int PORT = 8080;

@@ -13,7 +13,7 @@ import java.util.function.Function;
 import java.util.stream.Stream;
 
 /**
- * A kind of event, and what must hold after it.
+ * A disruption that the fault campaign injects, such as a rollout or a crash, and the limits that must hold for it.
  *
  * @param id names it in properties and results
  * @param competitors each has a trial of its own, and the event hits them at the same time

@@ -19,7 +19,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** The events of the campaign that only Holdfast goes through. */
+/** The incidents of the fault campaign that are injected only into Holdfast, without a comparison to client-go. */
 final class Incidents {
 
     static final Incident MISSING_IMAGE = Incident.of(

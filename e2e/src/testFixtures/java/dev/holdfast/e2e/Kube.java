@@ -28,7 +28,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
-/** Requests to the API server about one namespace. */
+/** Kubernetes API helpers for the tests, scoped to one namespace. */
 record Kube(KubernetesClient client, String namespace) implements AutoCloseable {
 
     private static final ObjectMapper JSON = new ObjectMapper();

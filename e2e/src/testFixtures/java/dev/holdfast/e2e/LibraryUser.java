@@ -10,7 +10,10 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** A folder whose local Maven repository has nothing of Holdfast. It links to all else that the build has downloaded. */
+/**
+ * Simulates a user of the Java libraries: a folder whose local Maven repository contains no Holdfast artifacts, and
+ * links to everything else that the build has downloaded.
+ */
 final class LibraryUser {
 
     private static final List<String> LIBRARIES =

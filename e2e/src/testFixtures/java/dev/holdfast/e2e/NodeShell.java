@@ -17,8 +17,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * A pod on each machine, with access to its processes and network interfaces. Tests use it to kill other pods, or to cut
- * them off.
+ * A helper pod on each Kubernetes node, with access to the node's processes and network interfaces. Tests use it to
+ * kill other pods or to disconnect their network.
  *
  * @param pods by the names of their machines
  */

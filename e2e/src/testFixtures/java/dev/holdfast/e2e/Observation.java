@@ -3,7 +3,7 @@ package dev.holdfast.e2e;
 import java.time.Duration;
 
 /**
- * A pod said that it holds the lock.
+ * One response in which a pod reported that it holds the lock.
  *
  * @param at when the answer arrived, as a reading of {@link System#nanoTime}
  */

@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.Map;
 import org.awaitility.core.ConditionFactory;
 
-/** The example outbox, as its database and its lock show it. */
+/** Inspects and controls the example outbox, through its database and its lock's status. */
 record Outbox(Kube kube) {
 
     static final String APP = "outbox-sender";

@@ -5,7 +5,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 
-/** A table of the longest pause between payments for each fault, and of the holder after it. The test prints it. */
+/**
+ * A results table that the test prints: for each fault, the longest pause between payments, and whether the holder
+ * changed.
+ */
 final class PaymentPauses {
 
     private record Row(String what, Duration pause, boolean otherToken, boolean otherPod) {

@@ -17,8 +17,8 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The names in a built source tree that programs may depend on, one in a line. Metrics, conditions and routes come from
- * their reference pages, which other tests compare with the code.
+ * Lists the public API of a built source tree: the names that programs may depend on, one per line. Metrics, conditions
+ * and routes come from their reference pages, which other tests compare with the code.
  */
 record PublicNames(Path root) {
 

@@ -11,7 +11,10 @@ import java.time.Duration;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** A cluster of one machine with a name and its own operator, far from the others. It needs {@code e2e/cluster}. */
+/**
+ * A simulated remote region: a named single-node cluster with its own operator, and with network latency to the other
+ * clusters. It needs {@code e2e/cluster}.
+ */
 final class Region implements AutoCloseable {
 
     static final Duration ONE_WAY = Duration.ofMillis(40);

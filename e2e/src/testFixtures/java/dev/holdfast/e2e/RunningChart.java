@@ -13,8 +13,8 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * An installation of the chart with a few locks, and the observations of {@link ValueChanges}. The objects beside the
- * chart are in {@code chart-changes.yaml}.
+ * An installation of the chart with a few locks, and the queries with which {@link ValueChanges} observes the effect of
+ * a value. The objects that the chart does not create are in {@code chart-changes.yaml}.
  */
 final class RunningChart implements AutoCloseable {
 

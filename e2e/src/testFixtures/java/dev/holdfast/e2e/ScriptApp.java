@@ -5,7 +5,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
-/** Three pods of worker.sh, and a lock with a Service. They run on any cluster. */
+/** A trial application with three pods that run worker.sh, and a lock with a Service. It runs on any cluster. */
 record ScriptApp(String name, Set<Trait> traits) implements TrialApp {
 
     @Override

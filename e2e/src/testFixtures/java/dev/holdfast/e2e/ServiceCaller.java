@@ -15,8 +15,8 @@ import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A pod that calls a leader's Service until it is closed, and logs every answer. It can call other pods at the same
- * time.
+ * A pod that keeps calling a leader's Service until it is closed, and logs every response. It can also call individual
+ * pods at the same time.
  */
 record ServiceCaller(Kube kube, String pod, String service) implements AutoCloseable {
 

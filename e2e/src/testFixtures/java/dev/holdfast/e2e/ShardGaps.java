@@ -15,7 +15,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
 
-/** How long shards have no owner between two pods, by the logs of their sidecars. The machines must share one clock. */
+/**
+ * Measures how long shards have no owner while they move between pods, from the sidecars' logs. The Kubernetes nodes
+ * must share one clock.
+ */
 final class ShardGaps implements AutoCloseable {
 
     private final List<ByteArrayOutputStream> logs = new ArrayList<>();

@@ -18,7 +18,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
-/** The example spring-orders with its tables and logs, and customers who pay all the time. */
+/**
+ * Controls the example spring-orders: reads its tables and logs, and runs simulated customers that send payments
+ * continuously.
+ */
 final class Shop implements AutoCloseable {
 
     static final String APP = "spring-orders";

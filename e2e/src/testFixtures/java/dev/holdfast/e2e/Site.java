@@ -24,7 +24,8 @@ import org.awaitility.core.ConditionFactory;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What all trials share: the machines, the operator and the cluster's Redis. It breaks and repairs them. Thread-safe.
+ * The environment that all trials of the fault campaign share: the Kubernetes nodes, the operator and the cluster's
+ * Redis. It injects faults into them and repairs them. Thread-safe.
  */
 final class Site implements AutoCloseable {
 

@@ -12,7 +12,7 @@ import org.w3c.dom.Element;
 import org.w3c.dom.NodeList;
 import org.xml.sax.SAXException;
 
-/** Says at the end of a build what the skipped tests of all modules need. Surefire only counts them. */
+/** Prints, at the end of a build, why the tests of all modules were skipped. Surefire only counts them. */
 final class SkippedSummary {
 
     private SkippedSummary() {}

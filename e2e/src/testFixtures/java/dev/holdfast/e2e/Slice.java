@@ -2,7 +2,7 @@ package dev.holdfast.e2e;
 
 import java.util.List;
 
-/** A line of .ci/slices. */
+/** One slice of the CI run, parsed from a line of .ci/slices. */
 record Slice(String name, int minutes, List<String> paths) {
 
     static List<Slice> all() {

@@ -7,7 +7,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 
-/** A cluster of one machine, beside the one that the tests share. It needs {@code e2e/cluster}. */
+/** A single-node cluster in addition to the one that the tests share. It needs {@code e2e/cluster}. */
 final class SmallCluster implements AutoCloseable {
 
     private static final Path SCRIPTS = Project.ROOT.resolve("e2e/cluster");

@@ -13,7 +13,9 @@ import java.util.Optional;
 import java.util.stream.Gatherers;
 import java.util.stream.Stream;
 
-/** What the applications of one lock did: their steps of work, and the signs of life that they gave also without it. */
+/**
+ * The activity of one lock's applications: their work steps, and the heartbeats that they log whether or not they work.
+ */
 record Timeline(WorkLog work, List<Sign> signs) {
 
     /** Steps are a tenth of a second apart. After a longer time than this, one is missing. */

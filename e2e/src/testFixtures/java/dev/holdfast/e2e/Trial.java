@@ -20,8 +20,8 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One run of one event. It has a lock and pods of its own, because a kubelet delays the restart of a container that
- * has crashed in an earlier run. One thread at a time may use it.
+ * One run of one incident in the fault campaign. It has its own lock and pods, because a kubelet delays the restart of
+ * a container that crashed in an earlier run. Only one thread at a time may use it.
  */
 final class Trial implements AutoCloseable {
 

@@ -4,7 +4,10 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 
-/** The application of a trial. Its Deployment and its lock have its name, and its pods write the lines of a {@link Timeline}. */
+/**
+ * The application that a trial deploys. Its Deployment and its lock share its name, and its pods log the lines from
+ * which a {@link Timeline} is parsed.
+ */
 sealed interface TrialApp permits ScriptApp, ElectorApp {
 
     String LABEL = "trial";

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.function.Function;
 import java.util.stream.Stream;
 
-/** The table with a change for each value of the chart, in the order of the upgrades. */
+/** The test table that changes each value of the Helm chart, in the order of the upgrades. */
 final class ValueChanges {
 
     private static final String DIGEST = "sha256:" + "1".repeat(64);

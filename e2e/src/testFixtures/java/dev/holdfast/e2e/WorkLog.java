@@ -10,8 +10,8 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * The steps of work that applications did under one lock, in the order of the machines' clocks. If two of them work at
- * once, their steps alternate, and a token falls.
+ * The work steps that applications logged under one lock, ordered by the clocks of their Kubernetes nodes. If two
+ * applications work at once, their steps interleave, which shows as a decreasing fencing token.
  */
 record WorkLog(List<Step> steps) {
 

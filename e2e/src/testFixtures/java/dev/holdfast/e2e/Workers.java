@@ -23,8 +23,9 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * A Deployment whose pods work under a Leader lock of the same name, spread over the machines. They log each step on
- * their machine's disk, so the log also shows what they did while they were cut off, and before they were lost.
+ * A Deployment whose pods work under a Leader lock of the same name, spread over the Kubernetes nodes. They log each
+ * step to their node's disk, so the log also shows what they did during a network partition, and before their node was
+ * lost.
  */
 final class Workers {
 

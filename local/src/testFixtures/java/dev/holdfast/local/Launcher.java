@@ -8,7 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/** Runs the launcher's program in its own process, as the script does. Its output goes to a file. */
+/** Runs the program behind {@code ./holdfast local} in a subprocess, as that script does. Its output goes to a file. */
 final class Launcher implements AutoCloseable {
     private final Path output;
     private final List<Process> launched = new ArrayList<>();

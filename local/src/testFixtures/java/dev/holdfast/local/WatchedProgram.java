@@ -4,7 +4,10 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 
-/** {@link ProcessesTest} starts this program. It runs two processes, one of them frozen, until a signal ends it. */
+/**
+ * A helper program for {@link ProcessesTest}. It runs two child processes, one of them frozen, until a signal
+ * terminates it.
+ */
 final class WatchedProgram {
     private WatchedProgram() {}
 
