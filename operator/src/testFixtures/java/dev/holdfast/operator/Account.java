@@ -5,7 +5,10 @@ import io.fabric8.kubernetes.client.Config;
 import io.fabric8.kubernetes.client.KubernetesClient;
 import java.util.List;
 
-/** The operator's service account, with a token and only the chart's rights, as in its pod. */
+/**
+ * The operator's service account, with a token and only the RBAC permissions that the chart grants, as in the
+ * operator's pod.
+ */
 final class Account implements AutoCloseable {
 
     private static final String NAME = "holdfast-operator";

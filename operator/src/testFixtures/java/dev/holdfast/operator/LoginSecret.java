@@ -13,7 +13,10 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
 
-/** The Secret {@code login} of the shared set {@code eu}, and the files that its node gets from it. */
+/**
+ * The credentials Secret {@code login} of the shared node set {@code eu}, and the files that the set's Redis node gets
+ * from it.
+ */
 record LoginSecret(TestNamespace namespace) {
 
     /** With the user {@code holdfast} and the password {@code first}, unless {@code others} has these keys. */

@@ -10,7 +10,10 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
-/** The reconcile loops of one operator process for one namespace, with the chart's rights and their own user agent. */
+/**
+ * Runs the reconcile loops of one operator process for one namespace, with the chart's RBAC permissions and a separate
+ * user agent.
+ */
 final class Loops implements AutoCloseable {
 
     static final Duration SECRET_PROPAGATION_TIMEOUT = Duration.ofSeconds(8);

@@ -26,7 +26,10 @@ import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** One namespace of a cluster with a name: its operator on real nodes, and engines in the place of its sidecars. */
+/**
+ * One namespace of a named cluster, for multi-cluster tests. Its operator uses real Redis nodes, and in-process engines
+ * replace its sidecars.
+ */
 final class NamedCluster implements AutoCloseable {
 
     final TestNamespace shop;

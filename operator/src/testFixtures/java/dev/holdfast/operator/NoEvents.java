@@ -5,7 +5,10 @@ import io.fabric8.kubernetes.client.http.HttpRequest;
 import io.fabric8.kubernetes.client.http.Interceptor;
 import java.net.URI;
 
-/** The watches of one kind are open, but get no events, as from an API server that lags behind etcd. */
+/**
+ * An HTTP interceptor that keeps the watches of one resource kind open but without events, like an API server that lags
+ * behind etcd.
+ */
 record NoEvents(String plural) implements Interceptor {
 
     @Override

@@ -17,7 +17,9 @@ import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 
-/** A replica in its own process, with the JVM options of its image and the rights of its account. */
+/**
+ * An operator replica in its own process, with the JVM options of its image and the permissions of its service account.
+ */
 final class OperatorProcess implements AutoCloseable {
 
     /** A third of the chart's memory limit of 384Mi. */

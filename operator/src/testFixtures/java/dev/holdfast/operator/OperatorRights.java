@@ -16,7 +16,10 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 
-/** Gives a group copies of the chart's roles, so that an operator has its real rights without the chart's webhook and policies. */
+/**
+ * Binds copies of the chart's RBAC roles to a group, so that an operator under test has its real permissions without
+ * the chart's webhook and policies.
+ */
 final class OperatorRights {
 
     static final String GROUP = "operators-of-tests";

@@ -11,7 +11,10 @@ import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Objects;
 
-/** Pods of the lock {@code payments} with a zone, a machine and an age. The operator reads all times from pods. */
+/**
+ * Creates pods of the lock {@code payments} with a given zone, Kubernetes node and age. The operator reads all
+ * timestamps from the pods.
+ */
 record PlacedPods(TestNamespace namespace) {
 
     static final String LOCK = "payments";

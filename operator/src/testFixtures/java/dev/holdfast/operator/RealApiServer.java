@@ -8,7 +8,10 @@ import org.junit.jupiter.api.extension.ExtensionContext;
 import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.jupiter.api.extension.ParameterResolver;
 
-/** Gives all tests one real API server, or a client of it. Without its programs, the tests are skipped. */
+/**
+ * A JUnit extension that injects one shared real API server, or a client of it, into tests. The tests are skipped if
+ * its binaries are not installed.
+ */
 public final class RealApiServer implements ExecutionCondition, ParameterResolver {
 
     private static final String KEY = "api-server";

@@ -13,8 +13,8 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * What a released version left on a cluster, from {@code compatibility/}. Each call reads the files again, so tests may
- * change the objects.
+ * The Kubernetes objects that a released version left on a cluster, from {@code compatibility/}. Each call reads the
+ * files again, so tests may modify the objects.
  */
 public record Released(Path folder) {
 

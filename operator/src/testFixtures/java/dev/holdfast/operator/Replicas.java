@@ -7,7 +7,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
-/** Configurations of replicas in the test's own process. */
+/** Creates configurations for operator replicas that run in the test's own process. */
 final class Replicas {
 
     private Replicas() {}

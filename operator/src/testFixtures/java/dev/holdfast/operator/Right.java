@@ -3,7 +3,7 @@ package dev.holdfast.operator;
 import io.fabric8.kubernetes.api.model.rbac.PolicyRule;
 import java.util.stream.Stream;
 
-/** The RBAC right to use a verb on a resource. */
+/** An RBAC permission to use a verb on a resource. */
 record Right(String verb, String group, String resource) {
 
     private static final int CREATED = 201;

@@ -15,7 +15,10 @@ import java.util.concurrent.Future;
 import java.util.function.IntConsumer;
 import java.util.stream.IntStream;
 
-/** Many locks in many namespaces. Each is held by its own pod, and some have a Service. */
+/**
+ * A fixture for scale tests, with many locks in many namespaces. Each lock is held by its own pod, and some have a
+ * Service.
+ */
 final class ScaledCluster implements AutoCloseable {
 
     static final int NAMESPACES = 50;

@@ -23,8 +23,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
- * Holdfast as teams share it: the chart's roles, policies and webhook, an operator with only its own rights, and three
- * real Redis nodes. The teams have {@code edit} and the role for locks from the chart's README.
+ * A multi-tenant installation: the chart's roles, policies and webhook, an operator with only its own permissions, and
+ * three real Redis nodes. Each tenant has the role {@code edit} and the role for locks from the chart's README.
  */
 final class SharedInstallation implements AutoCloseable {
 

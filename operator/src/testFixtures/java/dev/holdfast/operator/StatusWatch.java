@@ -12,7 +12,9 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 
-/** Records when a watch first shows the operator's results. */
+/**
+ * Watches locks and their configuration Secrets, and records when each result of the operator first becomes visible.
+ */
 final class StatusWatch implements AutoCloseable {
 
     private final Map<String, Long> shown = new ConcurrentHashMap<>();

@@ -17,7 +17,10 @@ import io.fabric8.kubernetes.client.KubernetesClient;
 import io.fabric8.kubernetes.client.utils.Serialization;
 import java.util.Map;
 
-/** Machines without kubelets, and what controllers do for the Redis nodes of a namespace on them. */
+/**
+ * Kubernetes Node objects without kubelets. It also simulates what Kubernetes controllers do for the Redis pods of a
+ * namespace on those nodes.
+ */
 record TestMachines(TestNamespace namespace) implements AutoCloseable {
 
     private KubernetesClient client() {

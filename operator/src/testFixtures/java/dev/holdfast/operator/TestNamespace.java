@@ -33,7 +33,10 @@ import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** A namespace of a real API server, with actions of users and controllers, and their results. */
+/**
+ * A namespace on a real API server, with helpers that act as users and controllers, and that read the operator's
+ * results.
+ */
 record TestNamespace(KubernetesClient client, String name) {
 
     /** Long enough for a busy machine. */

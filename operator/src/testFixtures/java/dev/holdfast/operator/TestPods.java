@@ -18,7 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
 
-/** Pods of a namespace, with the actions of kubelets and sidecars. */
+/** Creates pods in a namespace, and simulates what kubelets and sidecars write to them. */
 record TestPods(KubernetesClient client, String namespace) {
 
     private static final String DELETION_COST = "controller.kubernetes.io/pod-deletion-cost";

@@ -5,7 +5,10 @@ import io.fabric8.kubernetes.api.model.ServiceBuilder;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 
-/** The webhook's CA, Service and reviews, as an API server has them. */
+/**
+ * Helpers for the admission webhook's CA bundle, Service and AdmissionReview requests, from the API server's point of
+ * view.
+ */
 final class Webhooks {
 
     private Webhooks() {}

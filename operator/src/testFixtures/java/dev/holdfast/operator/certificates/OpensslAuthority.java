@@ -9,7 +9,7 @@ import dev.holdfast.kit.Executables;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/** A CA as a user makes it, with the texts of {@code ca.crt} and {@code ca.key}. */
+/** A CA generated with openssl, as a user would, with the contents of {@code ca.crt} and {@code ca.key}. */
 public record OpensslAuthority(String certificate, String key) {
 
     public static final String EC = "ecparam -name prime256v1 -genkey";

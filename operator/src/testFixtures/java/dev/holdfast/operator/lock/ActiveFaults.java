@@ -5,7 +5,10 @@ import dev.holdfast.operator.lock.FaultSchedule.Kind;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The faults that have begun and not healed, with the pods or replicas that they hit. Each pod has a Kubernetes node of its own name. */
+/**
+ * The simulated faults that have started and not yet healed, with the pods or operator replicas that they affect. Each
+ * pod runs on a Kubernetes node with the pod's name.
+ */
 final class ActiveFaults {
 
     private record Hit(Fault fault, List<String> victims) {}

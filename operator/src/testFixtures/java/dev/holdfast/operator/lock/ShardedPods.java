@@ -6,7 +6,7 @@ import dev.holdfast.crds.DistributedLockSpec;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.client.utils.Serialization;
 
-/** The lock {@code orders} and its pods, without an API server. */
+/** Builds the Shards lock {@code orders} and its pods in memory, without an API server. */
 final class ShardedPods {
 
     static final String BEFORE_LOCK = "2026-01-01T11:00:00Z";

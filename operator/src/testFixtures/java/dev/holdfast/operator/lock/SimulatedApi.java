@@ -20,7 +20,10 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 
-/** The objects of one lock in etcd. A write replaces the object, so a cache can keep the old one. */
+/**
+ * The simulated API server state (the content of etcd) for one lock. A write replaces the object instead of mutating
+ * it, so a cache can keep the old version.
+ */
 final class SimulatedApi {
 
     static final String LOCK = "pay";

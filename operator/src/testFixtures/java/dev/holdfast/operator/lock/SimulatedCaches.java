@@ -8,7 +8,10 @@ import io.fabric8.kubernetes.api.model.Pod;
 import java.util.List;
 import java.util.Map;
 
-/** The informers of one replica, from their first list on. The real {@link Watches} judges whether they are current. */
+/**
+ * The simulated informer caches of one operator replica, from their initial list on. The real {@link Watches} decides
+ * whether they are up to date.
+ */
 final class SimulatedCaches {
 
     /** In seconds. A watch is renewed after a random time between the two. */

@@ -4,7 +4,10 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 
-/** The election among the sidecars, as the engine and {@code Priority} decide it. It tells the invariants of each move of the lock. */
+/**
+ * Simulates the election among the sidecars, as the engine and {@code Priority} decide it. It notifies the invariant
+ * checker of each change of holder.
+ */
 final class SimulatedElection {
 
     private final SimulatedWorld world;

@@ -7,7 +7,10 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 
-/** What a quorum of Redis nodes has of one lock: its leases, and the marks of unreachable pods. A lease has no TTL, so that of a crashed holder stays. */
+/**
+ * The simulated state of one lock on a quorum of Redis nodes: its leases, and the marks of unreachable pods. A lease
+ * has no TTL, so the lease of a crashed holder remains.
+ */
 final class SimulatedRedis implements NodeEntries.OfLock {
 
     /** @param renewedAt in seconds */

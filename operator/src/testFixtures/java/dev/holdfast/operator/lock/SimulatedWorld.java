@@ -2,7 +2,7 @@ package dev.holdfast.operator.lock;
 
 import java.util.SplittableRandom;
 
-/** What all parts of a {@link TrafficSimulation} share. */
+/** The state that all components of a {@link TrafficSimulation} share. */
 record SimulatedWorld(
         FaultSchedule schedule,
         PlantedBug bug,

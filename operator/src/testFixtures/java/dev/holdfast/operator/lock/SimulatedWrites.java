@@ -17,7 +17,10 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 
-/** The writes of one replica, as in {@link LockObjects}, {@code PodPatches} and {@link LockStatus}. It skips those that its caches show as done. */
+/**
+ * The simulated API writes of one operator replica, mirroring {@link LockObjects}, {@code PodPatches} and
+ * {@link LockStatus}. It skips writes that its caches show as already applied.
+ */
 record SimulatedWrites(SimulatedWorld world, String replica, SimulatedCaches caches, TrafficInvariants invariants) {
 
     /** The reason of the condition {@code Ready} while the leader reaches no Redis. */

@@ -8,7 +8,7 @@ import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The fake clock of a {@link TrafficSimulation}, and the story of what happened when. It advances in whole seconds. */
+/** The fake clock and the event log of a {@link TrafficSimulation}. The clock advances in whole seconds. */
 final class Timeline extends Clock {
 
     private static final Instant START = Instant.parse("2026-01-01T01:00:00Z");

@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** The resources of a YAML file, in every namespace. */
+/** A lookup for webhook tests that serves the resources of a YAML file, in every namespace. */
 record GivenLocks(List<HasMetadata> resources) implements Lookup {
     private static final KubernetesSerialization YAML = new KubernetesSerialization();
 

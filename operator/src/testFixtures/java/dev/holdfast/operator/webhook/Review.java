@@ -9,7 +9,7 @@ import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 
-/** Reviews like those of an API server, and the use of their answers. */
+/** Builds AdmissionReview requests as an API server does, and parses and applies their responses. */
 final class Review {
     static final ObjectMapper JSON = new ObjectMapper();
     static final String UID = "705ab4f5-6393-11e8-b7cc-42010a800002";

@@ -17,7 +17,10 @@ import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLSocket;
 import javax.net.ssl.TrustManagerFactory;
 
-/** Connections to a local server that send what a test says, and stay open until {@link #close}. */
+/**
+ * Raw connections to a local server that send exactly what the test specifies, such as an incomplete request, and stay
+ * open until {@link #close}.
+ */
 public final class SlowCallers implements AutoCloseable {
 
     public static final String POST = "POST /mutate HTTP/1.1\r\nHost: webhook\r\nContent-Type: application/json\r\n";

@@ -13,7 +13,10 @@ import java.util.Objects;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
-/** A pod of the lock {@code payments} with one container, written in one line of a table. */
+/**
+ * A single-container pod that uses the lock {@code payments}, specified compactly enough for one row of a parameterized
+ * test.
+ */
 record TestPod(JsonNode json) {
     private static final KubernetesSerialization YAML = new KubernetesSerialization();
 

@@ -26,7 +26,10 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 
-/** The pods of one lock in memory, with a clock. Each pod runs on a machine of its own name. */
+/**
+ * An in-memory lock with competing pods and a fake clock, for tests of planned hand-overs. Each pod runs on a
+ * Kubernetes node with the pod's name.
+ */
 final class ContestedLock {
 
     static final String NAME = "payments";

@@ -9,7 +9,10 @@ import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
 
-/** An exposed lock with random settings, whose pods' readiness depends on their terms. */
+/**
+ * Simulates an exposed lock with random settings, where the result of each pod's readiness probe depends on the pod's
+ * terms as holder.
+ */
 final class ProbedPods {
 
     private static final int PERIOD_SECONDS = 5;

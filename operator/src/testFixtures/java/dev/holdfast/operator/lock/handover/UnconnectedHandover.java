@@ -11,7 +11,10 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.function.BiConsumer;
 
-/** The decisions of {@link Handover} without a client, for simulations in other packages. No Kubernetes node is cordoned. */
+/**
+ * Exposes the decisions of {@link Handover} without a Kubernetes client, for simulations in other packages. No
+ * Kubernetes node is cordoned.
+ */
 public final class UnconnectedHandover {
 
     private final Handover handover;

@@ -1,6 +1,9 @@
 package dev.holdfast.operator.lock.pods;
 
-/** What {@link PodPatches} writes into a withdrawn claim, for simulations in other packages. */
+/**
+ * Exposes the text that {@link PodPatches} writes into a pod's condition when it withdraws the pod's claim to a lock,
+ * for simulations in other packages.
+ */
 public final class Withdrawals {
 
     public static final String CONTRADICTED = LockHolders.CONTRADICTED;

@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
 
-/** Where the nodes of the set {@code data} run. */
+/** Builds placements of the Redis nodes of the set {@code data} on Kubernetes nodes. */
 public final class Placements {
 
     private Placements() {}
