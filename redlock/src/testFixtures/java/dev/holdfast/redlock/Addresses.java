@@ -6,7 +6,10 @@ import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Where the addresses of external nodes lead. Makes the schedule's {@link Mistake}, and corrects it in the end. */
+/**
+ * Simulates which Redis server the address of each external node resolves to. It injects the schedule's
+ * {@link Mistake}, and corrects it at the end.
+ */
 final class Addresses {
 
     private final Simulation simulation;

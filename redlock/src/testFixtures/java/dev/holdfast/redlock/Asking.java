@@ -4,7 +4,7 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
-/** Contends for locks without blocking the test. */
+/** Acquires locks asynchronously, so that the test does not block. */
 public final class Asking {
 
     private Asking() {}

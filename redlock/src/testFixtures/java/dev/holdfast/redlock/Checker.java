@@ -22,10 +22,10 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks each {@link Invariant} of holders and tokens. A lease counts as held for as long as its application may rely
- * on it. That is until the last promise runs out on the application's own clock, even if the sidecar's process has
- * crashed. It ends earlier only if the application has stopped. Applications request a promise after each event of
- * their process.
+ * Checks each {@link Invariant} about holders and fencing tokens. A lease counts as held for as long as its application
+ * may rely on it: until the last granted validity expires on the application's own clock, even if the sidecar's process
+ * has crashed. It ends earlier only if the application has stopped. Applications request a new validity after each
+ * event of their process.
  *
  * <p>A process begins to hold a lock only during one of its own events. So a check after each event misses no overlap.
  */

@@ -1,6 +1,9 @@
 package dev.holdfast.redlock;
 
-/** What happens to two clusters that share external nodes. Where they differ, cluster a is the one that is wrong. */
+/**
+ * A simulation scenario for two clusters that share external Redis nodes. Where their settings differ, cluster a is the
+ * misconfigured one.
+ */
 enum ClusterScene {
     /** Both have the same settings, and only the usual faults. */
     ALIKE,

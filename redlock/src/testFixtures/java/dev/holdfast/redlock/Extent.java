@@ -1,6 +1,6 @@
 package dev.holdfast.redlock;
 
-/** How many schedules or seeds a test runs: a sample in each build, and all of them with {@code -Pnightly}. */
+/** Chooses how many schedules or seeds a test runs: a sample in each build, and all of them with {@code -Pnightly}. */
 public final class Extent {
     private Extent() {}
 

@@ -14,8 +14,8 @@ import java.util.function.Function;
 import java.util.stream.IntStream;
 
 /**
- * Sends the same random looks and changes to an external node and to the simulation's model, and compares the answers.
- * The node has place 1 of 3.
+ * Differential fuzzer that sends the same random probes and changes to an external Redis node and to the simulation's
+ * model, and compares the responses. The node has index 1 of 3.
  */
 public final class ExternalFuzz {
 

@@ -7,8 +7,8 @@ import dev.holdfast.redlock.Members.Member;
 import java.util.List;
 
 /**
- * The protocol with one rule for external nodes broken. Each then gives two holders, after a mistake or in one of the
- * {@link ExternalSchedules}.
+ * Mutants of the protocol that each break one rule for external nodes. Each leads to two holders, either after an
+ * address misconfiguration or in one of the {@link ExternalSchedules}.
  */
 final class ExternalMutants {
 

@@ -13,7 +13,10 @@ import java.util.Set;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/** What an external node adds to {@link NodeState}, as in external.lua, step for step. Not thread-safe. */
+/**
+ * The model of the state that an external node adds to {@link NodeState}. It mirrors external.lua step for step. Not
+ * thread-safe.
+ */
 final class ExternalState {
 
     private final NodeState node;

@@ -7,7 +7,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 
-/** The directory of {@link SavedLeases} on the heap, with the real format. */
+/** An in-memory directory for {@link SavedLeases}, with the real file format. */
 final class FakeDirectory {
 
     static final byte[] CLOCKS = new byte[LeaseFile.CLOCKS_BYTES];

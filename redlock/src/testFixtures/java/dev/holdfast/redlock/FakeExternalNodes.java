@@ -16,8 +16,8 @@ import java.util.function.Consumer;
 import java.util.stream.IntStream;
 
 /**
- * External servers in memory, which answer after a millisecond of virtual time, and real engines that all campaign for one
- * lock. No member ever counts as in use, because safety must not depend on that.
+ * In-memory external Redis servers that respond after a millisecond of virtual time, and real engines that all campaign
+ * for one lock. No member ever counts as in use, because safety must not depend on that.
  */
 final class FakeExternalNodes {
 

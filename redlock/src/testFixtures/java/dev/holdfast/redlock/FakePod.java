@@ -5,7 +5,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 
-/** One process after the other, with one directory for saved leases. */
+/** Simulates the restarts of a pod's sidecar: successive processes that share one directory of saved leases. */
 final class FakePod {
 
     static final Duration ROUND_TRIPS = VirtualNodes.ROUND_TRIP.multipliedBy(10);

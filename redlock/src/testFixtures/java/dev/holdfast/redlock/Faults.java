@@ -8,7 +8,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.function.LongSupplier;
 
-/** Injects one fault after another until the simulation becomes calm. */
+/** Injects random faults into a simulation, one after another, until its fault-free final phase begins. */
 final class Faults {
 
     private final Simulation simulation;

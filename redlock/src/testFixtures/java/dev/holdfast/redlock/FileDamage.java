@@ -10,7 +10,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 
-/** What an application may do to a file in its shared memory. */
+/** The ways in which an application can corrupt a file in the pod's shared memory. */
 public enum FileDamage {
     DELETED,
     TRUNCATED,

@@ -7,7 +7,10 @@ import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 
-/** A node in memory, which answers at once. Tests compare the scripts on Redis with this model. Thread-safe. */
+/**
+ * An in-memory model of a Redis node, which responds immediately. Tests compare the Lua scripts on Redis with this
+ * model. Thread-safe.
+ */
 final class InMemoryLockNode implements LockNode {
 
     private final NodeState state = new NodeState(NodeRules.ALL, "1", this::publish);

@@ -1,6 +1,6 @@
 package dev.holdfast.redlock;
 
-/** What people do wrong with external nodes. */
+/** A misconfiguration of the addresses of external Redis nodes, which the simulation injects. */
 enum Mistake {
     NONE,
     /** In one cluster, one address leads to another server for every second host. */

@@ -11,7 +11,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The protocol with one rule broken.
+ * A variant of the protocol with one safety rule deliberately broken. The mutation test requires the simulation to
+ * detect it.
  *
  * @param mistake what the random schedules need to reveal it; empty if their nodes are not external
  */

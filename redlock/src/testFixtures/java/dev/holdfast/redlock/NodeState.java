@@ -9,8 +9,8 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state and the behaviour of one node, as in the scripts, step for step. Each call includes the time. Not
- * thread-safe.
+ * The in-memory model of one Redis node's state and behavior. It mirrors the Lua scripts step for step. The caller
+ * passes the current time to each call. Not thread-safe.
  *
  * <p>There is one difference. The scripts compare the whole marker with the one that the caller received on its
  * connection. This class compares only the run id. So a request from before a loss of memory counts here if it arrives

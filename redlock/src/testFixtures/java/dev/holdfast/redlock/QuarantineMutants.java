@@ -5,7 +5,7 @@ import static dev.holdfast.redlock.Mutant.ofNode;
 
 import java.util.List;
 
-/** Broken rules for what a node does in its quarantine, and for ending that early. */
+/** Mutants of the protocol that each break one rule for a node in quarantine, or for ending a quarantine early. */
 final class QuarantineMutants {
 
     private QuarantineMutants() {}

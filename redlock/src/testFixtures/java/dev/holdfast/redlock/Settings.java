@@ -5,7 +5,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 
-/** The setup of one schedule, derived from its seed. Durations are in nanoseconds. */
+/** The parameters of one simulated schedule, derived from its seed. Durations are in nanoseconds. */
 final class Settings {
 
     /** How many nodes may lose their memory. The rules (b) and (c) are those of {@link Quarantine}. */

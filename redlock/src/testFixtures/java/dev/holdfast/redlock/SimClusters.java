@@ -10,8 +10,9 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * The settings of each host's node set. Plays the schedule's {@link ClusterScene}, if it has one, and corrects it in the
- * end. Hosts with an even index are in cluster a, the others in b. The first two nodes run in these clusters.
+ * The node set configuration of each simulated host. It runs the schedule's {@link ClusterScene}, if there is one, and
+ * corrects the configuration at the end. Hosts with an even index are in cluster a, the others in b. The first two
+ * Redis nodes run in these clusters.
  */
 final class SimClusters {
 

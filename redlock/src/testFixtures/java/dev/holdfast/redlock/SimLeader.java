@@ -21,8 +21,9 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An application that uses a real {@link Election}, and ends its terms in every way. The {@link Checker} sees its promises
- * and tokens. This class checks the order of the election's steps, by the events and by the requests to the nodes.
+ * A simulated application that uses a real {@link Election}, and ends its terms in every possible way. The
+ * {@link Checker} verifies its granted validity and fencing tokens. This class checks the order of the election's
+ * steps, from the events and from the requests to the Redis nodes.
  */
 final class SimLeader extends SimApp {
 

@@ -2,7 +2,7 @@ package dev.holdfast.redlock;
 
 import java.time.Duration;
 
-/** The unbroken rules of nodes, with shorter times, because an hour is too long to simulate. */
+/** The correct (not mutated) node rules, with shorter retention times, because an hour is too long to simulate. */
 class SimNodeRules extends NodeRules {
 
     private final long keepMillis;

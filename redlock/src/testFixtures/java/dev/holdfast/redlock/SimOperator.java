@@ -4,7 +4,10 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
-/** A model of the operator's record of the longest lease. Users change the lease, pods learn that late, and the operator is rolled back. */
+/**
+ * A model of how the operator records the lease bound, the maximum lease duration in use. Users change the lease
+ * duration, pods learn of that with a delay, and the operator may be rolled back.
+ */
 final class SimOperator {
 
     /** A broken rule. */

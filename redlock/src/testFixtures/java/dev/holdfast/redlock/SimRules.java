@@ -1,8 +1,9 @@
 package dev.holdfast.redlock;
 
 /**
- * The unbroken rules of clients. If wall clocks are arbitrary, no node is admitted by the clock, because the protocol
- * then does not guarantee the order of tokens. The exception is a set of external nodes that must start again.
+ * The correct (not mutated) client safety rules. If wall clocks are arbitrary, no Redis node is admitted by the wall
+ * clock, because the protocol then does not guarantee the order of fencing tokens. The exception is a set of external
+ * nodes that must bootstrap again.
  */
 class SimRules extends SafetyRules {
 

@@ -9,8 +9,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One schedule. It runs the real engine on simulated nodes, networks and clocks, in one thread. The same seed always
- * gives the same events.
+ * A deterministic simulation of one fault schedule. It runs the real engine on simulated Redis nodes, networks and
+ * clocks, in one thread. The same seed always gives the same events.
  */
 final class Simulation {
 

@@ -9,8 +9,9 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All nodes and pods are lost twice, with the default durations. The operator admits the nodes early the first time, and
- * a sidecar admits them the second time. Only wall clocks order the three tokens.
+ * Hand-written schedules in which all Redis nodes and pods are lost twice, with the default durations. The operator
+ * admits the nodes early after the first loss, and a sidecar admits them after the second. Only wall clocks order the
+ * three fencing tokens.
  */
 final class TotalLosses {
 

@@ -1,6 +1,6 @@
 package dev.holdfast.redlock;
 
-/** A broken rule of the protocol. */
+/** Thrown when a simulation detects that an invariant of the protocol is violated. */
 final class Violation extends RuntimeException {
 
     private static final long serialVersionUID = 1;

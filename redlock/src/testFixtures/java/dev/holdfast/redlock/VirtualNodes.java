@@ -13,9 +13,9 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Three admitted nodes in virtual time, for many processes and many locks. One seed decides everything. Nodes can be full
- * or restart, and the network can delay requests, or mistreat those on rosters. {@link Simulation} has the random faults that
- * concern a single lock.
+ * Three voting Redis nodes in virtual time, for many processes and many locks. A run is determined by its seed. Nodes
+ * can run out of memory or restart, and the network can delay requests, or delay and drop roster requests.
+ * {@link Simulation} has the random faults that concern a single lock.
  */
 public final class VirtualNodes {
 

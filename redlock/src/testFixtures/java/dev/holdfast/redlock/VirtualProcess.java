@@ -6,7 +6,9 @@ import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.random.RandomGenerator;
 
-/** A process in the time of {@link VirtualNodes}. It can be killed, frozen and cut off. */
+/**
+ * A simulated process that runs in the virtual time of {@link VirtualNodes}. It can be killed, frozen and disconnected.
+ */
 public final class VirtualProcess implements Environment {
 
     private static final long EPOCH = 1_790_000_000_000_000L;

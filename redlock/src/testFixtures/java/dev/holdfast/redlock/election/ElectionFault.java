@@ -5,7 +5,7 @@ import dev.holdfast.redlock.Redlock;
 import dev.holdfast.redlock.election.ElectionEvent.Reason;
 import java.time.Duration;
 
-/** A fault that a test plants in the real {@link ElectionState}, by replacing one of its steps. */
+/** A bug that a mutation test injects into the real {@link ElectionState}, by replacing one of its steps. */
 public enum ElectionFault {
     NONE,
     RELEASES_BEFORE_LISTENERS_END,

@@ -9,7 +9,10 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
-/** A model of the operator's steps for a new number of shards, and of the kubelets that bring each configuration to the pods. */
+/**
+ * A model of the operator's steps for changing the number of shards, and of the kubelets that deliver each
+ * configuration to the pods.
+ */
 final class VirtualOperator {
     enum Step {
         ANNOUNCE,

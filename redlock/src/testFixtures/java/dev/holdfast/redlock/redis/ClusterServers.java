@@ -14,7 +14,10 @@ import java.util.Optional;
 import java.util.UUID;
 import java.util.regex.Pattern;
 
-/** Empty real servers that clusters share. Their user has only the rights that the README of the scripts lists. */
+/**
+ * Empty real Redis servers that several clusters share. Their ACL user has only the permissions that the README of the
+ * Lua scripts lists.
+ */
 final class ClusterServers implements AutoCloseable {
 
     static final Duration LEASE = Duration.ofSeconds(2);

@@ -14,7 +14,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.UnaryOperator;
 
-/** A proxy between a client and a server. It can drop or delay data, break connections, or answer instead of the server. */
+/**
+ * A fault-injecting TCP proxy between a client and a server. It can drop or delay data, close connections, or replace
+ * the server's responses.
+ */
 public final class CutProxy implements AutoCloseable {
 
     private volatile ServerSocket server = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());

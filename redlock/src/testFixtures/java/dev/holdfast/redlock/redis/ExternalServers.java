@@ -13,7 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 
-/** Real servers behind addresses that a test can move, as external nodes, and their clients. */
+/** Real Redis servers that act as external nodes, behind addresses that a test can reroute, and their clients. */
 public final class ExternalServers implements AutoCloseable {
 
     public static final Duration PATIENCE = Duration.ofSeconds(40);

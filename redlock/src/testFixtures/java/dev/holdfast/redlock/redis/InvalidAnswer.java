@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import java.util.function.UnaryOperator;
 
-/** Answers that no real node sends. */
+/** Malformed or unexpected responses that no real Redis node sends. */
 public enum InvalidAnswer implements UnaryOperator<byte[]> {
     NOTHING(""),
     ANOTHER_PROTOCOL("HTTP/1.1 400 Bad Request\r\n\r\n"),

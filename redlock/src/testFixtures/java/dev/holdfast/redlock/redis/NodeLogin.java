@@ -1,6 +1,9 @@
 package dev.holdfast.redlock.redis;
 
-/** Sends any command to a node with the credentials of a node set, as everyone who can read them may. */
+/**
+ * Sends arbitrary commands to a Redis node with a node set's credentials, as anyone who can read those credentials
+ * could.
+ */
 public final class NodeLogin implements AutoCloseable {
 
     private final NodeConnection connection;

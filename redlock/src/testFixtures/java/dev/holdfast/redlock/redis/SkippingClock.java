@@ -8,7 +8,10 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.random.RandomGenerator;
 
-/** The real environment, but a test can let elapsed time pass at once. Timers and the wall clock do not skip. */
+/**
+ * The real environment, except that a test can advance the elapsed-time clock instantly. Timers and the wall clock are
+ * not affected.
+ */
 final class SkippingClock implements Environment {
 
     private final SystemEnvironment real = new SystemEnvironment();
