@@ -16,7 +16,10 @@ import java.util.Set;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 
-/** One random schedule in which pods of all kinds come and go around a Leader lock. The seed decides everything. */
+/**
+ * Simulates one random schedule in which pods with all kinds of sidecars and applications are created and deleted, and
+ * compete for a Leader lock. A run is determined by its seed.
+ */
 final class PrioritySimulation {
 
     private static final int ROUNDS = 10;

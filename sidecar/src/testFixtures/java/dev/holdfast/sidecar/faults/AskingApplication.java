@@ -9,7 +9,10 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
-/** An application that asks its sidecar for shards ten times a second, resigns those that leave, and notes each promise. */
+/**
+ * A test application that polls its sidecar for shards ten times a second, resigns those that are being handed over,
+ * and records each granted validity.
+ */
 final class AskingApplication implements AutoCloseable {
 
     /**

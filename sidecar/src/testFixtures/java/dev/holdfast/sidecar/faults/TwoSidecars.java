@@ -12,7 +12,10 @@ import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 
-/** Two sidecars on three nodes. Sidecar a holds the Leader lock, and its connections can be cut. Sidecar b follows. */
+/**
+ * Base class for tests with two sidecars on three Redis nodes. Sidecar a holds the Leader lock, and its connections can
+ * be cut. Sidecar b is the standby.
+ */
 abstract class TwoSidecars {
 
     static final Duration LEASE = Duration.ofSeconds(4);

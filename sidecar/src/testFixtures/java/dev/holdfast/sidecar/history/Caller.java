@@ -15,7 +15,10 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Map;
 
-/** Calls sidecars as applications do, and records what an application may conclude. Thread-safe. */
+/**
+ * Calls sidecars as applications do, and records in the history what an application may conclude from each response.
+ * Thread-safe.
+ */
 final class Caller {
 
     private static final Duration TIMEOUT = Duration.ofSeconds(1);

@@ -19,7 +19,7 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Finds the rules that a history breaks. Uses only the history and the locks' settings. */
+/** Finds the consistency rules that a recorded history violates. It uses only the history and the locks' settings. */
 final class Checker {
 
     enum Rule {

@@ -10,8 +10,8 @@ import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 
 /**
- * An application that follows a stream of events. It stops as soon as the stream ends its lease, or ends itself. It
- * requests its deadline separately, because an event may have been unread for a while.
+ * A test application that subscribes to an event stream. It stops working as soon as the stream reports the end of its
+ * lease, or closes. It requests its deadline separately, because an event may have been buffered unread for a while.
  */
 final class Follower implements AutoCloseable {
 

@@ -27,7 +27,10 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/** Two pods with Leader and Mutex locks on real nodes. At first pod-a leads, and pod-b follows. */
+/**
+ * A fixture for HTTP API tests: two pods with Leader and Mutex locks on real Redis nodes. Initially pod-a is the
+ * leader, and pod-b is the standby.
+ */
 final class ApiFixture {
 
     static final Duration LEASE = Duration.ofSeconds(2);

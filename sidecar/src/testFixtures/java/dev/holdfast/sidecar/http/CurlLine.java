@@ -4,7 +4,7 @@ import io.vertx.core.json.JsonObject;
 import java.util.List;
 import java.util.Locale;
 
-/** The curl command for a call, with the examples from its description. */
+/** Generates the sample curl command for an API call, from the examples in its OpenAPI description. */
 final class CurlLine {
 
     private CurlLine() {}

@@ -12,7 +12,7 @@ import java.util.Objects;
 import java.util.Set;
 import org.yaml.snakeyaml.Yaml;
 
-/** Generates the reference page from the API's description. */
+/** Generates the HTTP API reference page from the OpenAPI description. */
 final class HttpApiPage {
 
     private static final String HEADER = "<!-- Made from openapi.yaml; see HttpApiPageTest. -->\n";

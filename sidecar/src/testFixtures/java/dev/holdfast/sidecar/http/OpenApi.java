@@ -17,7 +17,9 @@ import java.util.TreeSet;
 import java.util.regex.Pattern;
 import org.yaml.snakeyaml.Yaml;
 
-/** Compares answers with the OpenAPI description. Supports the part of JSON Schema that this API uses. */
+/**
+ * Validates responses against the OpenAPI description. It supports only the subset of JSON Schema that this API uses.
+ */
 final class OpenApi {
 
     private static final List<String> METHODS = List.of("get", "post", "put", "delete", "patch");

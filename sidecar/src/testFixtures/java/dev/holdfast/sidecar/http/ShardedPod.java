@@ -16,7 +16,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
-/** Another pod on the fixture's nodes, with one lock of mode Shards. It compares each answer with the API's description. */
+/**
+ * An additional pod on the fixture's Redis nodes, with one lock of mode Shards. It validates each response against the
+ * OpenAPI description.
+ */
 final class ShardedPod implements AutoCloseable {
 
     final int port = FreePorts.pair();

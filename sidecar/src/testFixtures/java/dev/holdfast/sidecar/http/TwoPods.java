@@ -4,7 +4,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.TestInstance;
 
-/** Two pods that all tests of a class share. Each test must release its keys. */
+/** Base class that gives all tests of a class the same two pods. Each test must release its keys. */
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 abstract class TwoPods {
 

@@ -12,7 +12,10 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
-/** A pod whose state a test sets. The API server answers each read after a moment, or never. */
+/**
+ * A fake of the sidecar's own pod, whose state the test sets. Each read from the API server completes after a short
+ * delay, or never.
+ */
 final class FakePod implements OwnPod {
 
     static final Duration ANSWER = Duration.ofMillis(10);

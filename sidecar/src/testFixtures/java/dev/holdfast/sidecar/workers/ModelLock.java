@@ -6,7 +6,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
 
-/** All that {@link Workers} sees of its lock and its sidecar, with a clock that the test moves. Times are in milliseconds. */
+/**
+ * A model of the lock and the sidecar as {@link Workers} sees them, with a clock that the test advances. Times are in
+ * milliseconds.
+ */
 final class ModelLock implements WorkerHost {
 
     final long lease;

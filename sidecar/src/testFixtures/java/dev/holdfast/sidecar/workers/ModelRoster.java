@@ -1,6 +1,9 @@
 package dev.holdfast.sidecar.workers;
 
-/** Whether the pod of a {@link WorkerSimulation} takes shards. Any request joins. Times are in milliseconds. */
+/**
+ * A model of whether the pod of a {@link WorkerSimulation} is on the shard roster and accepts shards. Any request makes
+ * it a member. Times are in milliseconds.
+ */
 final class ModelRoster {
 
     private final ModelLock lock;

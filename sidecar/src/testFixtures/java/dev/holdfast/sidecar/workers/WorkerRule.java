@@ -1,6 +1,6 @@
 package dev.holdfast.sidecar.workers;
 
-/** What each schedule of a {@link WorkerSimulation} must keep. */
+/** The invariants that each schedule of a {@link WorkerSimulation} must satisfy. */
 enum WorkerRule {
     /** No worker and no other pod begins while a living worker relies on its validity. */
     ONE_WORKER,

@@ -7,7 +7,7 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;
 
-/** A fault that a test plants in the real {@link Workers}, by replacing one of its rules. */
+/** A bug that a mutation test injects into the real {@link Workers}, by replacing one of its rules. */
 enum WorkersFault {
     NONE,
     SHARES_A_TERM,
