@@ -25,17 +25,22 @@ import java.util.function.Function;
 import java.util.function.Supplier;
 
 /**
- * Runs work in one pod at a time, of all pods that name the same lock. The sidecar of this pod holds the lock. This
- * client interrupts the work before another pod can hold the lock.
+ * The client of a pod's Holdfast sidecar. It runs work in one pod at a time, among all pods that name the same lock.
+ * The sidecar holds the lock, and this client interrupts the work before another pod can hold it.
  *
- * <p>One client is enough for a process. Thread-safe. If the sidecar does not answer, for example because it is
+ * <p>One client is enough for a process. Thread-safe. If the sidecar does not respond, for example because it is
  * restarting, each call retries for ten seconds, or for its own wait if that is longer. A call with a {@code timeout}
  * retries only for that long.
  */
 public final class Holdfast implements AutoCloseable {
 
     private static final Logger LOG = System.getLogger(Holdfast.class.getName());
+
+    /**
+     * How long a request is retried while the sidecar is unavailable, unless its call has a longer wait or a timeout.
+     */
     static final Duration PATIENCE = Duration.ofSeconds(10);
+
     private static final Duration SHORTEST_KEPT = Duration.ofSeconds(1);
     private static final Duration LONGEST_KEPT = Duration.ofHours(24);
     static final Duration RETRY = Duration.ofMillis(200);
@@ -100,7 +105,7 @@ public final class Holdfast implements AutoCloseable {
      *     call takes it. So it does not skip a job that runs elsewhere; {@link #tryWithKey} and {@link #once} do.
      * @return whether the work has run; false if another process held the key the whole time
      * @throws LeaseLostException if the key was lost before the work had ended
-     * @throws HoldfastException if the sidecar refused, or did not answer
+     * @throws HoldfastException if the sidecar rejected the call, or did not respond
      * @throws IllegalStateException if this thread already runs work for the key, so that it would wait for itself
      */
     public <E extends Exception> boolean withKey(String lock, String key, Duration wait, Work<E> work)
@@ -110,9 +115,9 @@ public final class Holdfast implements AutoCloseable {
     }
 
     /**
-     * Like {@link #withKey}, but returns false at once if another process holds the key. It never gets the key by the
-     * release of a holder that it has found. If the holder has not renewed for a whole lease, this watches it for one more
-     * lease, and gets the key.
+     * Like {@link #withKey}, but returns false at once if another process holds the key. It never waits for a live
+     * holder to release the key. If the holder has not renewed for a whole lease, and so has probably crashed, this
+     * waits for up to one more lease, and then acquires the key.
      */
     public <E extends Exception> boolean tryWithKey(String lock, String key, Work<E> work)
             throws E, InterruptedException {
@@ -121,10 +126,11 @@ public final class Holdfast implements AutoCloseable {
     }
 
     /**
-     * Like {@link #withKey}, but keeps its timeout also while the sidecar is away, and during {@code lockDelay}. It can
-     * take 2.5 seconds to notice a frozen sidecar.
+     * Like {@link #withKey}, but with a hard timeout, which also applies while the sidecar is unavailable and during
+     * {@code lockDelay}. It can take 2.5 seconds to detect a frozen sidecar.
      *
-     * @param timeout with zero, this waits only for a holder that has crashed, like {@link #tryWithKey(String, String, Work)}
+     * @param timeout with zero, this waits only for a holder that has crashed, like {@link #tryWithKey(String, String,
+     *     Work)}
      */
     public <E extends Exception> boolean tryWithKey(String lock, String key, Duration timeout, Work<E> work)
             throws E, InterruptedException {
@@ -143,15 +149,18 @@ public final class Holdfast implements AutoCloseable {
     }
 
     /**
-     * Like {@link #withKey}, for all of several keys or none. Such calls never deadlock, whatever the order of their keys.
+     * Like {@link #withKey}, but acquires several keys together, either all or none. Such calls never deadlock,
+     * whatever the order of their keys.
      *
      * @param lock a DistributedLock of mode Mutex with one holder for each key
      * @param keys from 1 to 16 different keys
-     * @param wait for all keys together. To get the keys of a process that has crashed, wait for longer than a lease.
+     * @param wait the total wait for all keys. To get the keys of a process that has crashed, wait for longer than a
+     *     lease.
      * @return whether the work has run; false if another process held one of the keys
      * @throws LeaseLostException if a key was lost before the work had ended
-     * @throws HoldfastException if the sidecar refused, or did not answer
-     * @throws IllegalStateException if this thread already runs work for one of the keys, so that it would wait for itself
+     * @throws HoldfastException if the sidecar rejected the call, or did not respond
+     * @throws IllegalStateException if this thread already runs work for one of the keys, so that it would wait for
+     *     itself
      */
     public <E extends Exception> boolean withKeys(String lock, Collection<String> keys, Duration wait, KeysWork<E> work)
             throws E, InterruptedException {
@@ -186,13 +195,13 @@ public final class Holdfast implements AutoCloseable {
     }
 
     /**
-     * Acquires a key for work that does not fit into one call. If the key is lost, no thread is interrupted. So check
-     * {@link Lease#isHeld} before each step, or react to {@link Lease#lost}.
+     * Acquires a key and returns its lease, for work that cannot be passed as one callback. If the key is lost, no
+     * thread is interrupted. So check {@link Lease#isHeld} before each step, or react to {@link Lease#lost}.
      *
      * @param key as for {@link #withKey}
      * @param wait as for {@link #withKey}
      * @return a lease that you must close; empty if another process held the key the whole time
-     * @throws HoldfastException if the sidecar refused, or did not answer
+     * @throws HoldfastException if the sidecar rejected the call, or did not respond
      */
     public Optional<Lease> acquire(String lock, String key, Duration wait) throws InterruptedException {
         return wait.isZero()
@@ -225,9 +234,9 @@ public final class Holdfast implements AutoCloseable {
      * Runs work once, even if many processes call this for the same key. Returns when this process or another one has
      * done the work. If the process that does it crashes or fails, one of the waiting processes does it.
      *
-     * <p>{@code keepFor} counts from the release, not from the start, so a scheduled job with a fixed key skips its next
-     * run when its duration plus {@code keepFor} exceeds its period. Give each due time its own key. Runs with different
-     * keys can overlap; docs/scheduled-jobs.md shows how to prevent that.
+     * <p>{@code keepFor} counts from the release, not from the start, so a scheduled job with a fixed key skips its
+     * next run when its duration plus {@code keepFor} exceeds its period. Give each due time its own key. Runs with
+     * different keys can overlap; docs/scheduled-jobs.md shows how to prevent that.
      *
      * <p>The work can run again if a process crashes between the end of the work and the return of this method, or if a
      * majority of Redis nodes without storage restarts within {@code keepFor}. If work must never run twice, record
@@ -235,12 +244,12 @@ public final class Holdfast implements AutoCloseable {
      *
      * @param lock a DistributedLock of mode Mutex, which this pod names. It must have {@code holders: 1}.
      * @param key the name of the work, such as {@code migrate-v42} or {@code report-2030-01-31T03:00:00Z}
-     * @param keepFor how long the work counts as done, from one second to 24 hours. It must outlast the latest call
-     *     for the same key.
+     * @param keepFor how long the work counts as done, from one second to 24 hours. It must outlast the latest call for
+     *     the same key.
      * @return whether this call has run the work
      * @throws LeaseLostException if the key was lost before the work had ended
-     * @throws HoldfastException if the sidecar refused, or did not answer. Also if the lock allows several holders; the
-     *     key is then released, and the work has not run.
+     * @throws HoldfastException if the sidecar rejected the call, or did not respond. Also if the lock allows several
+     *     holders; the key is then released, and the work has not run.
      * @throws IllegalStateException if this thread already runs work for the key, so that it would wait for itself
      */
     public <E extends Exception> boolean once(String lock, String key, Duration keepFor, Work<E> work)
@@ -273,7 +282,7 @@ public final class Holdfast implements AutoCloseable {
             if (refusal != null && refusal.answer().isKept()) {
                 return false;
             }
-            Thread.sleep(RETRY.toMillis()); // Another process is doing the work.
+            Thread.sleep(RETRY.toMillis()); // Another process is doing the work, so try again.
         }
     }
 
@@ -305,7 +314,7 @@ public final class Holdfast implements AutoCloseable {
      * Returns the state of each lock of this pod, for monitoring. The HTTP API has the same states: {@code Leading},
      * {@code Following}, {@code Serving}, {@code OtherShardCount}, and {@code NoQuorum} if too few Redis nodes vote.
      *
-     * @throws HoldfastException if the sidecar does not answer within two seconds
+     * @throws HoldfastException if the sidecar does not respond within two seconds
      */
     public Map<String, String> states() {
         try {
@@ -315,7 +324,10 @@ public final class Holdfast implements AutoCloseable {
         }
     }
 
-    /** Returns whether this client is one of {@link InMemoryLocks}. There every lock exists, and {@link #states} is empty. */
+    /**
+     * Returns whether {@link InMemoryLocks} has created this client. In that case every lock exists, and
+     * {@link #states} is empty.
+     */
     public boolean isInMemory() {
         return !(sidecar instanceof HttpSidecar);
     }
@@ -332,16 +344,19 @@ public final class Holdfast implements AutoCloseable {
         }
     }
 
-    /** Interrupts all work that this client guards. Each lease is renewed until its work has ended, and released then. */
+    /**
+     * Closes the client, and interrupts all work that runs under its leases. Each lease is still renewed until its work
+     * has ended, and is then released.
+     */
     @Override
     public void close() {
-        // In this order, a lease that is acquired meanwhile is either in the set or finds the client closed.
+        // The flag is set first, so that a lease that is acquired concurrently is either in the set or sees the flag.
         isClosed = true;
         open.forEach(Lease::clientClosed);
         leaders.values().forEach(Leader::wake);
         sharded.values().forEach(ShardedLock::wake);
         timer.setKeepAliveTime(1, TimeUnit.SECONDS);
-        timer.allowCoreThreadTimeOut(true); // Its thread ends with the last lease.
+        timer.allowCoreThreadTimeOut(true); // The timer's thread exits after the last lease is closed.
         sidecar.close();
     }
 
@@ -349,7 +364,9 @@ public final class Holdfast implements AutoCloseable {
         return isClosed;
     }
 
-    /** Repeats a request until the sidecar answers, however long that takes. */
+    /**
+     * Retries a request until the sidecar responds, without a time limit. It logs a warning about every ten seconds.
+     */
     TimedAnswer keepAsking(String lock, Supplier<CompletableFuture<Answer>> question) throws InterruptedException {
         while (true) {
             try {
@@ -363,17 +380,24 @@ public final class Holdfast implements AutoCloseable {
         }
     }
 
-    /** Repeats a request until the sidecar answers, for ten seconds. */
+    /** Retries a request until the sidecar responds, for ten seconds at most. */
     TimedAnswer ask(String lock, Supplier<CompletableFuture<Answer>> question) throws InterruptedException {
         return ask(lock, question, PATIENCE, () -> RETRY, CompletableFuture::get);
     }
 
-    /** Waits for one response. */
+    /** A strategy for blocking until the response to one request has arrived. */
     interface Awaiter {
         Answer await(CompletableFuture<Answer> call) throws InterruptedException, ExecutionException;
     }
 
-    /** @param patience how long to retry. A quick failure gets one retry in any case, since an idle connection may have closed */
+    /**
+     * Sends a request, and retries it after each {@link IOException}.
+     *
+     * @param patience how long to retry. A quick failure is retried at least once, because the sidecar may only have
+     *     closed an idle connection.
+     * @param pause supplies the delay before each retry
+     * @throws HoldfastException if a retry cannot help, if the time is over, or if the client is closed
+     */
     TimedAnswer ask(
             String lock,
             Supplier<CompletableFuture<Answer>> question,
@@ -395,7 +419,7 @@ public final class Holdfast implements AutoCloseable {
                 return new TimedAnswer(awaiter.await(call), asked);
             } catch (InterruptedException e) {
                 call.cancel(true);
-                // If the answer came first, the caller does not know that it holds the lock.
+                // If a grant arrived before the cancellation, release it, because the caller will never see it.
                 call.thenAccept(answer -> {
                     if (answer instanceof Held held) {
                         sidecar.release(lock, held, Duration.ZERO);
@@ -414,14 +438,14 @@ public final class Holdfast implements AutoCloseable {
         }
     }
 
-    /** Creates the lease of a key or of several, and starts to renew it. */
+    /** Creates the lease of one or several keys, and starts to renew it. */
     Lease keyLease(String lock, String name, Held held, long asked) {
         Lease lease = newLease(name, held, asked, keepFor -> sidecar.release(lock, held, keepFor));
         lease.renewAt(sidecar, lock);
         return lease;
     }
 
-    /** Creates a lease that does not renew itself. */
+    /** Creates a lease without starting renewals. For a leadership or a shard, the worker's polls extend it. */
     Lease newLease(String name, Held held, long asked, Function<Duration, CompletableFuture<Answer>> releaser) {
         Lease lease = new Lease(name, held, asked, releaser, timer, open);
         if (isClosed) {
@@ -431,9 +455,9 @@ public final class Holdfast implements AutoCloseable {
     }
 
     /**
-     * An answer of the sidecar.
+     * A response of the sidecar, with the time of its request.
      *
-     * @param asked the reading of {@link System#nanoTime} before the request
+     * @param asked the {@link System#nanoTime} just before the request was sent, from which a granted validity counts
      */
     record TimedAnswer(Answer answer, long asked) {}
 }

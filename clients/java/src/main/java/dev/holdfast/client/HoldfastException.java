@@ -2,7 +2,7 @@ package dev.holdfast.client;
 
 import org.jspecify.annotations.Nullable;
 
-/** A request was refused, or the sidecar did not answer. The message says what to do. */
+/** Thrown if a call was rejected, or if the sidecar did not respond. The message says what to do. */
 public class HoldfastException extends RuntimeException {
 
     HoldfastException(String message, @Nullable Throwable cause) {

@@ -37,30 +37,40 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** The sidecar's HTTP API. */
+/**
+ * Calls the sidecar's HTTP API. A client has one root instance, and each worker has a view of it that adds its headers.
+ */
 final class HttpSidecar implements Sidecar {
 
     private static final Logger LOG = System.getLogger(Holdfast.class.getName());
 
-    /** How long an answer may take, in addition to the wait that the call asks for. */
+    /** How long a response may take, in addition to the wait that the request specifies. */
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
-    /** The longest lease, and also the longest lockDelay. */
+    /** The largest {@code leaseDuration} that a lock can have, which is also the largest {@code lockDelay}. */
     private static final Duration LONGEST_DELAY = Duration.ofMinutes(10);
 
     private final URI address;
 
     private final SharedClient client;
     private final AtomicBoolean hasWarned;
+
+    /** The client's instance without a worker, from which all views are derived. It may be this object. */
     private final HttpSidecar ofPod;
+
     private final @Nullable WorkerState worker;
 
-    /** Only {@link #ofPod} has one. Guarded by this object. */
+    /** Batches the polls of all leader workers. Set only in {@link #ofPod}, and guarded by its monitor. */
     private @Nullable ProcessPolls process;
 
     private volatile @Nullable Campaign campaign;
 
-    /** If the connection of the process replaces the dedicated one, the sidecar ends that. */
+    /**
+     * The state of one worker's campaign for a leadership.
+     *
+     * @param dedicated the worker's own event stream. The sidecar closes it when the process's shared stream replaces
+     *     it.
+     */
     private record Campaign(WorkerState worker, ProcessPolls process, SidecarEvents dedicated) {}
 
     HttpSidecar(URI address) {
@@ -95,8 +105,9 @@ final class HttpSidecar implements Sidecar {
     }
 
     /**
-     * Java 17 cannot close an HTTP client, and ends its thread only when it is unreachable. That thread refers to the
-     * application's class loader, which often refers to this client. So a closed client keeps only a weak reference.
+     * Holds the HTTP client, and lets it be garbage-collected after {@link #release}. Java 17 cannot close an HTTP
+     * client, and stops its thread only when the client is unreachable. That thread refers to the application's class
+     * loader, which often refers to this object. So after the release only a weak reference remains.
      */
     private static final class SharedClient {
 
@@ -107,7 +118,7 @@ final class HttpSidecar implements Sidecar {
             return HttpClient.newBuilder()
                     .version(Version.HTTP_1_1)
                     .connectTimeout(TIMEOUT)
-                    // No callback blocks, and a pool would wake more threads for each request.
+                    // Runs callbacks inline. None blocks, and a pool would wake more threads for each request.
                     .executor(Runnable::run)
                     .proxy(HttpClient.Builder.NO_PROXY) // Ignores http.proxyHost, because the sidecar is in this pod.
                     .build();
@@ -148,7 +159,7 @@ final class HttpSidecar implements Sidecar {
     }
 
     private CompletableFuture<Answer> acquire(String lock, HttpRequest.Builder request, Wait wait) {
-        // After a holder has vanished, the sidecar waits for its lease and for lockDelay, even if the caller's wait is
+        // After a holder has crashed, the sidecar waits for its lease and for lockDelay, even if the caller's wait is
         // shorter.
         Duration waiting = (wait.onlyForVanished() ? LONGEST_DELAY : wait.longest()).plus(LONGEST_DELAY);
         Reader<Answer> reader = (status, body) -> switch (status) {
@@ -158,7 +169,7 @@ final class HttpSidecar implements Sidecar {
             case 409 -> body.has("holder") ? notHeld(body) : new Answer.KnownRequest();
             default -> null;
         };
-        // With it, the sidecar ends the waiting requests of a frozen process.
+        // The header names this process, so that the sidecar can drop its waiting requests if it freezes.
         request.header("Holdfast-Pid", Long.toString(ProcessHandle.current().pid()));
         if (wait.cancels()) {
             request.header("Holdfast-Cancel", "true");
@@ -176,7 +187,8 @@ final class HttpSidecar implements Sidecar {
         if (own == null || !own.process.isShared()) {
             return pollAlone(lock, timeout);
         }
-        // A dependent stage would wrap failures, and would not pass a cancellation on.
+        // The futures are linked by hand, because a dependent stage would wrap failures and not propagate a
+        // cancellation.
         CompletableFuture<Answer> result = new CompletableFuture<>();
         CompletableFuture<Optional<Value>> batched = own.process.poll(lock, own.worker);
         result.whenComplete((answer, failure) -> batched.cancel(true));
@@ -302,7 +314,10 @@ final class HttpSidecar implements Sidecar {
         return new SidecarEvents(client.get(), request(path + "/events").build(), isWanted, onEvent);
     }
 
-    /** Never sends {@code finished}, because other threads still work while this one asks. */
+    /**
+     * Polls the shards. It never sends the parameter {@code finished}, because the shards' threads keep working during
+     * a poll.
+     */
     @Override
     public CompletableFuture<Answer> shards(String lock, boolean wantsMore) {
         return call(request(locks(lock) + (wantsMore ? "" : "?more=false")).timeout(TIMEOUT), (status, body) -> {
@@ -311,7 +326,7 @@ final class HttpSidecar implements Sidecar {
                 onPoll(lock, body);
                 return share(body);
             }
-            // The other modes refuse the parameter more.
+            // The lock has another mode. A lock without shards rejects the query parameter "more" with 400.
             if ((status == 200 && !mode.isEmpty()) || (status == 400 && !wantsMore)) {
                 throw new HoldfastException(
                         lock + " has no shards; name a DistributedLock with mode: Shards, or call leader or withKey",
@@ -385,7 +400,7 @@ final class HttpSidecar implements Sidecar {
         return request(path).header("Content-Type", "application/json").POST(BodyPublishers.ofString(json));
     }
 
-    /** Reads an answer, or returns null for an unexpected status. It may throw a {@link HoldfastException}. */
+    /** Parses a response, or returns null for an unexpected status. It may throw a {@link HoldfastException}. */
     private interface Reader<T> {
         @Nullable
         T read(int status, Value body);
@@ -395,11 +410,15 @@ final class HttpSidecar implements Sidecar {
         return call(request, reader, late -> {});
     }
 
-    /** @param onLate takes an answer that comes after the call was cancelled or has failed */
+    /**
+     * Sends a request asynchronously. Cancelling the result closes the connection.
+     *
+     * @param onLate receives a response that arrives after the result was cancelled or has failed
+     */
     private <T> CompletableFuture<T> call(HttpRequest.Builder request, Reader<T> reader, Consumer<T> onLate) {
         CompletableFuture<T> result = new CompletableFuture<>();
-        // Reads the answer on the HTTP client's own threads. Callbacks of the future of sendAsync run in the common
-        // pool, which the application may keep busy for longer than a lease.
+        // Parses the response on the HTTP client's own thread. Callbacks on the future of sendAsync would run in the
+        // common pool, which the application may keep busy for longer than a lease.
         BodyHandler<String> handler =
                 head -> BodySubscribers.mapping(BodySubscribers.ofString(StandardCharsets.UTF_8), body -> {
                     try {
@@ -437,7 +456,7 @@ final class HttpSidecar implements Sidecar {
     private Exception refusal(int status, Value body) {
         String detail = body.text("detail");
         String why = detail.isEmpty() ? address + " returned " + status + ", so it is not a Holdfast sidecar" : detail;
-        // Sidecars up to 0.0.4 send no code.
+        // Sidecars up to 0.0.4 send no error code, so the detail text is checked too.
         String code = body.text("code");
         if (code.equals("LockHasShards") || detail.contains("has mode Shards")) {
             return new HoldfastException(detail + ", or in Java with holdfast.shards(lock).run", null);

@@ -15,30 +15,40 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** One lock of mode Leader, or one key, of {@link InMemoryLocks}. Thread-safe. */
+/**
+ * The state of one leadership or one key in {@link InMemoryLocks}: its holder and its FIFO queue of waiters.
+ * Thread-safe.
+ */
 final class InMemoryLock {
 
     private final Queue<Waiter> waiters = new ArrayDeque<>();
     private volatile Runnable listener = () -> {};
     private @Nullable Held held;
 
-    /** Starts as a real token does, and so above those of earlier tests, which a database may have stored. */
+    /**
+     * The last fencing token that was issued. Like a real one, it starts at the time in microseconds, and so above the
+     * tokens of earlier tests, which a database may have stored.
+     */
     private long lastToken = ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now());
 
-    // These are readings of System.nanoTime.
+    // These three deadlines are readings of System.nanoTime.
     private long keptUntil = System.nanoTime();
     private long expiresAt;
     private long handOverEnd;
 
     private record Waiter(String leaseId, Wait terms, long since, CompletableFuture<Answer> answer) {}
 
-    /** @param leaseId empty for a leadership */
+    /**
+     * Queues a caller, and returns its grant, or its refusal after the wait.
+     *
+     * @param leaseId empty for a leadership
+     */
     synchronized CompletableFuture<Answer> acquire(String leaseId, Wait wait) {
         CompletableFuture<Answer> answer = new CompletableFuture<>();
         waiters.add(new Waiter(leaseId, wait, System.nanoTime(), answer));
         serve();
         NotHeld refusal = new NotHeld("another pod holds it", isKept());
-        // A sidecar watches the holder until its next renewal.
+        // Without a wait, a real sidecar refuses at the holder's next renewal, within a third of the lease.
         Duration longest = wait.waitFor().equals(Wait.VANISHED) && !isKept() ? PROMISE.dividedBy(3) : wait.longest();
         if (longest.isZero()) {
             answer.complete(refusal);
@@ -46,7 +56,7 @@ final class InMemoryLock {
         return answer.completeOnTimeout(refusal, longest.toMillis(), TimeUnit.MILLISECONDS);
     }
 
-    /** Gives the lock to the first caller that still waits. */
+    /** Grants the lock, if it is free, to the first caller that is still waiting. */
     private synchronized void serve() {
         while (held == null && !isKept() && !waiters.isEmpty()) {
             Waiter next = waiters.remove();

@@ -26,13 +26,13 @@ import java.util.concurrent.ConcurrentHashMap;
  */
 public final class InMemoryLocks {
 
-    /** As long as a sidecar's default lease, so that a slow test does not lose its lock. */
+    /** The validity of each grant. It equals a sidecar's default lease, so that a slow test does not lose its lock. */
     static final Duration PROMISE = Duration.ofSeconds(10);
 
     private static final Logger LOG = System.getLogger(InMemoryLocks.class.getName());
     private static final int MOST_KEYS = 16;
 
-    /** For each lock, whether its first use was as a leader. */
+    /** For each lock, whether it was first used for a leader rather than for keys. It serves to warn of mixed use. */
     private final Map<String, Boolean> hasLeader = new ConcurrentHashMap<>();
 
     private final Map<Name, InMemoryLock> entries = new ConcurrentHashMap<>();
@@ -94,7 +94,11 @@ public final class InMemoryLocks {
         return entries.computeIfAbsent(new Name(lock, key), name -> new InMemoryLock());
     }
 
-    /** @param key the empty string for a leadership */
+    /**
+     * Identifies one key of a lock, or its leadership.
+     *
+     * @param key the empty string for a leadership
+     */
     private record Name(String lock, String key) {}
 
     private final class Pod implements Sidecar {
@@ -135,7 +139,7 @@ public final class InMemoryLocks {
                     release(lock, held, Duration.ZERO);
                 }
             });
-            // An entry completes its waiters under its monitor, so the next step needs another thread.
+            // Continue asynchronously, because a lock completes its waiters while it holds its monitor.
             next.thenAcceptAsync(answer -> {
                 if (answer instanceof Held held) {
                     tokens.put(key, held.fencingToken());
@@ -146,7 +150,7 @@ public final class InMemoryLocks {
             });
         }
 
-        /** Returns the lease itself, or one for each of its keys. */
+        /** Splits a multi-key grant into one grant for each key. Returns any other grant as the only element. */
         private List<Held> parts(Held held) {
             return held.fencingTokens().isEmpty()
                     ? List.of(held)
@@ -172,7 +176,7 @@ public final class InMemoryLocks {
 
         @Override
         public CompletableFuture<Answer> renew(String lock, Held held) {
-            Held first = parts(held).get(0); // The keys of a lock hand over together.
+            Held first = parts(held).get(0); // The first key stands for all, because a lock's keys hand over together.
             Answer answer = entry(lock, first.leaseId()).renew(first);
             return CompletableFuture.completedFuture(
                     answer instanceof Held now
@@ -188,7 +192,8 @@ public final class InMemoryLocks {
 
         @Override
         public CompletableFuture<Answer> release(String lock, Held held, Duration keepFor) {
-            Duration kept = held.leaseId().isEmpty() ? Duration.ZERO : keepFor; // A leadership cannot be kept.
+            // keepFor does not apply to a leadership.
+            Duration kept = held.leaseId().isEmpty() ? Duration.ZERO : keepFor;
             parts(held).forEach(part -> entry(lock, part.leaseId()).release(part, kept));
             return CompletableFuture.completedFuture(new NotHeld("it was released", false));
         }

@@ -19,12 +19,16 @@ final class InMemoryShards {
     private final int count;
     private final Map<Integer, Owner> owners = new TreeMap<>();
 
-    /** The pods that take part, each with what it runs after a change. */
+    /** The member pods, each with the listener that runs after a change of the assignment. */
     private final Map<Sidecar, Runnable> pods = new LinkedHashMap<>();
 
+    /** The pods that accept no further shards. */
     private final Set<Sidecar> full = new HashSet<>();
 
-    /** Starts above the tokens of earlier tests, which a database may have stored. */
+    /**
+     * The last fencing token that was issued. It starts above the tokens of earlier tests, which a database may have
+     * stored.
+     */
     private long lastToken = System.currentTimeMillis() * 1000;
 
     InMemoryShards(int count) {
@@ -72,7 +76,10 @@ final class InMemoryShards {
         divide();
     }
 
-    /** Gives free shards to the emptiest pods. If no shard is on its way, the fullest pod then gives one away. */
+    /**
+     * Assigns each free shard to the pod with the fewest shards. If the load is still uneven and no hand-over is in
+     * progress, starts to hand over one shard of the pod with the most. Then notifies all pods.
+     */
     private void divide() {
         Comparator<Sidecar> byLoad = Comparator.comparingInt(pod -> keptBy(pod).size());
         List<Sidecar> takers =

@@ -10,10 +10,16 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Reads the sidecar's responses, so that this client needs no dependency. Use one reader for each text. */
+/**
+ * A minimal, lenient JSON parser for the sidecar's responses, so that this client needs no dependency. Each instance
+ * parses one text.
+ */
 final class JsonReader {
 
-    /** The groups are a string's content, and any other token. */
+    /**
+     * Matches the next JSON token, and skips commas and colons. Group 1 is the content of a string, and group 2 any
+     * other token.
+     */
     private static final Pattern TOKEN =
             Pattern.compile("\\G[\\s,:]*+(?:\"((?:[^\"\\\\]++|\\\\.)*+)\"|([\\[\\]{}]|[\\w.+-]++))");
 
@@ -25,7 +31,10 @@ final class JsonReader {
         tokens = TOKEN.matcher(text);
     }
 
-    /** A string, a number, a list or an object. Whatever is absent or has another type reads as empty, 0 or false. */
+    /**
+     * A parsed JSON value: a scalar, an array or an object. A field that is absent or has another type reads as empty
+     * or 0.
+     */
     record Value(String text, List<Value> items, Map<String, Value> fields) {
         private static final Value ABSENT = new Value("", List.of(), Map.of());
 
@@ -49,12 +58,12 @@ final class JsonReader {
         }
     }
 
-    /** A text that is no JSON has no fields. */
+    /** Parses a text. It never throws: a text that is not JSON yields a value without fields. */
     static Value read(String text) {
         return Objects.requireNonNullElse(new JsonReader(text).next(), Value.ABSENT);
     }
 
-    /** Returns null at the end of a list, an object or the text. */
+    /** Parses the next value. Returns null at the end of an array, an object or the text. */
     private @Nullable Value next() {
         if (!tokens.find()) {
             return null;

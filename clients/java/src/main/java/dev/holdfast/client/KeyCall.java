@@ -19,20 +19,29 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
 
-/** One call of the application for a key or for several, with all its requests. Only one thread uses it. */
+/**
+ * One call of the application for one or several keys. It passes the queues as {@link QueuedCall}, and sends requests
+ * until the keys are granted or the wait is over. Only one thread uses it.
+ */
 final class KeyCall {
 
     private static final Duration LONGEST_WAIT = Duration.ofMinutes(5);
     private static final Duration PING_TIMEOUT = Duration.ofSeconds(5);
 
-    /** A call with a timeout checks this often whether the sidecar lives. */
+    /** How often a call with a timeout pings the sidecar while a response is outstanding. */
     private static final Duration GRACE = Duration.ofMillis(500);
 
+    /** How long a call with a timeout waits for the response to a ping. */
     private static final Duration SHORT_PING_TIMEOUT = Duration.ofSeconds(2);
+
     private static final Duration LATE_RELEASE_TIMEOUT = Duration.ofSeconds(1);
+
+    /** After its wait, a call fails when this many leases had already expired or were handing over on arrival. */
     private static final int MOST_LATE_ANSWERS = 3;
 
-    /** It comes from no sidecar, so other calls must not take it for a refusal. */
+    /**
+     * A synthetic response for a call whose own timeout has passed. It is no refusal, so other calls must not share it.
+     */
     private static final NotHeld TIMED_OUT = new NotHeld("the timeout has passed", false);
 
     private final Holdfast holdfast;
@@ -45,10 +54,15 @@ final class KeyCall {
     private final long begun;
     private Duration wait = Duration.ZERO;
 
-    /** Whether {@link #wait} also limits retries, and a response that is late. */
+    /** Whether {@link #wait} is a hard timeout, which also limits retries and the wait for an overdue response. */
     private boolean hasTimeout;
 
-    /** @param name the name of the lease */
+    /**
+     * Creates a call, whose wait starts now.
+     *
+     * @param name the name of the resulting lease
+     * @param sender sends one acquire request for the keys
+     */
     KeyCall(
             Holdfast holdfast,
             Sidecar sidecar,
@@ -66,12 +80,12 @@ final class KeyCall {
         this.begun = clock.nanoTime();
     }
 
-    /** Waits while another process holds the key. */
+    /** Acquires one key, and waits for at most this long while another process holds it. */
     Optional<Lease> acquire(Duration longest) throws InterruptedException {
         return acquire(Kind.WAIT, longest);
     }
 
-    /** Waits while other processes hold any of the keys. */
+    /** Acquires all keys or none, and waits for at most this long while other processes hold any of them. */
     Optional<Lease> acquireAll(Duration longest) throws InterruptedException {
         return acquire(Kind.GROUP, longest);
     }
@@ -86,13 +100,19 @@ final class KeyCall {
         return repeat(() -> send(Wait.atMost(Duration.ZERO)), true);
     }
 
-    /** Waits until the holder renews the key, or releases it. */
+    /**
+     * Acquires one key without a wait. If it is held, this waits until the holder renews it, releases it or turns out
+     * to have crashed.
+     */
     Optional<Lease> acquireUnlessRenewed() throws InterruptedException {
         return queued().await(Kind.WATCH, wait, () -> repeat(() -> send(Wait.forVanished()), true), this::withoutWait)
                 .lease();
     }
 
-    /** Like {@link #acquireUnlessRenewed}, but a lease that is over when it comes is no error. */
+    /**
+     * Makes one attempt like {@link #acquireUnlessRenewed}. If the lease has expired on arrival, the result is empty,
+     * and the request is not repeated.
+     */
     Result watchOnce() throws InterruptedException {
         return queued().await(
                         Kind.WATCH,
@@ -101,7 +121,7 @@ final class KeyCall {
                         () -> result(send(Wait.atMost(Duration.ZERO))));
     }
 
-    /** Waits only for a holder that has crashed. */
+    /** Acquires one key only if it is free or its holder has crashed. It does not wait for a live holder. */
     Optional<Lease> tryAcquire() throws InterruptedException {
         Requester requester = () -> {
             TimedAnswer reply = send(Wait.forOverdue());
@@ -114,7 +134,7 @@ final class KeyCall {
         return new QueuedCall(holdfast, keys, begun, timeout());
     }
 
-    /** How long after its beginning the call stops retrying. */
+    /** Returns how long after its start the call stops retrying. */
     private Duration timeout() {
         return hasTimeout || wait.compareTo(Holdfast.PATIENCE) > 0 ? wait : Holdfast.PATIENCE;
     }
@@ -124,7 +144,11 @@ final class KeyCall {
         return timeout.isZero() || timeout.isNegative() ? tryAcquire() : acquire(timeout);
     }
 
-    /** Such a sidecar takes the key when its holder releases it. That shows as a key that comes before the lease is over. */
+    /**
+     * Emulates a try on a sidecar that lacks {@code waitFor: overdue}. Such a sidecar also grants the key when a live
+     * holder releases it. That is detected by a grant that arrives before the holder's lease would have expired, and is
+     * undone.
+     */
     private TimedAnswer tryOnOlderSidecar() throws InterruptedException {
         TimedAnswer first = send(Wait.atMost(Duration.ZERO));
         while (first.answer() instanceof NotHeld refused
@@ -149,6 +173,11 @@ final class KeyCall {
         TimedAnswer request() throws InterruptedException;
     }
 
+    /**
+     * Repeats a request until it yields a usable lease or a final refusal.
+     *
+     * @param isRefusalFinal whether a refusal ends the call even before its wait is over
+     */
     private Result repeat(Requester requester, boolean isRefusalFinal) throws InterruptedException {
         int lateAnswers = 0;
         while (true) {
@@ -158,7 +187,8 @@ final class KeyCall {
             if (result.lease().isPresent() || (isWaitOver && reply.answer() instanceof NotHeld)) {
                 return result;
             }
-            // No other process holds the key. If this returned empty, no process would do the work.
+            // The key was granted, so no other process holds it. If this returned empty instead of throwing, no process
+            // would do the work.
             if (isWaitOver && ++lateAnswers == MOST_LATE_ANSWERS) {
                 throw new HoldfastException(
                         "each lease of " + name + " was over when the sidecar's answer came; raise"
@@ -174,7 +204,10 @@ final class KeyCall {
                 : new Result(lease(reply), null);
     }
 
-    /** Returns empty if this process does not hold the keys, or must already stop. */
+    /**
+     * Creates the lease for a grant. Returns empty for any other response, and releases a lease whose work would have
+     * to stop at once.
+     */
     private Optional<Lease> lease(TimedAnswer reply) throws InterruptedException {
         if (reply.answer() instanceof Held held) {
             Lease lease = holdfast.keyLease(lock, name, held, reply.asked());
@@ -189,7 +222,10 @@ final class KeyCall {
         return Optional.empty();
     }
 
-    /** If the request was late, the sidecar still holds a lease that is over here, and would refuse the next request. */
+    /**
+     * Releases a lease that has already expired in this client. If the request reached the sidecar late, the lease is
+     * still valid there, and the sidecar would refuse the next request.
+     */
     private void releaseLate(Held held) throws InterruptedException {
         try {
             sidecar.release(lock, held, Duration.ZERO).get(LATE_RELEASE_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);
@@ -219,10 +255,13 @@ final class KeyCall {
                 this::await);
     }
 
-    /** After a holder has crashed, a response may take minutes longer than its wait. So this checks that the sidecar lives. */
+    /**
+     * Waits for a response for as long as the sidecar responds to pings. A fixed timeout would not do, because after a
+     * holder has crashed, the response may take minutes longer than the request's wait.
+     */
     private Answer await(CompletableFuture<Answer> call) throws InterruptedException, ExecutionException {
         Duration period = hasTimeout ? GRACE : PING_TIMEOUT;
-        // With a timeout, the first check begins early enough to end with the wait.
+        // With a timeout, the first ping is sent early enough to time out when the wait ends.
         Duration quiet = hasTimeout ? left().minus(SHORT_PING_TIMEOUT) : left();
         for (Duration time = quiet.isNegative() ? period : quiet.plus(period); !isDone(call, time); time = period) {
             CompletableFuture<?> any =
@@ -234,7 +273,8 @@ final class KeyCall {
                     && wait.compareTo(Duration.ZERO) > 0
                     && rest().isZero()
                     && !isDone(call, GRACE.multipliedBy(2))) {
-                // The request goes on. If it were cancelled, the next one would wait for the whole lockDelay again.
+                // Leave the request running, and release its lease if one comes. After a cancellation, the next request
+                // would wait for the whole lockDelay again.
                 call.thenAccept(late -> {
                     if (late instanceof Held held) {
                         release(held);
@@ -265,7 +305,7 @@ final class KeyCall {
         return rest.isNegative() ? Duration.ZERO : rest;
     }
 
-    /** Returns the rest of the wait, but at most what one request can wait. */
+    /** Returns the remaining wait, capped at the longest wait that the sidecar accepts in one request. */
     private Duration left() {
         Duration rest = rest();
         return rest.compareTo(LONGEST_WAIT) < 0 ? rest : LONGEST_WAIT;

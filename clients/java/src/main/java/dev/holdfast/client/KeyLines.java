@@ -8,27 +8,39 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Makes calls for the same key wait in the client instead of in the sidecar, where each would need a connection and one
- * of the pod's keys. The README of the conformance suite explains these queues, which all clients share. Thread-safe.
+ * The client-side queues of calls for keys, one for each key and kind of call. They limit how many calls for one key
+ * wait in the sidecar, where each occupies a connection and counts toward the pod's key limit. {@link QueuedCall} has
+ * the design note. Thread-safe.
  */
 final class KeyLines {
 
-    /** So many extra places are only for groups, which may otherwise wait for a key that they do not need. */
+    /**
+     * The part of the shared permits that is kept for multi-key calls, so that they seldom wait for a key that they do
+     * not need.
+     */
     private static final int GROUP_PLACES = 64;
 
-    /** Calls of different kinds never wait behind each other. */
+    /** Which calls a queue holds. Calls of different kinds never wait behind each other. */
     enum Kind {
+
+        /** Calls for one key that wait for a given time. */
         WAIT(1, 4),
+
+        /** Calls for one key without a wait, which wait only until the holder renews or releases the key. */
         WATCH(1, 4),
+
+        /** Calls for several keys. Such a call joins the queue of each of its keys. */
         GROUP(1, 32),
+
+        /** Calls whose wait has ended in another queue, and that send one non-waiting request. */
         EXPIRED(4, 4),
-        /** For all keys together. */
+        /** Non-waiting first requests, which calls send under load. One queue serves all keys. */
         FIRST(64, 64);
 
-        /** How many of its calls for one key may be at the sidecar. */
+        /** How many permits a new queue has. Each permit lets one call go to the sidecar. */
         final int size;
 
-        /** The same while extra places are left. */
+        /** How many permits a queue can reach by taking them from the shared pool. */
         final int most;
 
         Kind(int size, int most) {
@@ -37,21 +49,31 @@ final class KeyLines {
         }
     }
 
-    /** @param isNested whether the caller holds another key */
+    /**
+     * Identifies one queue.
+     *
+     * @param isNested whether the caller holds another key. Such callers have their own queues, to avoid deadlocks.
+     */
     record Id(Kind kind, String key, boolean isNested) {}
 
-    /** The times are readings of {@link System#nanoTime}. */
+    /**
+     * The sidecar's response that a key is held, with the {@link System#nanoTime} of the request and of the response.
+     */
     record LastRefusal(NotHeld answer, long askedAt, long answeredAt) {}
 
-    /** The time is a reading of {@link System#nanoTime}. */
+    /**
+     * The error of a call for which the sidecar was unavailable, with the {@link System#nanoTime} at which it failed.
+     */
     record Failure(HoldfastException exception, long at) {}
 
-    /** How many calls have room in the pod, and no outcome yet. */
+    /** How many calls, other than tries, have reserved their keys and have no outcome yet. */
     final AtomicInteger asking = new AtomicInteger();
 
     private final Map<Id, KeyLine> lines = new ConcurrentHashMap<>();
 
-    /** All lines share these, so that requests that wait do not fill the pod. */
+    /**
+     * The pool of extra permits from which all queues grow. It keeps waiting requests from exhausting the pod's keys.
+     */
     private final Semaphore extraPlaces = new Semaphore(256);
 
     private final TimeSource clock;
@@ -60,7 +82,10 @@ final class KeyLines {
         this.clock = clock;
     }
 
-    /** The caller must close the line once. */
+    /**
+     * Registers a call with a queue, which it creates if needed. If the queue has more calls than permits, it gets one
+     * more permit from the shared pool, if any is left. The caller must close the result exactly once.
+     */
     KeyLine join(Id id) {
         return lines.compute(id, (same, present) -> {
             KeyLine line = present == null ? new KeyLine(id) : present;
@@ -75,14 +100,16 @@ final class KeyLines {
         });
     }
 
-    /** The calls of one kind for one key, and how the latest ones have ended without it. */
+    /**
+     * A FIFO semaphore for the calls of one kind for one key. It also remembers their last refusal and last failure.
+     */
     final class KeyLine implements AutoCloseable {
         volatile @Nullable LastRefusal refusal;
         volatile @Nullable Failure failure;
         private final Id id;
         private final Semaphore room;
 
-        // Both change only within an update of the map.
+        // These two counters are modified only inside ConcurrentHashMap.compute, which serializes the updates.
         private int calls;
         private int extra;
 
@@ -91,7 +118,7 @@ final class KeyLines {
             this.room = new Semaphore(id.kind.size, true);
         }
 
-        /** After true, call {@link #exit}. */
+        /** Returns whether the call got a permit within the timeout. If so, the caller must call {@link #exit}. */
         boolean enter(long nanos) throws InterruptedException {
             return clock.tryAcquire(room, nanos);
         }

@@ -6,9 +6,9 @@ package dev.holdfast.client;
  */
 public interface KeyListener {
 
-    /** The caller is about to get this lease. */
+    /** Called after a key was acquired, just before the application gets its lease. */
     void acquired(Lease lease);
 
-    /** This lease is about to be released. */
+    /** Called just before the lease of a key is released. */
     void releasing(Lease lease);
 }

@@ -12,9 +12,11 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One request for keys, with its retries. A request without a response may have acquired its keys. Repeating it with its
- * wait could double that wait, so a retry first asks without one. If the sidecar knows the id, it refuses that, and
- * then the original request returns the lease at once. Only one thread uses it.
+ * One acquire request with its retries, which all have the same request ID. Only one thread uses it.
+ *
+ * <p>A request whose response was lost may have acquired its keys. Repeating it unchanged could double its wait, so a
+ * retry first goes without a wait. If the sidecar knows the ID, it rejects that retry as a duplicate, and then responds
+ * to the original request at once.
  */
 final class KeyRequest implements Supplier<CompletableFuture<Answer>> {
 
@@ -34,7 +36,11 @@ final class KeyRequest implements Supplier<CompletableFuture<Answer>> {
         return last;
     }
 
-    /** Ends a cancelled request in the background, and finds its lease. The HTTP client may have read its response, and dropped it. */
+    /**
+     * Cancels an interrupted request in the sidecar, asynchronously, and passes its lease to {@code release} if it has
+     * one. Closing the connection is not enough, because the HTTP client may already have read the grant and dropped
+     * it.
+     */
     CompletableFuture<Void> abandon(Consumer<Held> release) {
         if (!hasFailed()) {
             return CompletableFuture.completedFuture(null);
@@ -53,7 +59,7 @@ final class KeyRequest implements Supplier<CompletableFuture<Answer>> {
 
     private CompletableFuture<Answer> sendWithin(Wait terms, Duration timeout) {
         CompletableFuture<Answer> call = sender.apply(terms);
-        // Only a cancellation closes the connection.
+        // The timeout is on a copy and cancels the original, because only a cancellation closes the connection.
         call.copy()
                 .orTimeout(timeout.toNanos(), TimeUnit.NANOSECONDS)
                 .whenComplete((answer, failure) -> call.cancel(true));

@@ -5,10 +5,10 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 
-/** Turns the text that an application locks into a key that the sidecar accepts. */
+/** Converts the application's key into the name that is sent to the sidecar, and into the name of its fence. */
 final class Keys {
 
-    /** The sidecar's limit, in characters of the form that it stores. */
+    /** The sidecar's limit on the length of a key, after percent-encoding. */
     private static final int LONGEST = 256;
 
     private Keys() {}
@@ -29,7 +29,10 @@ final class Keys {
                 : "sha256:" + HexFormat.of().formatHex(sha256(bytes));
     }
 
-    /** The sidecar percent-encodes spaces, percent signs, number signs, and every byte outside printable ASCII. */
+    /**
+     * Returns the length of a key as the sidecar stores it. The sidecar percent-encodes spaces, percent signs, number
+     * signs, and every byte outside printable ASCII.
+     */
     private static long storedLength(byte[] bytes) {
         long length = 0;
         for (byte each : bytes) {
@@ -46,7 +49,10 @@ final class Keys {
         }
     }
 
-    /** Escapes the number sign, because {@link Lease#fence} puts one between a name and its slot. */
+    /**
+     * Returns the name under which a resource stores the key's fencing tokens. It escapes the number sign, because
+     * {@link Lease#fence} uses that to append a slot.
+     */
     static String fence(String lock, String key) {
         return lock + '/' + key.replace("%", "%25").replace("#", "%23");
     }

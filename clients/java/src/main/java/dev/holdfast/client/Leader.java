@@ -8,16 +8,20 @@ import java.time.Duration;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 
-/** The leadership of a lock. Thread-safe. */
+/** Leader election on one lock of mode Leader. Get an instance from {@link Holdfast#leader}. Thread-safe. */
 public final class Leader {
 
     private static final Logger LOG = System.getLogger(Leader.class.getName());
 
-    /** Only an older sidecar waits with its response. */
+    /**
+     * How long the sidecar may hold a standby's poll open. Only an older sidecar does that; a current one responds at
+     * once.
+     */
     private static final Duration LONGEST_RESPONSE = Duration.ofSeconds(30);
 
     private static final Duration RETRY = Duration.ofMillis(100);
 
+    /** Work that returns faster than this causes a warning, because it has probably only started a background task. */
     private static final Duration AT_ONCE = Duration.ofSeconds(1);
 
     private final String lock;
@@ -25,12 +29,15 @@ public final class Leader {
     private final Sidecar ofPod;
     private final AtomicBoolean isRunning = new AtomicBoolean();
 
-    /** Only the thread in {@link #run} uses it. */
+    /**
+     * The fencing token of the last term, so that no work starts twice under one token. Only the thread in {@link #run}
+     * uses it.
+     */
     private long lastToken;
 
     private boolean hasWarned;
 
-    /** Of the present or the last call of {@link #run}. */
+    /** The worker of the current call of {@link #run}, or of the last one. */
     private volatile WorkerState latest = new WorkerState();
 
     Leader(String lock, Holdfast holdfast, Sidecar ofPod) {
@@ -40,14 +47,14 @@ public final class Leader {
     }
 
     /**
-     * Runs work whenever this call leads. Of all processes in all pods that call it, one leads.
+     * Runs work whenever this call leads. Among all processes in all pods that call it, one is the leader.
      *
      * <p>The thread is interrupted when it must hand over, or has lost the lock. As soon as the work has ended, the
-     * next one leads, and this method waits until it leads again. It returns when the work ends by itself, and throws
-     * what the work throws.
+     * next leader takes over, and this method waits until it leads again. It returns when the work ends by itself, and
+     * throws what the work throws.
      *
      * <p>A thread has only one interrupt flag. So if you interrupt work that must stop anyway, that may count as the
-     * client's own interrupt, and this method goes on. {@link Holdfast#close} always ends it.
+     * client's own interrupt, and this method continues to campaign. {@link Holdfast#close} always stops it.
      *
      * @throws HoldfastException if this pod has no such lock of mode Leader
      * @throws IllegalStateException if this client already runs work for this lock
@@ -79,21 +86,24 @@ public final class Leader {
         return latest.leaseDuration();
     }
 
-    /** Lets a standby notice at once that the client is closed. */
+    /** Wakes the worker so that it polls at once. That lets a standby notice that the client is closed. */
     void wake() {
         latest.wake();
     }
 
-    /** One call of {@link #run}. */
+    /** The state of one call of {@link #run}: its worker, and its connection to the sidecar. */
     private final class Run implements AutoCloseable {
 
         private final WorkerState worker = new WorkerState();
         private final Sidecar sidecar = ofPod.of(worker);
         private final Runnable disconnect = sidecar.campaign(lock, worker::wake);
 
-        /** Returns whether the work has run, and has ended by itself. */
+        /**
+         * Polls once, and runs the work if this worker leads. Returns true if the work has returned by itself, and
+         * false if the caller should poll again.
+         */
         <E extends Exception> boolean leadOnce(Work<E> work) throws E, InterruptedException {
-            if (Thread.interrupted()) { // A poll that does not have to wait would not notice it.
+            if (Thread.interrupted()) { // A poll that completes without blocking would miss the interrupt.
                 throw new InterruptedException();
             }
             TimedAnswer reply = worker.poll(holdfast, lock, () -> sidecar.lead(lock, LONGEST_RESPONSE));
@@ -101,7 +111,8 @@ public final class Leader {
                 worker.await(worker.pollAfter());
                 return false;
             }
-            // The resignation of a used token may still be on its way, and would release the lock under new work.
+            // Never work twice under one token: its resignation may still be in flight, and would release the lock
+            // under the new work.
             boolean isUsed = lastToken == held.fencingToken();
             lastToken = held.fencingToken();
             try (Lease lease = holdfast.newLease(lock, held, reply.asked(), any -> sidecar.release(lock, held, any))) {
@@ -111,7 +122,8 @@ public final class Leader {
 
         private <E extends Exception> boolean runUnder(Lease lease, Held held, Work<E> work) throws E {
             worker.add(lease);
-            // The client's timer would not do, because it ends with the client, while the work may still be stopping.
+            // The polls need their own thread, because the client's timer shuts down with the client, while the work
+            // may still be stopping.
             Thread polls = new Thread(() -> keepPolling(lease, held), "holdfast-poll-" + lock);
             polls.setDaemon(true);
             polls.start();
@@ -132,12 +144,13 @@ public final class Leader {
                 return true;
             } catch (LeaseLostException e) {
                 if (e.lease != lease) {
-                    throw e; // The work has lost a key.
+                    throw e; // The exception is about another lease, such as a key that the work has acquired.
                 }
                 logger.stopped(e);
                 return false;
             } catch (Exception e) {
-                if (!WorkLogger.isInterrupt(e)) { // An executor keeps it in a future that nobody may read.
+                // Log the exception too, because an executor would store it in a future that nobody may read.
+                if (!WorkLogger.isInterrupt(e)) {
                     LOG.log(
                             Level.WARNING,
                             () -> "this process no longer leads " + lock + ", because its work has thrown " + e);
@@ -149,7 +162,10 @@ public final class Leader {
             }
         }
 
-        /** Goes on while the work stops, because a hand-over waits for that. */
+        /**
+         * Polls during a term, to extend its lease. It continues while the work is stopping, because a hand-over waits
+         * only for a worker that polls.
+         */
         private void keepPolling(Lease lease, Held held) {
             try {
                 worker.await(lease.period(worker.pollAfter()));
@@ -170,7 +186,10 @@ public final class Leader {
             }
         }
 
-        /** Comes after all work, because the sidecar takes the end of the connection as proof that the work has ended. */
+        /**
+         * Closes the event stream. Call it only after all work, because the sidecar takes the disconnect as proof that
+         * the work has ended.
+         */
         @Override
         public void close() {
             disconnect.run();

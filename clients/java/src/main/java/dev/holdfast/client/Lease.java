@@ -24,16 +24,16 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A key, or the leadership, that this process holds. The client renews it in the background until it is closed.
+ * A key or a leadership that this process holds. The client renews it in the background until it is closed.
  *
- * <p>A lease has its own deadline, which only an answer of the sidecar can extend. So the work also stops in time if
- * the sidecar is frozen. Thread-safe.
+ * <p>A lease has its own local deadline, which only a response of the sidecar can extend. So the work stops in time
+ * even if the sidecar is frozen. Thread-safe.
  */
 public final class Lease implements AutoCloseable {
 
     private static final Logger LOG = System.getLogger(Lease.class.getName());
 
-    /** Who had set the interrupt flag of the work's thread when the work had to stop. */
+    /** Who first set the interrupt flag of the work's thread, as determined when the work had to stop. */
     private enum Interrupter {
         NOBODY,
         CLIENT,
@@ -41,15 +41,20 @@ public final class Lease implements AutoCloseable {
     }
 
     private final String name;
+
+    /** The response that granted this lease. */
     private final Held first;
+
     private final Function<Duration, CompletableFuture<Answer>> releaser;
     private final ScheduledExecutorService timer;
     private final Set<Lease> open;
 
-    /** If this lease has several keys: the lease of each, which follows this one. */
+    /**
+     * For a multi-key lease, the lease of each single key. Those are extended, lost and closed together with this one.
+     */
     private final List<Lease> members = new CopyOnWriteArrayList<>();
 
-    /** Those of the lease of several keys, if this is one of them. */
+    /** The threads that have called {@link #validFor}. The leases of a multi-key call share one instance. */
     private volatile ValidityReaders readers = new ValidityReaders();
 
     private final Thread acquirer = Thread.currentThread();
@@ -57,10 +62,13 @@ public final class Lease implements AutoCloseable {
     private final CompletableFuture<Boolean> closed = new CompletableFuture<>();
     private volatile Runnable stopListening = () -> {};
 
-    /** Null for a leadership, a shard, and one of several keys. */
+    /**
+     * The check behind {@link #wasEndedByMaxHold}. Null for a leadership, a shard, and a single key of a multi-key
+     * lease.
+     */
     private volatile @Nullable MaxHoldCheck maxHoldCheck;
 
-    /** As the sidecar has last reported it, or zero. */
+    /** The lock's {@code maxHold}, as the sidecar has last reported it; zero if there is none. */
     private volatile Duration maxHold;
 
     private volatile @Nullable Future<?> nextRenewal;
@@ -69,10 +77,13 @@ public final class Lease implements AutoCloseable {
     /** Completes with the reason when the work has to stop. */
     private final CompletableFuture<String> lost = new CompletableFuture<>();
 
-    /** The thread that runs the guarded work. */
+    /** The thread that is running work under this lease, or null. */
     private volatile @Nullable Thread worker;
 
-    /** Guarded by {@link #open}, because the leases of nested work share the flag of one thread. */
+    /**
+     * Who has interrupted the work's thread. Guarded by {@link #open}, because the leases of nested work share one
+     * thread's interrupt flag.
+     */
     private Interrupter interrupter = Interrupter.NOBODY;
 
     private volatile boolean isStoppedInOrder;
@@ -81,26 +92,32 @@ public final class Lease implements AutoCloseable {
     private volatile Runnable onClientClose = () -> stop("this client was closed");
     private volatile Runnable beforeRelease = () -> {};
 
-    /** The reading of {@link System#nanoTime} at which the next check of the deadline is due. */
+    /** The {@link System#nanoTime} for which the next check of the deadline is scheduled. */
     private volatile long checkAt = System.nanoTime();
 
-    /** By how many nanoseconds the checks were late, since renewals are overdue. */
+    /**
+     * The total time by which deadline checks have run behind schedule since a renewal became overdue. A large value
+     * means that this process was paused or starved of CPU.
+     */
     private volatile long stalled;
 
-    /** No other process can hold the lock before this reading of {@link System#nanoTime}. */
+    /** The {@link System#nanoTime} at which the validity ends. No other process can hold the lock before then. */
     private volatile long deadline;
 
-    /** The reading of {@link System#nanoTime} at the sidecar's last answer. */
+    /** The {@link System#nanoTime} at which the sidecar's last response arrived. */
     private volatile long answeredAt = System.nanoTime();
 
-    /** The longest promise so far. The first one is short if the lease was at risk when this process asked. */
+    /**
+     * The longest validity that the sidecar has granted so far, from which renewal intervals and margins are derived.
+     * The first grant alone would not do, because it is short if the lease was close to expiry at that time.
+     */
     private volatile Duration promise;
 
     /**
      * Creates a lease that this process has acquired, and starts to watch its deadline. Call {@link #renewAt} next, or
-     * pass it the sidecar's answers with {@link #accept}.
+     * pass it the sidecar's responses with {@link #accept}.
      *
-     * @param asked the reading of {@link System#nanoTime} before the request
+     * @param asked the {@link System#nanoTime} just before the request was sent
      * @param releaser sends the release, with its {@code keepFor}
      * @param open the open leases of the client, which contain this one until it is closed
      */
@@ -123,7 +140,7 @@ public final class Lease implements AutoCloseable {
         scheduleCheck();
     }
 
-    /** Creates the lease of one of this lease's keys. */
+    /** Creates the lease of a single key of this multi-key lease, with that key's fencing token. */
     synchronized Lease member(String key, String fence) {
         long token = Objects.requireNonNull(first.fencingTokens().get(key));
         Lease member = new Lease(
@@ -140,7 +157,10 @@ public final class Lease implements AutoCloseable {
         return member;
     }
 
-    /** Returns whether the calling thread runs work under this lease that keeps it from acquiring the key of this name. */
+    /**
+     * Returns whether the calling thread runs work under this lease and would deadlock if it acquired the key with this
+     * fence name. A lock with several slots allows that.
+     */
     boolean blocksThisThread(String key) {
         return worker == Thread.currentThread()
                 && !first.hasSlots()
@@ -151,7 +171,10 @@ public final class Lease implements AutoCloseable {
         return acquirer == Thread.currentThread() && !first.leaseId().isEmpty() && !lost.isDone();
     }
 
-    /** Runs the action when the lease is closed or lost. The application may never close a lost one. */
+    /**
+     * Runs the action when the lease is closed or lost, whichever comes first. The application may never close a lost
+     * lease.
+     */
     void atEnd(Runnable action) {
         closed.runAfterEither(lost, action);
     }
@@ -165,8 +188,8 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Returns a number that is greater than that of every earlier holder. Send it with each write, so that the resource
-     * can refuse the late writes of a stalled holder.
+     * Returns the fencing token, which is greater than that of every earlier holder. Send it with each write, so that
+     * the resource can reject the delayed writes of a stalled holder.
      */
     public long fencingToken() {
         return first.fencingToken();
@@ -204,8 +227,9 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Returns whether the work has to stop, but may finish the step that it has begun. That is so in an orderly hand-over,
-     * which waits for the work of a leader until {@link Leader#handOverTimeout}. This turns false shortly before another process can hold the lock.
+     * Returns whether the work has to stop, but may finish its current step. That is the case during a graceful
+     * hand-over, which waits for a leader's work for up to {@link Leader#handOverTimeout}. The result turns false
+     * shortly before another process can hold the lock.
      */
     public boolean isHandingOver() {
         return !isClosed.get()
@@ -215,8 +239,9 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Lets a key outlive {@link Holdfast#close}, for work that nothing else would stop. The key is then renewed until you
-     * close it. The action runs instead of {@link #lost}, on the thread that closes the client, and must not block.
+     * Replaces what {@link Holdfast#close} does to this key, for work that the loss of its lease would not stop.
+     * Instead of completing {@link #lost}, it runs the action, and the key is renewed until you close it. The action
+     * runs on the thread that closes the client, and must not block.
      */
     public void onClientClose(Runnable action) {
         onClientClose = action;
@@ -232,16 +257,20 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Returns how long no other process can hold the lock, even if the work must already stop. Returns zero after the
-     * lease is closed. If this process or its pod ends, that time may be cut short.
+     * Returns the remaining validity: how long no other process can hold the lock, even if the work must already stop.
+     * Returns zero after the lease is closed. If this process or its pod terminates, the validity may be cut short.
      *
-     * <p>If the work is interrupted while another thread relies on that time, the release waits for that thread's task.
-     * Once the work itself has ended, that time only runs down, so the release waits for one validity at most.
+     * <p>If the work is interrupted after another thread has called this method, the release waits until that thread
+     * has finished its task, or the returned time has passed. Once the work itself has ended, the result is no longer
+     * extended, so the release waits for one validity at most.
      */
     public Duration validFor() {
         return timeUntil(readers.add(deadline));
     }
 
+    /**
+     * Returns the remaining validity like {@link #validFor}, but does not make the release wait for the calling thread.
+     */
     Duration left() {
         return timeUntil(deadline);
     }
@@ -278,13 +307,14 @@ public final class Lease implements AutoCloseable {
      */
     public boolean wasEndedByMaxHold() throws InterruptedException {
         MaxHoldCheck check = maxHoldCheck;
-        // A lease that the sidecar still holds is extended, because close would not release it otherwise.
+        // If the sidecar still holds the lease, the local deadline is extended, because close would otherwise skip the
+        // release.
         return check != null && check.hasEndedLease(promise, this::extend);
     }
 
     /**
      * Releases the lease. Returns when another process can acquire it, or when it has expired. If the sidecar does not
-     * answer, this retries for ten seconds at most.
+     * respond, this retries for ten seconds at most.
      */
     @Override
     public void close() {
@@ -296,7 +326,8 @@ public final class Lease implements AutoCloseable {
      * leadership, {@code keepFor} has no effect. The time counts from the release, so see {@link Holdfast#once} before
      * you use it for a scheduled job.
      *
-     * @param keepFor from one second to 24 hours, or zero. Redis nodes without storage forget it if all restart at once.
+     * @param keepFor from one second to 24 hours, or zero. It is lost if all Redis nodes restart at once without
+     *     persistent storage.
      * @return whether the sidecar has confirmed the release
      */
     public boolean release(Duration keepFor) {
@@ -307,12 +338,14 @@ public final class Lease implements AutoCloseable {
             return false;
         }
         beforeRelease.run();
-        // A sidecar that restarts resumes the lease, so it must still learn of the release and of keepFor.
+        // Retry while the lease is valid: a restarted sidecar resumes the lease, so it must still learn of the release
+        // and of keepFor.
         long begun = System.nanoTime();
-        Duration pause = Duration.ZERO; // At first the sidecar may only have closed an idle connection.
+        // The first retry is immediate, because the sidecar may only have closed an idle connection.
+        Duration pause = Duration.ZERO;
         for (long left = deadline - begun; left > 0; left = deadline - System.nanoTime()) {
             try {
-                // An interrupt does not end join, because an interrupted thread must release its lease too.
+                // join ignores interrupts, which is intended: an interrupted thread must release its lease too.
                 releaser.apply(keepFor).orTimeout(left, TimeUnit.NANOSECONDS).join();
                 return true;
             } catch (CompletionException e) {
@@ -332,7 +365,9 @@ public final class Lease implements AutoCloseable {
         return false;
     }
 
-    /** Stops renewing and watching. Returns false if that has already happened. */
+    /**
+     * Marks the lease as closed, and stops its renewals and deadline checks. Returns false if it was already closed.
+     */
     private boolean end() {
         if (isClosed.getAndSet(true)) {
             return false;
@@ -364,11 +399,13 @@ public final class Lease implements AutoCloseable {
         try {
             work.run(this);
         } catch (Exception e) {
-            // This comes first, because until then an interrupt of the application would count as the client's.
+            // Detach the thread first, because until then an interrupt by the application would count as the client's.
             Interrupter cause = endInterrupt();
             isCutShort = WorkLogger.isInterrupt(e);
             if (cause == Interrupter.APPLICATION && isCutShort && !(e instanceof LeaseLostException)) {
-                Thread.currentThread().interrupt(); // A LeaseLostException replaces the exception that reports it.
+                // Restore the application's interrupt, because a LeaseLostException is about to replace the exception
+                // that reported it.
+                Thread.currentThread().interrupt();
             }
             requireHeld(e);
             throw e;
@@ -398,7 +435,10 @@ public final class Lease implements AutoCloseable {
         }
     }
 
-    /** Stops guarding the thread, and clears an interrupt of the client that the work has not noticed. */
+    /**
+     * Detaches the work's thread from this lease, and clears its interrupt flag if the client has set it. Returns who
+     * had interrupted the thread.
+     */
     private Interrupter endInterrupt() {
         Thread current = Thread.currentThread();
         synchronized (open) {
@@ -423,7 +463,7 @@ public final class Lease implements AutoCloseable {
         }
     }
 
-    /** Sends a request, and applies its response. */
+    /** Sends one renewal or poll, and applies its response to this lease. */
     CompletableFuture<Answer> renew(Supplier<CompletableFuture<Answer>> request) {
         long asked = System.nanoTime();
         return request.get().whenComplete((answer, failure) -> {
@@ -439,13 +479,13 @@ public final class Lease implements AutoCloseable {
     }
 
     /**
-     * Extends or ends this lease, as the sidecar has answered.
+     * Applies a response of the sidecar, which extends this lease, starts its hand-over, or marks it as lost.
      *
-     * @param asked the reading of {@link System#nanoTime} before the request
+     * @param asked the {@link System#nanoTime} just before the request was sent
      */
     void accept(Answer answer, long asked) {
         if (timeToWork().isNegative()) {
-            lose(whyExpired()); // After a stall, that is the reason, whatever the sidecar says.
+            lose(whyExpired()); // Check the local deadline first, so that a stall is reported as the cause.
         }
         answeredAt = System.nanoTime();
         if (answer instanceof Held held && held.fencingToken() == fencingToken()) {
@@ -460,7 +500,7 @@ public final class Lease implements AutoCloseable {
         }
     }
 
-    /** Moves the deadline only forward, because an earlier promise stays valid. */
+    /** Extends the deadline. It never moves back, because a validity that was granted earlier still holds. */
     private synchronized void extend(long asked, Duration validFor) {
         members.forEach(member -> member.extend(asked, validFor));
         readers.removeExpired();
@@ -471,7 +511,7 @@ public final class Lease implements AutoCloseable {
         }
     }
 
-    /** Ends the work, unless the lease is already closed. */
+    /** Marks the lease as lost through a failure, and tells its work to stop, unless the lease is already closed. */
     void lose(String reason) {
         hasFailed = true;
         endWork(reason);
@@ -483,7 +523,7 @@ public final class Lease implements AutoCloseable {
         }
     }
 
-    /** Like {@link #lose}, for a reason that is no failure. */
+    /** Tells the work to stop for a reason that is no failure, such as a hand-over or the closing of the client. */
     void stop(String reason) {
         if (!lost.isDone()) {
             isStoppedInOrder = true;
@@ -511,7 +551,10 @@ public final class Lease implements AutoCloseable {
         }
     }
 
-    /** Checks often once renewals are overdue, because a late check shows a stalled process. */
+    /**
+     * Schedules the next check of the deadline. Once a renewal is overdue, the checks are frequent, because their
+     * delays measure how long this process was stalled.
+     */
     private void scheduleCheck() {
         long left = timeToWork().toNanos();
         long untilOverdue = left - promise.toNanos() / 2;
@@ -530,7 +573,8 @@ public final class Lease implements AutoCloseable {
             return "this process was blocked or paused for at least " + TimeUnit.NANOSECONDS.toMillis(stall())
                     + " ms, so it could not renew the lease; give it more CPU, or shorten its garbage collections";
         }
-        // A sidecar that works answers once in each period. One renewal may be on its way.
+        // A healthy sidecar responds once in each renewal interval. Half of the validity allows for one renewal in
+        // flight.
         boolean isAnswered = System.nanoTime() - answeredAt < promise.toNanos() / 2;
         return isAnswered
                 ? "the sidecar was slow, too few Redis nodes answered in time, or the lock's maxHold is over"
@@ -544,21 +588,22 @@ public final class Lease implements AutoCloseable {
     /**
      * Returns the time from one renewal or poll to the next.
      *
-     * @param pollAfter what the sidecar asks for; zero for a key, or if an older sidecar does not say it
+     * @param pollAfter the interval that the sidecar has requested; zero for a key, or if an older sidecar reports none
      */
     Duration period(Duration pollAfter) {
         long usual =
                 pollAfter.isZero() ? promise.toNanos() / (first.leaseId().isEmpty() ? 10 : 3) : pollAfter.toNanos();
-        // A slow response has used up a part of its validity.
+        // Renew earlier after a slow response, which has already used up a part of its validity.
         return Duration.ofNanos(Math.min(usual, Math.max(timeToWork().toNanos() / 2, usual / 10)));
     }
 
     /**
-     * Returns the time until the work has to stop, unless the sidecar answers again. The last tenth of a lease is
+     * Returns the time until the work has to stop, unless the sidecar extends the lease. The last tenth of a lease is
      * reserved for stopping.
      */
     private Duration timeToWork() {
-        Duration reserve = promise.dividedBy(10); // Read before the deadline, because extend sets it afterwards.
+        // Read the validity before the deadline, because extend writes them in the opposite order.
+        Duration reserve = promise.dividedBy(10);
         return Duration.ofNanos(deadline - System.nanoTime()).minus(reserve);
     }
 
@@ -566,7 +611,10 @@ public final class Lease implements AutoCloseable {
         return timer.schedule(task, delay.toNanos() + 1, TimeUnit.NANOSECONDS);
     }
 
-    /** Otherwise the timer would keep this lease in memory for up to a lease. */
+    /**
+     * Cancels a scheduled task, if any. Otherwise the timer's queue would keep this object in memory until the task is
+     * due.
+     */
     private static void cancel(@Nullable Future<?> task) {
         if (task != null) {
             task.cancel(false);

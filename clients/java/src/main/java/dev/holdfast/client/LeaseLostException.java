@@ -3,8 +3,8 @@ package dev.holdfast.client;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A lease was lost before its work had ended. Another process may have started the same work. If the work threw an
- * exception, it is the cause of this one.
+ * Thrown if a lease was lost before its work had ended. Another process may have started the same work. If the work
+ * threw an exception, it is the cause of this one.
  */
 public final class LeaseLostException extends HoldfastException {
 

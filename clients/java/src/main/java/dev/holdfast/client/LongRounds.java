@@ -28,7 +28,7 @@ final class LongRounds {
     /**
      * Returns the text to log now, if any.
      *
-     * @param ages of the running rounds, by shard
+     * @param ages how long each running round has lasted, by shard number
      * @param now a reading of {@link System#nanoTime}
      */
     Optional<String> warning(Map<Integer, Duration> ages, Duration timeout, long now) {
@@ -38,7 +38,7 @@ final class LongRounds {
             return Optional.empty();
         }
         if (now - dueAtNanos > MAX_WARNING_INTERVAL_NANOS) {
-            intervalNanos = 0; // No round was long for a while, so this is a new problem.
+            intervalNanos = 0; // No round was overdue for a while, so reset the backoff.
         }
         intervalNanos = Math.min(Math.max(2 * intervalNanos, timeout.toNanos()), MAX_WARNING_INTERVAL_NANOS);
         dueAtNanos = now + intervalNanos;

@@ -10,14 +10,17 @@ import java.util.concurrent.ExecutionException;
 import java.util.function.BiConsumer;
 
 /**
- * Finds out whether {@code maxHold} has ended the lease of a key. The client gives a lease up shortly before it expires,
- * and the sidecar reports the reason only afterwards, so the check waits for that.
+ * Determines whether the lock's {@code maxHold} limit is the reason why a key was lost. The client treats a lease as
+ * lost shortly before it expires, and the sidecar reports the reason only afterwards, so the check waits for that.
  *
  * @param key the sidecar's response that granted the key
  */
 record MaxHoldCheck(Sidecar sidecar, Held key) {
 
-    /** How often to repeat the query for a lease that has ended without a reason, because the sidecar's timer may be late. */
+    /**
+     * How often to repeat the query for a lease that has ended without a reason, because the sidecar's expiry timer may
+     * be delayed.
+     */
     private static final int MAX_REASON_RETRIES = 5;
 
     /**
@@ -35,7 +38,7 @@ record MaxHoldCheck(Sidecar sidecar, Held key) {
             if (answer instanceof Held held) {
                 onStillHeld.accept(requestedNanos, held.validFor());
                 if (held.validFor().compareTo(fullValidity.dividedBy(2)) > 0) {
-                    return false; // A late renewal has reached the sidecar.
+                    return false; // A delayed renewal has reached the sidecar, so the lease continues.
                 }
                 Thread.sleep(held.validFor().plus(Holdfast.RETRY).toMillis());
             } else if (answer.equals(new Ended(Ended.Reason.UNKNOWN)) && retries++ < MAX_REASON_RETRIES) {

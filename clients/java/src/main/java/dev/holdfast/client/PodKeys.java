@@ -7,15 +7,21 @@ import java.util.Set;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ThreadLocalRandom;
 
-/** Keeps the keys that a client holds or requests within the limit of a pod. Further calls wait in order. Thread-safe. */
+/**
+ * Keeps the number of keys that a client holds or requests within the sidecar's limit for a pod. Calls that do not fit
+ * wait in FIFO order. {@link QueuedCall} has the design note. Thread-safe.
+ */
 final class PodKeys {
 
     private static final int MOST = 1000;
 
-    /** For tries, and for the further keys of holders. */
+    /** The part of the pod's keys that is kept for tries, and for callers that already hold another key. */
     private static final int RESERVED = 100;
 
+    /** With this many cancellations in flight, only calls with priority are admitted. */
     private static final int MOST_CANCELLING = 4;
+
+    /** How long a call without priority waits before it may use the reserved keys. */
     private static final Duration BEFORE_RESERVE = Duration.ofMillis(100);
 
     private final Set<Reservation> urgent = new LinkedHashSet<>();
@@ -23,10 +29,10 @@ final class PodKeys {
 
     private final Set<Reservation> cancelling = new LinkedHashSet<>();
 
-    /** The keys that are held or requested. */
+    /** How many keys are held, or requested from the sidecar. */
     private int used;
 
-    /** Those, and the keys that wait for room. */
+    /** The admitted keys, plus the keys of the calls that wait in {@link #reserve}. */
     private int wanted;
 
     private final TimeSource clock;
@@ -36,15 +42,16 @@ final class PodKeys {
     }
 
     /**
-     * Waits for room. The caller must free the result.
+     * Waits until this many keys fit into the pod's limit. The caller must free the result.
      *
-     * @throws HoldfastException after this many nanoseconds
+     * @param isUrgent whether the call goes ahead of others, and may use the reserved keys at once
+     * @throws HoldfastException if the keys do not fit within the timeout
      */
     Reservation reserve(int keys, boolean isUrgent, long nanos) throws InterruptedException {
         Reservation reservation = new Reservation(keys);
         boolean isAdmitted = false;
         try {
-            // Any call may use the reserve, unless more calls follow than the pod has room for.
+            // A regular call may use the reserved keys too, if all calls still fit the limit after a short delay.
             boolean needsReserve = want(keys) && !isUrgent;
             if (needsReserve) {
                 clock.sleep(BEFORE_RESERVE);
@@ -62,7 +69,10 @@ final class PodKeys {
         return reservation;
     }
 
-    /** Ending a request costs the sidecar more than a call, so further calls wait until the caller frees the result. */
+    /**
+     * Counts a pending cancellation and its keys until the caller frees the result. A cancellation costs the sidecar
+     * more than an acquisition, so too many pending ones hold up further calls.
+     */
     synchronized Reservation cancel(int keys) {
         Reservation reservation = new Reservation(keys);
         cancelling.add(reservation);
@@ -71,7 +81,10 @@ final class PodKeys {
         return reservation;
     }
 
-    /** Grows with the number of calls, so that together they retry about a thousand times a second at most. */
+    /**
+     * Returns a random backoff that grows by a millisecond with each admitted key, so that all calls together retry
+     * about a thousand times a second at most.
+     */
     synchronized Duration retryDelay() {
         long millis = Math.max(Holdfast.RETRY.toMillis(), used);
         return Duration.ofMillis(millis + ThreadLocalRandom.current().nextLong(millis / 2));
@@ -83,7 +96,10 @@ final class PodKeys {
         return new HoldfastException(why, new IOException(why));
     }
 
-    /** Returns whether these keys fit only into the reserve. */
+    /**
+     * Counts the keys of a new call. Returns whether the call needs reserved keys, and all calls together fit the
+     * limit.
+     */
     private synchronized boolean want(int keys) {
         wanted += keys;
         return used + keys > MOST - RESERVED && wanted <= MOST;
@@ -114,7 +130,7 @@ final class PodKeys {
         reservation.admitted.countDown();
     }
 
-    /** The room of one call. */
+    /** One call's share of the pod's keys, which is either admitted or still waiting. */
     final class Reservation {
         private final int keys;
         private final CountDownLatch admitted = new CountDownLatch(1);
@@ -124,7 +140,7 @@ final class PodKeys {
             this.keys = keys;
         }
 
-        /** Only the first call has an effect. */
+        /** Returns the keys or stops waiting for them, and admits the calls that now fit. Idempotent. */
         void free() {
             synchronized (PodKeys.this) {
                 if (!isFree) {

@@ -15,35 +15,45 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The calls of {@link Leader#run} of one client. From the second call on, they share one connection, and their polls share
- * requests, because a request costs the sidecar many times as much as a poll in it. Thread-safe.
+ * Batches the polls of all {@link Leader#run} calls of one client. From the second call on, they share one event
+ * stream, and their polls are combined into one request, because a request costs the sidecar many times as much as each
+ * poll in it. Thread-safe.
  */
 final class ProcessPolls {
 
-    /** Workers that are due together wake up within this time. */
+    /**
+     * How long a poll waits for others to join its batch. Workers that are due at the same time wake up within this
+     * delay.
+     */
     private static final long BATCH_DELAY_MILLIS = 5;
 
-    /** The requests of one process. */
+    /** The sidecar's endpoints for a whole process: its shared event stream, and its batched polls. */
     interface ProcessCalls {
 
-        /** Opens the stream whenever it is wanted. Run the result to close it. */
+        /**
+         * Subscribes to the process's events, reconnecting while {@code isWanted} is true. Run the result to close the
+         * stream.
+         */
         Runnable follow(BooleanSupplier isWanted, Consumer<String> onEvent);
 
-        /** Fails with an {@link IOException} if a retry may help. */
+        /** Sends a batch of polls. The future fails with an {@link IOException} if a retry may help. */
         CompletableFuture<Value> poll(String json);
     }
 
-    /** It comes from the worker itself, so a worker that has ended or is blocked does not live on through others. */
+    /**
+     * One worker's poll that waits for the next batch. Each worker submits its own, so the polls of others never keep
+     * alive a worker that has exited or is blocked.
+     */
     private record Poll(WorkerState worker, String json, CompletableFuture<Optional<Value>> response) {}
 
     private final ProcessCalls requests;
     private final Map<String, WorkerState> workersByLock = new HashMap<>();
     private final List<Poll> pending = new ArrayList<>();
 
-    /** Null until the second call, and after the last one. */
+    /** Closes the shared event stream. Null until a second worker has joined, and after the last one has left. */
     private @Nullable Runnable disconnect;
 
-    /** False again if an older sidecar has refused a request. */
+    /** Whether the workers share a stream and batch their polls. It is reset if an older sidecar rejects a batch. */
     private volatile boolean isShared;
 
     private boolean isSending;
@@ -53,7 +63,10 @@ final class ProcessPolls {
         this.requests = requests;
     }
 
-    /** Returns false if the last worker has left, so that the caller needs a new object. */
+    /**
+     * Registers a worker. Returns false if this object was closed when its last worker left; the caller then needs a
+     * new one.
+     */
     synchronized boolean join(String lock, WorkerState worker) {
         if (hasEnded) {
             return false;
@@ -67,8 +80,8 @@ final class ProcessPolls {
     }
 
     /**
-     * Must come after all work of the worker. The sidecar takes the end of the connection as proof that the work of all
-     * workers has ended, so only the last one closes it.
+     * Unregisters a worker, which must have ended all its work. The sidecar takes the end of the shared stream as proof
+     * that the work of all workers has ended, so only the last worker closes it. The others report their end in a poll.
      */
     void leave(String lock, WorkerState worker) {
         Runnable close = null;
@@ -78,7 +91,7 @@ final class ProcessPolls {
             hasEnded = workersByLock.isEmpty();
             if (hasEnded) {
                 close = disconnect;
-                disconnect = null; // It would keep the HTTP client of a closed client alive.
+                disconnect = null; // The reference would keep the HTTP client of a closed client alive.
             } else if (isShared) {
                 enqueue(lock, worker, ",\"ended\":true");
             }
@@ -92,7 +105,7 @@ final class ProcessPolls {
         return isShared;
     }
 
-    /** Wakes all workers if the data names no lock. */
+    /** Wakes the workers of the locks that an event names, or all workers if it names none. */
     private synchronized void onEvent(String data) {
         List<String> locks = JsonReader.read(data).get("locks").items().stream()
                 .map(Value::text)
@@ -104,7 +117,10 @@ final class ProcessPolls {
         });
     }
 
-    /** The result is empty if the worker must poll alone. Cancel it to withdraw a poll that has not been sent. */
+    /**
+     * Adds a worker's poll to the next batch. The result is empty if the worker must send its own request instead.
+     * Cancel the result to withdraw a poll that has not been sent.
+     */
     CompletableFuture<Optional<Value>> poll(String lock, WorkerState worker) {
         String token = worker.tokens().stream()
                 .findAny() // A leader has one term at most.
@@ -123,14 +139,19 @@ final class ProcessPolls {
         return poll.response;
     }
 
-    /** It does not use the common pool, which the application may keep busy for longer than a lease. */
+    /**
+     * Schedules the next batch. It avoids the common pool, which the application may keep busy for longer than a lease.
+     */
     private void sendSoon() {
         isSending = true;
         CompletableFuture.delayedExecutor(BATCH_DELAY_MILLIS, TimeUnit.MILLISECONDS, Runnable::run)
                 .execute(this::send);
     }
 
-    /** Has one request under way at a time, so a slow sidecar gets fewer and larger requests. */
+    /**
+     * Sends the pending polls as one batch. Only one batch is in flight at a time, so a slow sidecar gets fewer and
+     * larger requests.
+     */
     private void send() {
         List<Poll> polls;
         synchronized (this) {

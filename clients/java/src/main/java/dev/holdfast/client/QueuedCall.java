@@ -11,19 +11,68 @@ import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** Takes one call for keys through the {@link KeyLines} and {@link PodKeys} of its client. Only one thread uses it. */
+/**
+ * Takes one call for keys through the client-side queues, and sends it when it is admitted. The clients for Go, Python
+ * and Node implement the same algorithm. clients/conformance/README.md lists its rules and limits, and queue-cases.txt
+ * in that folder tests all four.
+ *
+ * <p><b>Problem.</b> A call that waits in the sidecar occupies a connection and counts toward the pod's key limit, and
+ * a burst of acquisitions delays the renewals and releases behind it. So most calls must wait inside the application,
+ * although only the sidecar knows whether a key is held.
+ *
+ * <p><b>Steps.</b> A call passes three gates. A try passes only the second.
+ *
+ * <ol>
+ *   <li><i>Key queues</i> ({@link KeyLines}). The call takes a permit from the FIFO queue of each of its keys, and
+ *       keeps it until the sidecar has granted or refused the keys.
+ *   <li><i>Pod limit</i> ({@link PodKeys}). It reserves its number of keys until it fails, or until its lease is closed
+ *       or lost.
+ *   <li><i>Probe.</i> If many calls are in flight, it first sends a non-waiting request, of which only a limited number
+ *       run at once. The waiting request follows a refusal. It costs the sidecar almost nothing while the key is held.
+ * </ol>
+ *
+ * <p>If the wait ends in a key queue, the call makes a <i>final attempt</i>: it passes the other two gates with one
+ * non-waiting request, or shares the recent refusal of another call's final attempt. A call without a wait has no
+ * deadline in its queue. Its wait ends when an earlier call is refused, which proves that the holder is alive.
+ *
+ * <p><b>Invariants.</b>
+ *
+ * <ul>
+ *   <li>The queues never grant a key, so mutual exclusion does not depend on them.
+ *   <li>A refusal is shared only if its request was sent after this call began. So "held" is always a response of the
+ *       sidecar that was true during the call. A call that cannot get such a response in time fails as unavailable.
+ *   <li>Calls do not deadlock on permits, because each takes its keys' permits in sorted order, and each queue has a
+ *       permit that does not come from the shared pool. A caller that already holds a key has separate queues, skips
+ *       the probe and has priority at the pod limit, because the calls ahead of it may be waiting for that key.
+ * </ul>
+ *
+ * <p><b>Threading.</b> Each call runs on its caller's thread, and only that thread uses this object. The queues and the
+ * pod limit are shared by all calls of one client, and are thread-safe.
+ *
+ * <p><b>Not guaranteed.</b> Order holds only within one queue, and not among the calls that are at the sidecar. The
+ * limits apply to one client, so several clients or processes can together exceed the pod's limit, which the sidecar
+ * enforces. A call with a hard timeout may give up without a refusal while its request is in flight.
+ */
 final class QueuedCall {
 
-    /** The sidecar refuses a call with more. */
+    /** The sidecar rejects a call with more keys. Such a call reserves only this many, so that it gets that error. */
     private static final int MOST_KEYS = 16;
 
+    /** A final attempt may share the refusal of a request that was sent at most this long before its own wait ended. */
     private static final long SHARED_FOR = Duration.ofMillis(100).toNanos();
+
+    /** A probe or a final attempt waits at least this long for its permit, even after the call's timeout. */
     private static final Duration LEAST_FOR_LAST_REQUEST = Duration.ofSeconds(1);
 
-    /** @param refusal null unless the sidecar has refused the keys */
+    /**
+     * The outcome of a call.
+     *
+     * @param lease empty if the call has not acquired its keys
+     * @param refusal null unless the sidecar has refused the keys
+     */
     record Result(Optional<Lease> lease, @Nullable LastRefusal refusal) {}
 
-    /** Sends the requests of the call. */
+    /** Sends the call to the sidecar, with all retries. */
     interface Sender {
         Result send() throws InterruptedException;
     }
@@ -37,9 +86,11 @@ final class QueuedCall {
     private final Duration timeout;
 
     /**
-     * @param keys sorted, so that groups never wait in a cycle, and with the name of their lock
-     * @param begun a reading of {@link System#nanoTime}
-     * @param timeout how long after that the call counts as unavailable
+     * Creates the call on the thread that will run it.
+     *
+     * @param keys each prefixed with its lock's name, and sorted, so that multi-key calls cannot deadlock on permits
+     * @param begun the {@link System#nanoTime} at which the call began
+     * @param timeout how long after its start the call fails as unavailable
      */
     QueuedCall(Holdfast holdfast, List<String> keys, long begun, Duration timeout) {
         this.clock = holdfast.clock;
@@ -55,19 +106,21 @@ final class QueuedCall {
         return Math.min(keys.size(), MOST_KEYS);
     }
 
-    /** A try waits in no line. */
+    /** Sends a try, which skips the key queues and the probe, and has priority at the pod limit. */
     Result tryNow(Sender sender) throws InterruptedException {
         return send(sender, true);
     }
 
     /**
-     * Sends the call when it is at the front of its lines.
+     * Waits for the permits of the call's key queues, and then sends it. If its wait ends first, makes a final attempt.
      *
-     * @param wait how long after its beginning the call leaves them. That does not apply to {@link Kind#WATCH}
-     * @param withoutWait sends a request that does not wait, and takes its refusal as final
+     * @param wait how long after its start the call leaves the queues. It does not apply to {@link Kind#WATCH}.
+     * @param sender sends the waiting request
+     * @param withoutWait sends a non-waiting request, and does not repeat it after a refusal
      */
     Result await(Kind kind, Duration wait, Sender sender, Sender withoutWait) throws InterruptedException {
-        // All calls for the key keep this line, so that its refusal outlasts the call that got it.
+        // Every call joins the final-attempt queue at once, so that the queue and its last refusal live as long as any
+        // call for these keys.
         try (KeyLine expired = join(Kind.EXPIRED, String.join("\n", keys))) {
             Sender waiting = () -> ask(sender, withoutWait, false);
             Result result = kind == Kind.WATCH ? watch(waiting) : enter(kind, keys, wait, waiting);
@@ -76,8 +129,11 @@ final class QueuedCall {
     }
 
     /**
-     * Keeps renewals and releases from waiting behind many requests. A request that waits costs the sidecar nothing, but
-     * only one that does not wait shows which kind a call needs. So among many calls, each first sends one of those.
+     * Sends the call's request. If many calls are in flight, it first sends a non-waiting probe, and sends the waiting
+     * request only after a refusal. Probes are limited, so that renewals and releases never queue behind many
+     * acquisitions.
+     *
+     * @param isLast whether this is a final attempt, for which the refusal of the probe is the result
      */
     private Result ask(Sender sender, Sender withoutWait, boolean isLast) throws InterruptedException {
         try {
@@ -112,7 +168,10 @@ final class QueuedCall {
         return lines.join(new KeyLines.Id(kind, key, isNested));
     }
 
-    /** Returns null if the wait ends before the call is sent. */
+    /**
+     * Takes a permit from the queue of each key in {@code rest}, and then sends the call. Returns null if the wait ends
+     * first.
+     */
     private @Nullable Result enter(Kind kind, List<String> rest, Duration wait, Sender sender)
             throws InterruptedException {
         if (rest.isEmpty()) {
@@ -130,7 +189,11 @@ final class QueuedCall {
         }
     }
 
-    /** This call has no deadline of its own. It returns null if the calls ahead of it have seen that the holder lives. */
+    /**
+     * Queues a call without a wait, which has no deadline in the queue, and then sends it. Returns null if an earlier
+     * call has been refused since this one began, because the holder is then alive. Rethrows an earlier call's failure
+     * if that came after this call's timeout.
+     */
     private @Nullable Result watch(Sender sender) throws InterruptedException {
         try (KeyLine line = join(Kind.WATCH, keys.get(0))) {
             if (!line.enter(Long.MAX_VALUE)) {
@@ -153,7 +216,10 @@ final class QueuedCall {
         }
     }
 
-    /** Only the sidecar knows whether the key is held. Calls whose waits end together share one response. */
+    /**
+     * Sends one non-waiting request for a call whose wait ended in a queue, or shares the refusal of a recent one. The
+     * call cannot simply fail, because only the sidecar knows whether the key is held.
+     */
     private Result afterWait(KeyLine expired, Sender sender) throws InterruptedException {
         long endedAt = clock.nanoTime();
         enterInTime(expired);
@@ -168,6 +234,7 @@ final class QueuedCall {
         }
     }
 
+    /** Sends the call, and stores a refusal or a retryable failure in the queue, for later calls to share. */
     private Result sendAndRecord(Sender sender, KeyLine line) throws InterruptedException {
         try {
             Result result = send(sender, isNested);
@@ -183,6 +250,9 @@ final class QueuedCall {
         }
     }
 
+    /**
+     * Reserves the call's keys within the pod limit, and sends it. A granted lease keeps the reservation until it ends.
+     */
     private Result send(Sender sender, boolean isUrgent) throws InterruptedException {
         PodKeys.Reservation room =
                 podKeys.reserve(size(keys), isUrgent, Math.max(left(timeout), Holdfast.RETRY.toNanos()));

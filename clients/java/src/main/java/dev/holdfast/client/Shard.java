@@ -3,7 +3,7 @@ package dev.holdfast.client;
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
 
-/** One part of a lock's work, which this process owns under one fencing token. Thread-safe. */
+/** One shard of a lock of mode Shards, which this process owns under one fencing token. Thread-safe. */
 public final class Shard {
 
     private final Lease lease;
@@ -21,12 +21,18 @@ public final class Shard {
         return lease.slot();
     }
 
-    /** Returns how many shards the lock has. Use this instead of a constant, which may differ from the lock's number. */
+    /**
+     * Returns the total number of shards of the lock. Use this instead of a constant, which may differ from the lock's
+     * setting.
+     */
     public int of() {
         return of;
     }
 
-    /** Returns a number that is greater than that of every earlier owner of this shard. Send it with each write. */
+    /**
+     * Returns the fencing token, which is greater than that of every earlier owner of this shard. Send it with each
+     * write.
+     */
     public long fencingToken() {
         return lease.fencingToken();
     }
@@ -64,14 +70,16 @@ public final class Shard {
         return lease.isHeld();
     }
 
-    /** Returns how long no other process can own this shard, even if the work must already stop. */
+    /**
+     * Returns the remaining validity: how long no other process can own this shard, even if the work must already stop.
+     */
     public Duration validFor() {
         return lease.validFor();
     }
 
     /**
-     * Returns a stage that completes with the reason when the work has to stop. Use it to end what an interrupt does not
-     * end, such as a read from a socket. It may never complete if the work has thrown before.
+     * Returns a stage that completes with the reason when the work has to stop. Use it to abort operations that ignore
+     * interrupts, such as a read from a socket. It may never complete if the work has already thrown.
      */
     public CompletionStage<String> lost() {
         return lease.lost();

@@ -3,15 +3,15 @@ package dev.holdfast.client;
 import java.time.Duration;
 
 /**
- * Delays the work of a shard that keeps failing. Times are readings of {@link System#nanoTime}. Only one worker of the
- * shard uses it at a time.
+ * Exponential backoff for the work of a shard that keeps failing. Times are readings of {@link System#nanoTime}. Only
+ * one thread of the shard uses it at a time.
  */
 final class ShardBackoff {
 
     private static final long FIRST = Duration.ofSeconds(1).toNanos();
     private static final long LONGEST = Duration.ofSeconds(30).toNanos();
 
-    /** Failures that are further apart are not in a row. */
+    /** A failure that comes more than this long after the previous one resets the delay to its initial value. */
     private static final long FORGOTTEN = Duration.ofMinutes(5).toNanos();
 
     private long pause;
@@ -26,7 +26,7 @@ final class ShardBackoff {
         pause = 0;
     }
 
-    /** Returns how long the work must still wait. */
+    /** Returns how long the work must still wait before it starts again. */
     Duration left(long now) {
         return Duration.ofNanos(pause == 0 ? 0 : Math.max(0, pause - (now - failedAt)));
     }

@@ -1,6 +1,9 @@
 package dev.holdfast.client;
 
-/** The work of one shard. It runs on a thread of its own, which is interrupted when the shard must go. */
+/**
+ * The work of one shard. It runs on a thread of its own, which is interrupted when the shard is lost or must be handed
+ * over.
+ */
 @FunctionalInterface
 public interface ShardWork {
 

@@ -7,12 +7,15 @@ import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/** The thread of one shard under one token. It resigns the shard when the work has ended, and never before. */
+/**
+ * Runs the work of one shard, for one term, on its own thread. It resigns the shard when the work has ended, and never
+ * before.
+ */
 final class ShardWorker {
 
     private static final Logger LOG = System.getLogger(ShardedLock.class.getName());
 
-    /** The pause before work that has returned runs again. */
+    /** The delay between the end of one round of the work and the start of the next. */
     private static final Duration PAUSE = Duration.ofSeconds(1);
 
     private final String lock;
@@ -42,7 +45,10 @@ final class ShardWorker {
         return backoff;
     }
 
-    /** Runs the work until the shard must go or the work throws, and then resigns. */
+    /**
+     * Starts the thread, which repeats the work until the shard is lost or handed over or the work throws, and then
+     * resigns.
+     */
     void start(ShardWork work, Runnable beforeResigning) {
         startThread(() -> {
             guard(work);
@@ -50,7 +56,7 @@ final class ShardWorker {
         });
     }
 
-    /** Resigns without any work. */
+    /** Resigns the shard on a new thread, without running any work. */
     void resign() {
         startThread(() -> {});
     }
@@ -66,7 +72,8 @@ final class ShardWorker {
         try {
             new Thread(task, "holdfast-shard-" + lock + '-' + shard.number()).start();
         } catch (OutOfMemoryError noThread) {
-            ended.complete(true); // Otherwise run would wait for this thread, instead of throwing the error.
+            // Otherwise ShardedLock.run would wait forever for this thread, instead of throwing the error.
+            ended.complete(true);
             throw noThread;
         }
     }
@@ -75,7 +82,7 @@ final class ShardWorker {
         WorkLogger logger = new WorkLogger(LOG, "the work of shard " + shard.number() + " of " + lock);
         try {
             lease.run(held -> repeat(work), logger);
-        } catch (Exception | Error e) { // A poison message can also overflow the stack.
+        } catch (Exception | Error e) { // Errors count too, because a poison message can overflow the stack.
             if (e instanceof LeaseLostException lost && lost.lease == lease) {
                 logger.stopped(lost);
             } else {
@@ -86,7 +93,7 @@ final class ShardWorker {
     }
 
     private void repeat(ShardWork work) throws Exception {
-        // Checks before it sleeps too, because the work may have swallowed the interrupt.
+        // The lease is checked before the sleep too, because the work may have swallowed the interrupt.
         for (Duration pause = backoff.left(System.nanoTime()); lease.isHeld(); pause = PAUSE) {
             TimeUnit.NANOSECONDS.sleep(pause.toNanos());
             if (lease.isHeld()) {
@@ -105,7 +112,7 @@ final class ShardWorker {
         }
     }
 
-    /** Returns the {@link System#nanoTime} at which the running call of the work began. Empty between calls. */
+    /** Returns the {@link System#nanoTime} at which the current round of the work began. Empty between rounds. */
     OptionalLong roundStart() {
         return roundStart;
     }
@@ -114,7 +121,10 @@ final class ShardWorker {
         return ended.isDone();
     }
 
-    /** Runs a task when this worker has ended. Further calls do nothing, so stuck work collects no tasks. */
+    /**
+     * Runs a task when this shard's thread has ended. Only the first call registers one, so that tasks do not pile up
+     * behind stuck work.
+     */
     void atEnd(Runnable task) {
         if (!isAwaited) {
             isAwaited = true;

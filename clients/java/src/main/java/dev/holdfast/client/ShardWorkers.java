@@ -11,14 +11,20 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
-/** Starts and stops the work of each shard, as the sidecar's answers say. Only the thread in {@code run} uses it. */
+/**
+ * Starts and stops the thread of each shard, according to the sidecar's responses. Only the thread in
+ * {@link ShardedLock#run} uses it.
+ */
 final class ShardWorkers {
 
     private static final Logger LOG = System.getLogger(ShardedLock.class.getName());
 
     private static final Duration SHORTEST_PERIOD = Duration.ofMillis(20);
 
-    /** Well below the ten seconds after which a pod without questions loses its shards. */
+    /**
+     * The poll interval for an older sidecar, which reports none. It is well below the ten seconds after which a pod
+     * that does not poll loses its shards.
+     */
     private static final Duration LONGEST_PERIOD = Duration.ofSeconds(3);
 
     private final String lock;
@@ -27,10 +33,17 @@ final class ShardWorkers {
     private final WorkerState caller;
     private final LongRounds longRounds;
 
-    /** The last worker of each shard. One that has ended still knows its token and its failures. */
+    /**
+     * The latest thread of each shard, by shard number. One that has ended stays here for its fencing token and its
+     * backoff.
+     */
     private final Map<Integer, ShardWorker> last;
 
-    /** @param last outlasts this object, because the next call of {@code run} must not use a token again */
+    /**
+     * Creates the manager for one call of {@link ShardedLock#run}.
+     *
+     * @param last is shared with later calls, which must not run work under a fencing token that was already used
+     */
     ShardWorkers(String lock, Holdfast holdfast, Sidecar sidecar, WorkerState caller, Map<Integer, ShardWorker> last) {
         this.lock = lock;
         this.holdfast = holdfast;
@@ -41,16 +54,16 @@ final class ShardWorkers {
     }
 
     /**
-     * Extends or stops the running work, and starts that of new shards.
+     * Extends or stops the running work, and starts work for newly assigned shards.
      *
-     * @param asked the reading of {@link System#nanoTime} before the request
+     * @param asked the {@link System#nanoTime} just before the request was sent
      * @param beforeResigning runs on a shard's thread, after its work
-     * @param askAgain runs when work has ended that kept a shard from starting
+     * @param askAgain triggers a poll when old work has ended that kept a new shard from starting
      */
     void update(Share share, long asked, ShardWork work, Runnable beforeResigning, Runnable askAgain) {
         updateRunning(share, asked);
         share.shards().forEach((number, part) -> {
-            // With another number of shards, any old shard may have rows of this one.
+            // If the shard count has changed, any old shard may overlap this one, so all of them must end first.
             List<ShardWorker> inTheWay = running().stream()
                     .filter(worker ->
                             worker.shard().number() == number || worker.shard().of() != share.of())
@@ -63,7 +76,8 @@ final class ShardWorkers {
                     inTheWay.get(0).atEnd(askAgain);
                 }
             } else if (isKnown || part.held().isHandingOver()) {
-                // The resignation of a known token may still be on its way, and would release the shard under new work.
+                // Never work twice under one token: its resignation may still be in flight, and would release the shard
+                // under the new work.
                 next(share, part, asked).resign();
             } else if (part.held().validFor().toNanos() > System.nanoTime() - asked) {
                 next(share, part, asked).start(work, beforeResigning);
@@ -92,7 +106,9 @@ final class ShardWorkers {
         longRounds.warning(ages, caller.handOverTimeout(), now).ifPresent(warning -> LOG.log(Level.WARNING, warning));
     }
 
-    /** Resigns the shards whose work does not run, so that their next owners need not wait for a promise to end. */
+    /**
+     * Resigns the shards whose work does not run, so that their next owners need not wait for the validity to expire.
+     */
     void resignIdle(Share share, long asked) {
         share.shards().forEach((number, part) -> {
             ShardWorker before = last.get(number);
@@ -112,7 +128,7 @@ final class ShardWorkers {
         return worker;
     }
 
-    /** Returns the time until the next question. */
+    /** Returns the time until the next poll. */
     Duration period() {
         Duration longest = caller.isIgnored() ? LONGEST_PERIOD : caller.pollAfter();
         return running().stream()

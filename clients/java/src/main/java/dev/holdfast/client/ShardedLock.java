@@ -21,7 +21,10 @@ public final class ShardedLock {
 
     private static final Logger LOG = System.getLogger(ShardedLock.class.getName());
 
-    /** Without an answer, the sidecar leaves by itself when it has had no question for ten seconds. */
+    /**
+     * The timeout of each request during shutdown. It can be short, because the sidecar leaves the lock by itself after
+     * ten seconds without a poll.
+     */
     private static final Duration LEAVING = Duration.ofSeconds(1);
 
     private final String lock;
@@ -43,16 +46,17 @@ public final class ShardedLock {
      * closed. Then it interrupts all work, waits for its end, and hands the shards over.
      *
      * <ul>
-     *   <li>A shard's thread is interrupted when the shard must go. As soon as the work has ended, the next pod owns it.
+     *   <li>A shard's thread is interrupted when the shard is lost or must be handed over. As soon as the work has
+     *       ended, the next pod owns it.
      *   <li>A shard that must move waits for its work until the lock's {@code shardHandOverTimeout}, 30 seconds by
      *       default. The client logs a warning while one call of the work runs for longer than that.
      *   <li>If the work returns while this pod keeps the shard, it runs again after a second.
      *   <li>If the work throws, the client logs that and gives up only this shard. If the shard comes back, its work
-     *       starts a second after the failure. That pause doubles with each failure in a row, up to 30 seconds.
+     *       starts a second after the failure. That delay doubles with each consecutive failure, up to 30 seconds.
      *   <li>The work of a shard never runs twice at once, even if it ignores the interrupt and the shard comes back.
      * </ul>
      *
-     * <p>If several processes of a pod call this, each shard has one of them.
+     * <p>If several processes of a pod call this, each shard runs in one of them.
      *
      * @throws HoldfastException if this pod has no such lock of mode Shards, or when the client is closed
      * @throws IllegalStateException if this client already runs work for this lock
@@ -62,7 +66,8 @@ public final class ShardedLock {
             throw new IllegalStateException("work for " + lock + " is already running; do both in the same run");
         }
         try {
-            // Only an answer shows the mode. To leave a lock of mode Leader would end this pod's leadership.
+            // Check the lock's mode first, which only a response reveals. Leaving a lock of mode Leader at the end of
+            // this call would resign this pod's leadership.
             holdfast.keepAsking(lock, this::question);
             new Run(work).untilStopped();
         } finally {
@@ -71,19 +76,21 @@ public final class ShardedLock {
     }
 
     /**
-     * Tells the other pods about this one. Call it before the application reports Ready, so that a rollout can move the
-     * shards of an old pod straight to this one. Then call {@link #run} at once, because shards now come to this pod. If
-     * you do not, they leave again after ten seconds, or after one lease if that is longer.
+     * Registers this pod as a member of the lock, so that shards can be assigned to it. Call it before the application
+     * reports Ready, so that a rollout can move the shards of an old pod straight to this one. Then call {@link #run}
+     * at once, because shards now move to this pod. If you do not, they are reassigned after ten seconds, or after one
+     * lease if that is longer.
      *
-     * @throws HoldfastException if this pod has no such lock of mode Shards, or the sidecar did not answer
+     * @throws HoldfastException if this pod has no such lock of mode Shards, or the sidecar did not respond
      */
     public void join() throws InterruptedException {
         holdfast.ask(lock, this::question);
     }
 
     /**
-     * Sets whether this pod takes further shards, which it does at first. An overloaded pod says false, and goes on with
-     * those that it has. If all pods say so, shards can stay without an owner. This does not wait for the sidecar.
+     * Sets whether this pod accepts further shards, which it does by default. An overloaded pod passes false, and keeps
+     * the shards that it has. If all pods pass false, shards can remain without an owner. This does not wait for the
+     * sidecar.
      */
     public void takeMore(boolean more) {
         if (wantsMore != more) {
@@ -92,7 +99,7 @@ public final class ShardedLock {
         }
     }
 
-    /** Makes {@link #run} ask the sidecar now. */
+    /** Makes {@link #run} poll the sidecar now. */
     void wake() {
         WorkerState worker = current;
         if (worker != null) {
@@ -104,7 +111,10 @@ public final class ShardedLock {
         return ofPod.shards(lock, wantsMore);
     }
 
-    /** One call of {@link #run}. It asks for all shards at once, one request after the other, so no answer is overtaken. */
+    /**
+     * The state of one call of {@link #run}. Each poll covers all shards, and polls are sequential, so responses cannot
+     * arrive out of order.
+     */
     private final class Run {
 
         private final ShardWork work;
@@ -139,11 +149,14 @@ public final class ShardedLock {
                 workers.stop();
                 leave().ifPresent(reply -> workers.resignIdle((Share) reply.answer(), reply.asked()));
                 pollUntilEnded();
-                disconnect.run(); // The sidecar takes this as proof that all work has ended.
+                disconnect.run(); // The sidecar takes the disconnect as proof that all work has ended.
             }
         }
 
-        /** The hand-over waits for work whose worker still polls. An interrupt does not end this. */
+        /**
+         * Keeps polling, uninterruptibly, until all work has ended, because a hand-over waits only for a worker that
+         * polls.
+         */
         private void pollUntilEnded() {
             Duration delay = Holdfast.RETRY;
             while (!worker.isIgnored()
@@ -160,21 +173,29 @@ public final class ShardedLock {
             workers.ended().join();
         }
 
-        /** The pod leaves first, or else the others would plan the free shard for it again. */
+        /**
+         * During shutdown, leaves the lock before a shard is resigned. Otherwise the free shard would be assigned to
+         * this pod again.
+         */
         private void beforeResigning() {
             if (isEnding || holdfast.isClosed()) {
                 leave();
             }
         }
 
-        /** Leaves once, and returns the shards that the pod still had then. */
+        /**
+         * Ends this pod's membership on the first call. Returns the sidecar's response, which lists the shards that the
+         * pod still had; empty if that request failed.
+         */
         private synchronized Optional<TimedAnswer> leave() {
             if (!hasLeft) {
                 hasLeft = true;
                 if (worker.isIgnored()) {
-                    disconnect.run(); // An older sidecar counts the end of a stream as a poll, which would join again.
+                    // Disconnect first: an older sidecar counts the end of a stream as a poll, which would make the pod
+                    // a member again.
+                    disconnect.run();
                 }
-                // At first the sidecar may only have closed an idle connection.
+                // Try twice, because the sidecar may only have closed an idle connection.
                 farewell = tryTo(() -> sidecar.leave(lock)).or(() -> tryTo(() -> sidecar.leave(lock)));
             }
             return farewell;

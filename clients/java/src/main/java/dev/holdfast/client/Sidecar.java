@@ -9,22 +9,29 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
- * The requests of this client to the sidecar of its pod. A future fails with an {@link java.io.IOException} if a retry
- * may help, and otherwise with a {@link HoldfastException}. Cancelling the future closes the connection.
+ * The client's view of the sidecar's API, implemented over HTTP and in memory. A returned future fails with an
+ * {@link java.io.IOException} if a retry may help, and otherwise with a {@link HoldfastException}. Cancelling the
+ * future closes the connection.
  */
 interface Sidecar {
 
-    /** Returns the same sidecar, whose requests come from this worker. */
+    /** Returns a view of this sidecar whose requests carry the ID and the fencing tokens of a worker. */
     default Sidecar of(WorkerState worker) {
         return this;
     }
 
-    /** Returns whether a hand-over waits while this worker polls. */
+    /**
+     * Returns whether the sidecar delays a hand-over for as long as this worker keeps polling. An older sidecar does
+     * not.
+     */
     default boolean waitsForWork(WorkerState worker) {
         return !worker.isIgnored();
     }
 
-    /** Lets threads end when no request needs them. Work that is still stopping may send more requests. */
+    /**
+     * Lets background threads exit once no request needs them. Requests remain possible, for work that is still
+     * stopping.
+     */
     default void close() {}
 
     CompletableFuture<Answer> acquire(String lock, String key, Wait wait);
@@ -32,13 +39,19 @@ interface Sidecar {
     /** Acquires all of these distinct keys, or none. */
     CompletableFuture<Answer> acquireAll(String lock, List<String> keys, Wait wait);
 
-    /** Completes with any response. */
+    /** Checks that the sidecar is alive. The future succeeds on any response, whatever its status. */
     CompletableFuture<Boolean> ping();
 
-    /** Returns whether the caller leads. It may wait up to {@code timeout} until it does. */
+    /**
+     * Polls a lock of mode Leader. The response says whether the caller leads, and may be delayed for up to
+     * {@code timeout} until it does.
+     */
     CompletableFuture<Answer> lead(String lock, Duration timeout);
 
-    /** Returns whether this pod still holds the lock, and for how long. */
+    /**
+     * Renews the lease of a key, or polls a leadership. The response says whether this pod still holds it, and for how
+     * long.
+     */
     CompletableFuture<Answer> renew(String lock, Held held);
 
     /** Returns the state of a key's lease without renewing it. Locks in memory, which have no {@code maxHold}, report no reason. */
@@ -47,26 +60,36 @@ interface Sidecar {
     }
 
     /**
-     * Completes when another pod can acquire the lock. With a positive {@code keepFor}, no pod can acquire it during
-     * that time.
+     * Releases a key or a leadership. The future completes when another pod can acquire it. With a positive
+     * {@code keepFor}, no pod can acquire the key during that time.
      */
     CompletableFuture<Answer> release(String lock, Held held, Duration keepFor);
 
     /**
-     * Runs {@code onChange} when {@link #renew} may have a new answer. Run the returned task to stop this. A real sidecar
-     * has no events for one lease.
+     * Runs {@code onChange} when {@link #renew} may have a new response, and returns a task that unsubscribes. Only the
+     * in-memory locks implement this, because a real sidecar has no events for a single lease.
      */
     default Runnable listen(String lock, Held held, Runnable onChange) {
         return () -> {};
     }
 
-    /** Returns an {@link Answer.Share}. The pod takes part from now on, but gets no further shards unless it wants more. */
+    /**
+     * Polls a lock of mode Shards, and makes this pod a member of it. The response is {@link Answer.Share}.
+     *
+     * @param wantsMore false if the pod should keep its shards, but get no further ones
+     */
     CompletableFuture<Answer> shards(String lock, boolean wantsMore);
 
-    /** Runs {@code onChange} when {@link #lead} or {@link #shards} may have a new answer. Run the returned task to stop this. */
+    /**
+     * Subscribes to a lock's events, and returns a task that unsubscribes. It runs {@code onChange} when {@link #lead}
+     * or {@link #shards} may have a new response.
+     */
     Runnable follow(String lock, Runnable onChange);
 
-    /** Like {@link #follow}, for a worker that calls {@link #lead}. Run the returned task only after all its work. */
+    /**
+     * Like {@link #follow}, for a worker that calls {@link #lead}. Run the returned task only after all its work has
+     * ended, because the sidecar takes the disconnect as proof of that.
+     */
     default Runnable campaign(String lock, Runnable onChange) {
         return follow(lock, onChange);
     }
@@ -74,19 +97,22 @@ interface Sidecar {
     /** Releases one shard at once. */
     CompletableFuture<Answer> resign(String lock, Held shard);
 
-    /** Stops taking part. Each shard stays until it is resigned or its promise ends. An {@link Answer.Share} lists them. */
+    /**
+     * Ends this pod's membership in a lock of mode Shards. The pod keeps each shard until it resigns it or the validity
+     * expires. The response, {@link Answer.Share}, lists those shards.
+     */
     CompletableFuture<Answer> leave(String lock);
 
     /** Returns the state of each lock of this pod. */
     CompletableFuture<Map<String, String>> states();
 
     /**
-     * How long to wait while another process holds a key.
+     * The parameters of an acquire request: how to wait while another process holds the key, and the request's ID.
      *
-     * @param longest the longest wait, from zero to five minutes
-     * @param waitFor which holders to wait for, as the HTTP API names them; empty for all
-     * @param requestId the same for each retry of a request
-     * @param cancels whether this request only ends the earlier one with its id
+     * @param longest the maximum wait, from zero to five minutes
+     * @param waitFor the HTTP API's {@code waitFor}, which replaces the timed wait; empty for a timed wait
+     * @param requestId the same for each retry of a request, so that the sidecar can recognize the retry
+     * @param cancels whether this request only cancels the earlier one with the same ID
      */
     record Wait(Duration longest, String waitFor, String requestId, boolean cancels) {
 
@@ -94,13 +120,15 @@ interface Sidecar {
         static final String OVERDUE = "overdue";
 
         /**
-         * Use the result for all retries of one call. A sidecar that restarts may resume a key whose answer never
-         * arrived. Without the id, a retry would take that key for the one of another process.
+         * Returns options that wait until the holder renews the key, releases it or turns out to have crashed. Use the
+         * result for all retries of one request: a restarted sidecar may resume a lease whose response never arrived,
+         * and with a new ID the retry would mistake that lease for another process's.
          */
         static Wait forVanished() {
             return new Wait(Duration.ZERO, VANISHED, newId(), false);
         }
 
+        /** Returns the options of a try, which waits only if the holder's renewal is overdue. */
         static Wait forOverdue() {
             return new Wait(Duration.ZERO, OVERDUE, newId(), false);
         }
@@ -109,7 +137,10 @@ interface Sidecar {
             return new Wait(longest, "", newId(), false);
         }
 
-        /** An id need not be secret, and {@code UUID.randomUUID} makes all threads wait for one generator. */
+        /**
+         * Generates a request ID. It need not be secret, so this avoids {@code UUID.randomUUID}, whose shared generator
+         * is a point of contention.
+         */
         private static String newId() {
             return new UUID(
                             ProcessHandle.current().pid(),
@@ -130,20 +161,21 @@ interface Sidecar {
         }
     }
 
-    /** Whether this pod holds the lock. */
+    /** A parsed response of the sidecar. */
     sealed interface Answer {
 
         /**
-         * The pod holds the lock.
+         * A grant: the pod holds the key, the leadership or the shard.
          *
-         * @param leaseId the id of a key's lease; empty for a leadership
+         * @param leaseId the ID of a key's lease; empty for a leadership or a shard
          * @param slot which of the lock's slots the pod has, from 0
-         * @param waited how long the call has waited for the lock
+         * @param waited how long the request waited in the sidecar
          * @param validFor how long no other pod can hold the lock, from the start of the request plus {@code waited}
-         * @param isHandingOver whether later answers will not extend {@code validFor}
+         * @param isHandingOver whether a hand-over has begun, so that the work must stop
          * @param hasSlots whether the lock allows several holders
          * @param fencingTokens by key, if several were acquired at once; otherwise empty
-         * @param maxHold the lock's limit for a key; zero if it has none, or if an older sidecar does not report it
+         * @param maxHold how long a key may be held; zero if the lock has no limit, or if an older sidecar does not
+         *     report it
          */
         record Held(
                 String leaseId,
@@ -168,7 +200,7 @@ interface Sidecar {
             }
         }
 
-        /** The lease that {@link Sidecar#inspect} has named is over. */
+        /** The response of {@link Sidecar#inspect} for a lease that has expired or was released. */
         record Ended(Reason reason) implements Answer {
 
             enum Reason {
@@ -179,18 +211,22 @@ interface Sidecar {
             }
         }
 
-        /** The sidecar knows the id of the request with another wait, or its lease has ended. */
+        /**
+         * The sidecar has rejected a repeated request ID, because the original request had another wait or its lease
+         * has ended.
+         */
         record KnownRequest() implements Answer {}
 
-        /** The sidecar has refused {@link Wait#forOverdue} as malformed, as those up to eaf571bc do. */
+        /** The sidecar has rejected {@link Wait#forOverdue} as malformed, as versions up to 0.0.5 do. */
         record UnknownWait() implements Answer {}
 
         /**
          * The pod does not hold the lock.
          *
          * @param isKept whether the last holder released the key with a {@code keepFor} that has not passed yet
-         * @param isContended whether callers have split the votes, so that perhaps none of them holds the key
-         * @param retryAfter how long the lease of the key's holder lasts if it is not renewed
+         * @param isContended whether competing callers have split the votes of the Redis nodes, so that perhaps none of
+         *     them holds the key
+         * @param retryAfter how long the current lease of the key's holder lasts if it is not renewed
          */
         record NotHeld(String why, boolean isKept, boolean isContended, Duration retryAfter) implements Answer {
 
@@ -200,18 +236,19 @@ interface Sidecar {
         }
 
         /**
-         * The shards of this pod.
+         * The shards that are assigned to this pod.
          *
          * @param of how many shards the lock has
-         * @param shards by their numbers, with those that are leaving
-         * @param obstacle why this pod gets no shards; usually empty
+         * @param shards by shard number, including those that are being handed over
+         * @param obstacle the sidecar's explanation of why this pod gets no shards; usually empty
          */
         record Share(int of, Map<Integer, Part> shards, String obstacle) implements Answer {}
 
         /**
-         * One shard of a {@link Share}.
+         * One shard that is assigned to this pod.
          *
-         * @param held has the shard's number as its slot
+         * @param held the shard's grant, whose slot is the shard number
+         * @param selector the {@code shardSelector} with which a controller lists the shard's objects
          */
         record Part(Held held, String selector) {}
     }

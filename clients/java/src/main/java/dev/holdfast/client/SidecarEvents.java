@@ -11,7 +11,10 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Passes on the data of each event, and none at the end of a stream. */
+/**
+ * A reconnecting subscription to a server-sent event stream of the sidecar. It passes the data of each event to a
+ * callback, and an empty string when the stream ends. Thread-safe.
+ */
 final class SidecarEvents implements Subscriber<String> {
 
     private final HttpClient client;
@@ -29,7 +32,10 @@ final class SidecarEvents implements Subscriber<String> {
         this.onEvent = onEvent;
     }
 
-    /** Opens the stream whenever it is wanted, and tries again one second after it ends. Later calls do nothing. */
+    /**
+     * Opens the stream if {@code isWanted} is true. It checks again each second while the stream is not open, until
+     * {@link #close}. Idempotent.
+     */
     synchronized void start() {
         if (!isStarted) {
             isStarted = true;

@@ -9,8 +9,9 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /**
- * The threads that have read the validity of a lease, and may rely on it. An interrupt of {@code future.get()} ends only
- * the wait, while such a thread goes on with its step. Thread-safe.
+ * Tracks the threads that have called {@link Lease#validFor} and may rely on the result, so that the release can wait
+ * for them. If work is interrupted in {@code future.get()}, only its wait ends, while the pool thread continues its
+ * task. Thread-safe.
  */
 final class ValidityReaders {
 
@@ -19,13 +20,16 @@ final class ValidityReaders {
 
     private final Map<Thread, Long> deadlines = new ConcurrentHashMap<>();
 
-    /** The lease's deadline at the end of the work. Otherwise a thread that reads for ever would keep the lock for ever. */
+    /**
+     * The latest deadline that a thread may still be given: the lease's deadline when its work ended, and empty until
+     * then. Without it, a thread that keeps reading the validity would delay the release forever.
+     */
     private OptionalLong limit = OptionalLong.empty();
 
     /**
-     * Returns the deadline on which the calling thread may rely.
+     * Registers the calling thread, and returns the deadline on which it may rely.
      *
-     * @param deadline that of the lease, as a reading of {@link System#nanoTime}
+     * @param deadline the lease's deadline, as a reading of {@link System#nanoTime}
      */
     synchronized long add(long deadline) {
         long told = limit.isPresent() && limit.getAsLong() - deadline < 0 ? limit.getAsLong() : deadline;
@@ -38,7 +42,7 @@ final class ValidityReaders {
     }
 
     /**
-     * Returns when each other thread has ended its task, or its validity has passed. An interrupt does not end this.
+     * Blocks, uninterruptibly, until every other registered thread has finished its task or reached its deadline.
      *
      * @param deadline the lease's deadline. After this call, {@link #add} never returns a later one.
      */

@@ -11,19 +11,26 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /**
- * Logs what no caller of some work learns.
+ * Logs the events of running work that no caller would otherwise see: why it had to stop, its exception, and that it
+ * outlives its lease.
  *
- * @param name such as "the work of reports"
+ * @param name the work's name in the log, such as "the work of reports"
  */
 record WorkLogger(Logger log, String name) {
 
-    /** After a pause of the whole process, the validity is over before the work could notice the interrupt. */
+    /**
+     * Interrupted work gets at least this long before a warning. After a pause of the whole process, the validity has
+     * expired before the work could notice the interrupt.
+     */
     private static final Duration LEAST_TIME_TO_STOP = Duration.ofSeconds(1);
 
-    /** A chain of causes may be a circle. */
+    /** Limits the search through an exception's causes, which may form a cycle. */
     private static final int MOST_CAUSES = 20;
 
-    /** Reports why the work of a leader or a shard had to stop, and its exception if that says more. */
+    /**
+     * Logs why the work of a leader or a shard had to stop. Also logs the work's exception, unless that is only the
+     * interrupt.
+     */
     void stopped(LeaseLostException lost) {
         log.log(
                 lost.lease.isStoppedInOrder() ? Level.INFO : Level.WARNING,
@@ -39,10 +46,11 @@ record WorkLogger(Logger log, String name) {
                 .limit(MOST_CAUSES)
                 .anyMatch(cause -> cause instanceof InterruptedException
                         || cause instanceof ClosedByInterruptException
-                        || cause.getClass() == InterruptedIOException.class); // Its subclasses are timeouts.
+                        // Only this exact class counts, because its subclasses are timeouts.
+                        || cause.getClass() == InterruptedIOException.class);
     }
 
-    /** Blocks from the loss of the lease until the work has ended, or has outlived the validity. */
+    /** Waits, after a lease was lost, until its work has ended. Logs a warning if the work outlives the validity. */
     void warnUnlessItEnds(Lease lease, String reason, CompletableFuture<Boolean> ended) {
         long begun = System.nanoTime();
         long left = Math.max(lease.left().toMillis(), LEAST_TIME_TO_STOP.toMillis());

@@ -12,10 +12,13 @@ import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
-/** One call of {@link Leader#run} or {@link ShardedLock#run}. The sidecar gives each term to one worker of its pod. Thread-safe. */
+/**
+ * The state of one worker, which is one call of {@link Leader#run} or {@link ShardedLock#run}: its ID, its open leases,
+ * and the settings that its polls have returned. The sidecar gives each term to one worker of its pod. Thread-safe.
+ */
 final class WorkerState {
 
-    /** What a sidecar uses if it does not report these settings. */
+    /** The hand-over timeout of a sidecar that does not report its settings. */
     static final Duration DEFAULT_HAND_OVER_TIMEOUT = Duration.ofSeconds(30);
 
     private static final Duration DEFAULT_LEASE = Duration.ofSeconds(10);
@@ -31,7 +34,10 @@ final class WorkerState {
         return id;
     }
 
-    /** Each later poll names this lease until it is closed, so that a hand-over waits for its work. */
+    /**
+     * Registers a lease. Each later poll reports its fencing token until it is closed, so that a hand-over waits for
+     * its work.
+     */
     void add(Lease lease) {
         leases.add(lease);
     }
@@ -42,8 +48,9 @@ final class WorkerState {
     }
 
     /**
-     * Retries until the sidecar responds. A term that arrives after the next poll is due has used up much of its validity,
-     * so new work would lose it at once. Unless work runs, one more poll replaces that response.
+     * Polls, and retries until the sidecar responds. A grant that arrives after the next poll is due has used up much
+     * of its validity, so new work would lose it at once. Unless work is already running, such a stale response is
+     * replaced by one more poll.
      */
     TimedAnswer poll(Holdfast holdfast, String lock, Supplier<CompletableFuture<Answer>> request)
             throws InterruptedException {
@@ -55,12 +62,12 @@ final class WorkerState {
         return isLate && hasTerm && tokens().isEmpty() ? holdfast.keepAsking(lock, request) : reply;
     }
 
-    /** Takes the time until the next poll from a response; zero if it has none. */
+    /** Stores the poll interval from a response, which is zero if the response has none. */
     void onPoll(Duration next) {
         pollAfter = next;
     }
 
-    /** Takes the lock's settings from a response; zero for one that it lacks. */
+    /** Stores the lock's settings from a response. Zero stands for a missing setting, and selects its default. */
     void onSettings(Duration lease, Duration handOver) {
         leaseDuration = lease.isZero() ? DEFAULT_LEASE : lease;
         handOverTimeout = handOver.isZero() ? DEFAULT_HAND_OVER_TIMEOUT : handOver;
@@ -74,17 +81,23 @@ final class WorkerState {
         return handOverTimeout;
     }
 
-    /** Returns zero if the sidecar {@linkplain #isIgnored ignores ids}. */
+    /**
+     * Returns the poll interval that the sidecar has requested, or zero if it {@linkplain #isIgnored ignores worker
+     * IDs}.
+     */
     Duration pollAfter() {
         return pollAfter;
     }
 
-    /** Returns whether the sidecar is an older one, which leads for its whole pod and waits for no work that stops. */
+    /**
+     * Returns whether the sidecar ignores worker IDs, as an older one does. Such a sidecar leads for its whole pod, and
+     * its hand-overs do not wait for stopping work. Also true before the first response.
+     */
     boolean isIgnored() {
         return pollAfter.isZero();
     }
 
-    /** Ends the present or the next {@link #await}. */
+    /** Makes the current or the next call of {@link #await} return at once. */
     void wake() {
         changes.release();
     }
