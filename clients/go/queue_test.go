@@ -183,8 +183,9 @@ func (s *queueScenario) start(action, name string, args []string) {
 		}
 	}
 	run := func(ctx context.Context) {
-		ctx, cancel := context.WithCancel(context.WithValue(ctx, scenarioCallKey{}, call))
-		context.AfterFunc(cancelled, cancel)
+		ctx, cancel := context.WithCancelCause(context.WithValue(ctx, scenarioCallKey{}, call))
+		// As in an errgroup, the cause is the error of another call.
+		context.AfterFunc(cancelled, func() { cancel(errors.Join(context.Canceled, ErrUnavailable)) })
 		var err error
 		switch action {
 		case "try":
@@ -196,12 +197,12 @@ func (s *queueScenario) start(action, name string, args []string) {
 			err = s.client.WithKeys(ctx, "lock", keys, workForAll, Wait(milliseconds(args[1])))
 		}
 		switch {
+		case errors.Is(err, context.Canceled):
+			s.record(name, "cancelled")
 		case errors.Is(err, ErrHeld):
 			s.record(name, "refused")
 		case errors.Is(err, ErrUnavailable):
 			s.record(name, "unavailable")
-		case errors.Is(err, context.Canceled):
-			s.record(name, "cancelled")
 		case err != nil:
 			s.record(name, err.Error())
 		}

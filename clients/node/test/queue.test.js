@@ -64,7 +64,7 @@ class Scenario {
     const call = this.calls.get(target);
     if (action === "advance") await clock.advance(Number(target));
     else if (action === "release") call.release();
-    else if (action === "cancel") call.controller.abort();
+    else if (action === "cancel") call.controller.abort(new UnavailableError("the error of another call"));
     else if (action in RESPONSES) call.respond({ ...RESPONSES[action], leaseId: action === "grant" ? target : undefined });
     else if (args.length === 4) this.calls.get(args[3]).runInWork(() => void this.start(action, target, args));
     else void this.start(action, target, args);
@@ -85,9 +85,10 @@ class Scenario {
     try {
       await currentCall.run(call, () => new KeyCall(this, "lock", action === "acquire-all" ? keys : keys[0]).run(options, work));
     } catch (error) {
-      if (error instanceof HeldError) this.events.push(`${name} refused`);
+      if (error === signal.reason) this.events.push(`${name} cancelled`);
+      else if (error instanceof HeldError) this.events.push(`${name} refused`);
       else if (error instanceof UnavailableError) this.events.push(`${name} unavailable`);
-      else this.events.push(`${name} ${error === signal.reason ? "cancelled" : error}`);
+      else this.events.push(`${name} ${error}`);
     }
   }
 
