@@ -20,15 +20,15 @@ import (
 var ErrInterrupted = errors.New("interrupted")
 
 const (
-	// requestTimeout applies without --request-timeout.
-	requestTimeout = 2 * time.Minute
-	// gracePeriod is how long a request of a clean-up may take after an interrupt.
-	gracePeriod = 5 * time.Second
-	pageSize    = "500"
+	// defaultRequestTimeout applies without --request-timeout.
+	defaultRequestTimeout = 2 * time.Minute
+	// cleanupGracePeriod is how long a request of a clean-up may take after an interrupt.
+	cleanupGracePeriod = 5 * time.Second
+	pageSize           = "500"
 
-	core     = "api/v1"
-	apps     = "apis/apps/v1"
-	holdfast = "apis/holdfast.dev/v1alpha1"
+	coreAPIPath     = "api/v1"
+	appsAPIPath     = "apis/apps/v1"
+	holdfastAPIPath = "apis/holdfast.dev/v1alpha1"
 )
 
 // Scope is one namespace, or all.
@@ -37,11 +37,11 @@ type Scope struct {
 	All       bool
 }
 
-// everywhere is also the scope of resources without a namespace.
-var everywhere = Scope{All: true}
+// clusterWide is also the scope of resources without a namespace.
+var clusterWide = Scope{All: true}
 
-// Option returns the option of kubectl that selects the scope.
-func (s Scope) Option() string {
+// KubectlFlag returns the option of kubectl that selects the scope.
+func (s Scope) KubectlFlag() string {
 	if s.All {
 		return "-A"
 	}
@@ -50,10 +50,10 @@ func (s Scope) Option() string {
 
 // API makes the requests of one command, and ends them with its context. It is safe for concurrent use.
 type API struct {
-	ctx    context.Context
-	config *rest.Config
-	client *rest.RESTClient
-	grace  time.Duration
+	ctx                  context.Context
+	config               *rest.Config
+	client               *rest.RESTClient
+	interruptGracePeriod time.Duration
 }
 
 // Connect runs the user's credential program, if there is one. That may wait for the user until ctx ends.
@@ -69,11 +69,11 @@ func Connect(ctx context.Context, config *rest.Config) (API, error) {
 		return api, err
 	}
 	// One request goes first. Otherwise each concurrent request would repeat a login that has failed.
-	_, err = await(ctx, func() (any, error) { return nil, client.Get().AbsPath("version").MaxRetries(0).Do(ctx).Error() })
+	_, err = callUntilCanceled(ctx, func() (any, error) { return nil, client.Get().AbsPath("version").MaxRetries(0).Do(ctx).Error() })
 	if _, responded := errors.AsType[*apierrors.StatusError](err); responded && !apierrors.IsUnauthorized(err) {
 		return api, nil
 	}
-	return api, explain(err)
+	return api, addLoginHint(err)
 }
 
 // WithTimeout returns an API whose requests all end after this time.
@@ -90,14 +90,14 @@ func (a API) Interrupted() error {
 	return nil
 }
 
-// graceful returns an API for requests that finish or undo a change, also after an interrupt.
-func (a API) graceful() API {
-	a.grace = gracePeriod
+// withGracePeriod returns an API for requests that finish or undo a change, also after an interrupt.
+func (a API) withGracePeriod() API {
+	a.interruptGracePeriod = cleanupGracePeriod
 	return a
 }
 
-// await returns when ctx ends, although a credential program or a dialer ignores that.
-func await[T any](ctx context.Context, call func() (T, error)) (none T, _ error) {
+// callUntilCanceled returns when ctx ends, although a credential program or a dialer ignores that.
+func callUntilCanceled[T any](ctx context.Context, call func() (T, error)) (none T, _ error) {
 	var result T
 	done := make(chan error, 1)
 	go func() {
@@ -118,77 +118,77 @@ func await[T any](ctx context.Context, call func() (T, error)) (none T, _ error)
 	return none, errors.New("the request has timed out")
 }
 
-// request keeps the path of the server's URL, by which a proxy such as Rancher selects the cluster.
-func (a API) request(method, group string, scope Scope, resource string) *rest.Request {
+// newRequest keeps the path of the server's URL, by which a proxy such as Rancher selects the cluster.
+func (a API) newRequest(method, group string, scope Scope, resource string) *rest.Request {
 	return a.client.Verb(method).AbsPath(group).NamespaceIfScoped(scope.Namespace, !scope.All).Resource(resource)
 }
 
-func (a API) requestFor(method, group, resource string, object Metadata) *rest.Request {
-	return a.request(method, group, Scope{Namespace: object.Namespace}, resource).Name(object.Name)
+func (a API) newObjectRequest(method, group, resource string, object Metadata) *rest.Request {
+	return a.newRequest(method, group, Scope{Namespace: object.Namespace}, resource).Name(object.Name)
 }
 
-func (a API) patchRequest(group, resource string, object Metadata) *rest.Request {
-	return a.requestFor(http.MethodPatch, group, resource, object).Param("fieldManager", fieldManager)
+func (a API) newPatchRequest(group, resource string, object Metadata) *rest.Request {
+	return a.newObjectRequest(http.MethodPatch, group, resource, object).Param("fieldManager", fieldManager)
 }
 
-func do[T any](a API, request *rest.Request) (result T, err error) {
+func doRequest[T any](a API, request *rest.Request) (result T, err error) {
 	ctx := a.ctx
-	if a.grace > 0 {
+	if a.interruptGracePeriod > 0 {
 		ctx = context.WithoutCancel(ctx)
 	}
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(a.config.Timeout, requestTimeout))
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(a.config.Timeout, defaultRequestTimeout))
 	defer cancel()
-	defer context.AfterFunc(a.ctx, func() { time.AfterFunc(a.grace, cancel) })()
-	body, err := await(ctx, func() ([]byte, error) {
+	defer context.AfterFunc(a.ctx, func() { time.AfterFunc(a.interruptGracePeriod, cancel) })()
+	body, err := callUntilCanceled(ctx, func() ([]byte, error) {
 		response := request.Do(ctx)
 		body, _ := response.Raw()
 		return body, response.Error()
 	})
 	if err != nil {
-		return result, explain(err)
+		return result, addLoginHint(err)
 	} else if err := json.Unmarshal(body, &result); err != nil {
 		return result, fmt.Errorf("the response to %s cannot be read: %w", request.URL().Path, err)
 	}
 	return result, nil
 }
 
-func explain(err error) error {
+func addLoginHint(err error) error {
 	if apierrors.IsUnauthorized(err) {
 		return fmt.Errorf("you must be logged in to the server (%w)", err)
 	}
 	return err
 }
 
-func send[T any](a API, request *rest.Request, contentType string, body any) (result T, err error) {
+func doRequestWithBody[T any](a API, request *rest.Request, contentType string, body any) (result T, err error) {
 	content, err := json.Marshal(body)
 	if err != nil {
 		return result, err
 	}
-	return do[T](a, request.SetHeader("Content-Type", contentType).Body(content))
+	return doRequest[T](a, request.SetHeader("Content-Type", contentType).Body(content))
 }
 
-// A query selects the objects of a list.
-type query struct {
+// A listOptions selects the objects of a list.
+type listOptions struct {
 	labels, fields string
 	onlyMetadata   bool
 }
 
-func list[T any](a API, group string, scope Scope, resource string, q query) (all []T, err error) {
+func list[T any](a API, group string, scope Scope, resource string, options listOptions) (all []T, err error) {
 	type page struct {
 		Metadata struct{ Continue string }
 		Items    []T
 	}
 	for next := ""; ; {
-		request := a.request(http.MethodGet, group, scope, resource)
-		for name, value := range map[string]string{"labelSelector": q.labels, "fieldSelector": q.fields, "limit": pageSize, "continue": next} {
+		request := a.newRequest(http.MethodGet, group, scope, resource)
+		for name, value := range map[string]string{"labelSelector": options.labels, "fieldSelector": options.fields, "limit": pageSize, "continue": next} {
 			if value != "" {
 				request.Param(name, value)
 			}
 		}
-		if q.onlyMetadata {
+		if options.onlyMetadata {
 			request.SetHeader("Accept", "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json")
 		}
-		part, err := do[page](a, request)
+		part, err := doRequest[page](a, request)
 		if err != nil {
 			return nil, err
 		}
@@ -198,8 +198,8 @@ func list[T any](a API, group string, scope Scope, resource string, q query) (al
 	}
 }
 
-// Get sends a request for a path with a query, and streams the response until ctx ends. The caller closes its body.
-func (a API) Get(ctx context.Context, target string) (*http.Response, error) {
+// GetStream sends a request for a path with a query, and streams the response until ctx ends. The caller closes its body.
+func (a API) GetStream(ctx context.Context, target string) (*http.Response, error) {
 	path, query, _ := strings.Cut(target, "?")
 	address := a.client.Get().AbsPath(path).URL()
 	address.RawQuery = query
@@ -218,16 +218,16 @@ func (a API) Get(ctx context.Context, target string) (*http.Response, error) {
 	return a.client.Client.Transport.RoundTrip(request)
 }
 
-// LacksRight reports whether the user may not make a request. A policy or a quota also says Forbidden, but in other words.
-func LacksRight(err error) bool {
+// IsRBACDenied reports whether the user may not make a request. A policy or a quota also says Forbidden, but in other words.
+func IsRBACDenied(err error) bool {
 	return err != nil && strings.Contains(err.Error(), "is forbidden: User ")
 }
 
 // IsNotFound is true for each 404. For a list, it means that the cluster lacks the definition of the resource.
 func IsNotFound(err error) bool { return apierrors.IsNotFound(err) }
 
-// isAbsent reports whether the API server itself has said that an object does not exist. The 404 of a proxy proves nothing.
-func isAbsent(err error, resource, name string) bool {
+// isObjectNotFound reports whether the API server itself has said that an object does not exist. The 404 of a proxy proves nothing.
+func isObjectNotFound(err error, resource, name string) bool {
 	status, ok := errors.AsType[*apierrors.StatusError](err)
 	if !ok || !IsNotFound(err) || apierrors.IsUnexpectedServerError(err) {
 		return false

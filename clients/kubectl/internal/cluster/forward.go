@@ -11,10 +11,10 @@ import (
 	"k8s.io/streaming/pkg/httpstream"
 )
 
-// Forward calls use with a connection to a port of a pod, and returns its result. It opens no port on this computer.
-func Forward[T any](a API, pod Pod, port string, use func(io.ReadWriter) (T, error)) (T, error) {
-	return await(a.ctx, func() (none T, _ error) {
-		connection, err := a.dial(pod)
+// PortForward calls use with a connection to a port of a pod, and returns its result. It opens no port on this computer.
+func PortForward[T any](a API, pod Pod, port string, use func(io.ReadWriter) (T, error)) (T, error) {
+	return callUntilCanceled(a.ctx, func() (none T, _ error) {
+		connection, err := a.dialPortForward(pod)
 		if err != nil {
 			return none, err
 		}
@@ -37,9 +37,9 @@ func Forward[T any](a API, pod Pod, port string, use func(io.ReadWriter) (T, err
 	})
 }
 
-// dial tries WebSocket and then SPDY, as kubectl does, because some proxies pass only one of them.
-func (a API) dial(pod Pod) (httpstream.Connection, error) {
-	address := a.requestFor(http.MethodPost, core, "pods", pod.Metadata).SubResource("portforward").URL()
+// dialPortForward tries WebSocket and then SPDY, as kubectl does, because some proxies pass only one of them.
+func (a API) dialPortForward(pod Pod) (httpstream.Connection, error) {
+	address := a.newObjectRequest(http.MethodPost, coreAPIPath, "pods", pod.Metadata).SubResource("portforward").URL()
 	transport, upgrader, err := spdy.RoundTripperFor(a.config)
 	if err != nil {
 		return nil, err

@@ -7,12 +7,12 @@ import (
 )
 
 const (
-	locks = "distributedlocks"
+	lockResource = "distributedlocks"
 	// LockKind is the kind of a Lock.
 	LockKind = "DistributedLock"
-	// OperatorNamespace is where the manual installs the operator. It may be elsewhere.
-	OperatorNamespace = "holdfast-system"
-	ofChart           = "app.kubernetes.io/name=holdfast"
+	// DefaultOperatorNamespace is where the manual installs the operator. It may be elsewhere.
+	DefaultOperatorNamespace = "holdfast-system"
+	chartSelector            = "app.kubernetes.io/name=holdfast"
 )
 
 // Lease is the Lease of the operator's leader.
@@ -32,11 +32,11 @@ type WebhookConfiguration struct {
 	}
 }
 
-// ofOperator looks in all namespaces. If the user may not, it tries the usual one, where finding nothing proves nothing.
-func ofOperator[T any](a API, group, resource string, q query) ([]T, error) {
-	all, err := list[T](a, group, everywhere, resource, q)
-	if LacksRight(err) {
-		if usual, _ := list[T](a, group, Scope{Namespace: OperatorNamespace}, resource, q); len(usual) > 0 {
+// listOperatorObjects looks in all namespaces. If the user may not, it tries the usual one, where finding nothing proves nothing.
+func listOperatorObjects[T any](a API, group, resource string, options listOptions) ([]T, error) {
+	all, err := list[T](a, group, clusterWide, resource, options)
+	if IsRBACDenied(err) {
+		if usual, _ := list[T](a, group, Scope{Namespace: DefaultOperatorNamespace}, resource, options); len(usual) > 0 {
 			return usual, nil
 		}
 	}
@@ -45,17 +45,17 @@ func ofOperator[T any](a API, group, resource string, q query) ([]T, error) {
 
 // AllPods also lists the pods without the label.
 func (a API) AllPods(scope Scope) ([]Pod, error) {
-	return list[Pod](a, core, scope, "pods", query{})
+	return list[Pod](a, coreAPIPath, scope, "pods", listOptions{})
 }
 
 // UnlabelledPods lists the pods that name a lock but ask for no sidecar. Most pods of a cluster have no lock, so it reads
 // whole pods only in the namespaces where their metadata shows one.
 func (a API) UnlabelledPods(scope Scope) (found []Pod, err error) {
 	const unlabelled = InjectLabel + "!=true"
-	hasNoLock := func(pod Pod) bool { return len(pod.Locks()) == 0 }
-	outlines, err := list[Pod](a, core, scope, "pods", query{labels: unlabelled, onlyMetadata: true})
-	for _, outline := range slices.CompactFunc(slices.DeleteFunc(outlines, hasNoLock), func(x, y Pod) bool { return x.Metadata.Namespace == y.Metadata.Namespace }) {
-		pods, err := list[Pod](a, core, Scope{Namespace: outline.Metadata.Namespace}, "pods", query{labels: unlabelled})
+	hasNoLock := func(pod Pod) bool { return len(pod.LockNames()) == 0 }
+	podMetadata, err := list[Pod](a, coreAPIPath, scope, "pods", listOptions{labels: unlabelled, onlyMetadata: true})
+	for _, first := range slices.CompactFunc(slices.DeleteFunc(podMetadata, hasNoLock), func(x, y Pod) bool { return x.Metadata.Namespace == y.Metadata.Namespace }) {
+		pods, err := list[Pod](a, coreAPIPath, Scope{Namespace: first.Metadata.Namespace}, "pods", listOptions{labels: unlabelled})
 		if err != nil {
 			return nil, err
 		}
@@ -66,18 +66,18 @@ func (a API) UnlabelledPods(scope Scope) (found []Pod, err error) {
 
 // NodeSets lists the RedisNodeSets.
 func (a API) NodeSets(scope Scope) ([]NodeSet, error) {
-	return list[NodeSet](a, holdfast, scope, "redisnodesets", query{})
+	return list[NodeSet](a, holdfastAPIPath, scope, "redisnodesets", listOptions{})
 }
 
 // ClusterNodeSets lists the RedisNodeSet of the cluster's Redis, if there is one.
 func (a API) ClusterNodeSets() ([]NodeSet, error) {
-	return ofOperator[NodeSet](a, holdfast, "redisnodesets", query{fields: "metadata.name=" + ClusterNodeSet})
+	return listOperatorObjects[NodeSet](a, holdfastAPIPath, "redisnodesets", listOptions{fields: "metadata.name=" + ClusterNodeSetName})
 }
 
 // OperatorLeases lists the Lease of the current installation, if there is one. Uninstalling leaves a Lease behind, so of the
 // Leases in several namespaces, only the one that was renewed last counts.
 func (a API) OperatorLeases() ([]Lease, error) {
-	leases, err := ofOperator[Lease](a, "apis/coordination.k8s.io/v1", "leases", query{fields: "metadata.name=holdfast-operator"})
+	leases, err := listOperatorObjects[Lease](a, "apis/coordination.k8s.io/v1", "leases", listOptions{fields: "metadata.name=holdfast-operator"})
 	if len(leases) > 1 {
 		leases = []Lease{slices.MaxFunc(leases, func(x, y Lease) int { return x.Spec.RenewTime.Compare(y.Spec.RenewTime) })}
 	}
@@ -86,35 +86,35 @@ func (a API) OperatorLeases() ([]Lease, error) {
 
 // Webhooks lists the configurations of the chart.
 func (a API) Webhooks() ([]WebhookConfiguration, error) {
-	return list[WebhookConfiguration](a, "apis/admissionregistration.k8s.io/v1", everywhere, "mutatingwebhookconfigurations", query{labels: ofChart})
+	return list[WebhookConfiguration](a, "apis/admissionregistration.k8s.io/v1", clusterWide, "mutatingwebhookconfigurations", listOptions{labels: chartSelector})
 }
 
 // EventsOf lists the Events of a lock.
 func (a API) EventsOf(lock Lock) ([]ObjectEvent, error) {
 	selector := "involvedObject.kind=DistributedLock,involvedObject.name=" + lock.Metadata.Name
-	return list[ObjectEvent](a, core, Scope{Namespace: lock.Metadata.Namespace}, "events", query{fields: selector})
+	return list[ObjectEvent](a, coreAPIPath, Scope{Namespace: lock.Metadata.Namespace}, "events", listOptions{fields: selector})
 }
 
-// Warnings lists the Events of type Warning about everything but pods.
-func (a API) Warnings(scope Scope) ([]ObjectEvent, error) {
-	return list[ObjectEvent](a, core, scope, "events", query{fields: "type=Warning,involvedObject.kind!=Pod"})
+// WarningEvents lists the Events of type Warning about everything but pods.
+func (a API) WarningEvents(scope Scope) ([]ObjectEvent, error) {
+	return list[ObjectEvent](a, coreAPIPath, scope, "events", listOptions{fields: "type=Warning,involvedObject.kind!=Pod"})
 }
 
 // Namespaces returns their names, or none if the user may not list them.
-func (a API) Namespaces() []string { return a.names("namespaces", "") }
+func (a API) Namespaces() []string { return a.listClusterScopedNames("namespaces", "") }
 
-func (a API) names(resource, fields string) (names []string) {
-	objects, _ := list[struct{ Metadata Metadata }](a, core, everywhere, resource, query{fields: fields, onlyMetadata: true})
+func (a API) listClusterScopedNames(resource, fields string) (names []string) {
+	objects, _ := list[struct{ Metadata Metadata }](a, coreAPIPath, clusterWide, resource, listOptions{fields: fields, onlyMetadata: true})
 	for _, object := range objects {
 		names = append(names, object.Metadata.Name)
 	}
 	return names
 }
 
-// LacksNamespace reports whether the API server says that a namespace does not exist.
-func (a API) LacksNamespace(name string) (bool, error) {
-	_, err := do[any](a, a.request(http.MethodGet, core, everywhere, "namespaces").Name(name))
-	if isAbsent(err, "namespaces", name) {
+// IsNamespaceMissing reports whether the API server says that a namespace does not exist.
+func (a API) IsNamespaceMissing(name string) (bool, error) {
+	_, err := doRequest[any](a, a.newRequest(http.MethodGet, coreAPIPath, clusterWide, "namespaces").Name(name))
+	if isObjectNotFound(err, "namespaces", name) {
 		return true, nil
 	}
 	return false, err
@@ -122,7 +122,7 @@ func (a API) LacksNamespace(name string) (bool, error) {
 
 // RereadLock returns the present state of a lock.
 func (a API) RereadLock(lock Lock) (Lock, error) {
-	return do[Lock](a, a.requestFor(http.MethodGet, holdfast, locks, lock.Metadata))
+	return doRequest[Lock](a, a.newObjectRequest(http.MethodGet, holdfastAPIPath, lockResource, lock.Metadata))
 }
 
 // SetSuspend sets or removes spec.suspend, and returns what the API server has stored. An older definition drops the field.
@@ -132,31 +132,31 @@ func (a API) SetSuspend(lock Lock, suspend bool) (Lock, error) {
 		// A patch that changes nothing gains no ownership, but a server-side apply does. The UID keeps it from creating a lock.
 		metadata := Object{"name": lock.Metadata.Name, "uid": lock.Metadata.UID}
 		manifest := Object{"apiVersion": "holdfast.dev/v1alpha1", "kind": LockKind, "metadata": metadata, "spec": Object{"suspend": true}}
-		return change[Lock](a, a.patchRequest(holdfast, locks, lock.Metadata).Param("force", "true"), applyPatch, manifest, false)
+		return mutate[Lock](a, a.newPatchRequest(holdfastAPIPath, lockResource, lock.Metadata).Param("force", "true"), applyPatch, manifest, false)
 	} else if suspend {
 		spec["suspend"] = true
 	}
 	return a.patchLock(lock, Object{"spec": spec})
 }
 
-// RequestCluster asks the operators to move a lock to the cluster that is the first word of the request.
-func (a API) RequestCluster(lock Lock, request string) error {
+// RequestHandOverToCluster asks the operators to move a lock to the cluster that is the first word of the request.
+func (a API) RequestHandOverToCluster(lock Lock, request string) error {
 	_, err := a.patchLock(lock, Object{"metadata": Object{"annotations": Object{HandOverAnnotation: request}}})
 	return err
 }
 
 func (a API) patchLock(lock Lock, patch Object) (Lock, error) {
-	request := a.requestFor(http.MethodPatch, holdfast, locks, lock.Metadata).Param("fieldManager", lock.patchManager())
-	return change[Lock](a, request, mergePatch, patch, false)
+	request := a.newObjectRequest(http.MethodPatch, holdfastAPIPath, lockResource, lock.Metadata).Param("fieldManager", lock.patchFieldManager())
+	return mutate[Lock](a, request, mergePatch, patch, false)
 }
 
-// KnowsSuspend reports whether the definition of locks has spec.suspend. Every user may ask that.
-func (a API) KnowsSuspend() (bool, error) {
+// CRDSupportsSuspend reports whether the definition of locks has spec.suspend. Every user may ask that.
+func (a API) CRDSupportsSuspend() (bool, error) {
 	type schema struct{ Properties map[string]schema }
 	type document struct {
 		Components struct{ Schemas map[string]schema }
 	}
-	found, err := do[document](a, a.client.Get().AbsPath("openapi/v3", holdfast))
+	found, err := doRequest[document](a, a.client.Get().AbsPath("openapi/v3", holdfastAPIPath))
 	_, knows := found.Components.Schemas["dev.holdfast.v1alpha1."+LockKind].Properties["spec"].Properties["suspend"]
 	return knows, err
 }

@@ -31,14 +31,14 @@ type Lock struct {
 	}
 	Status struct {
 		Conditions              []Condition
-		Holder                  *Turn
-		Holders, History        []Turn
+		Holder                  *Term
+		Holders, History        []Term
 		Candidates, Transitions int
 		// Shards is the number in force.
 		Shards int
 		// Cluster is the name of this cluster, if clusters share the lock.
 		Cluster  string
-		Clusters []Share
+		Clusters []ClusterStatus
 		HandOver struct{ Request string }
 		// DegradedPods are those that the condition Degraded is about.
 		DegradedPods []string
@@ -55,8 +55,8 @@ type ServicePort struct {
 	TargetPort intstr.IntOrString
 }
 
-// Turn is the time in which a pod holds a lock with one token.
-type Turn struct {
+// Term is the time in which a pod holds a lock with one token.
+type Term struct {
 	// Pod is pod.cluster for a pod of another cluster.
 	Pod string `json:"pod"`
 	// Cluster is empty unless clusters share the lock.
@@ -68,12 +68,12 @@ type Turn struct {
 	// Until is nil while the pod holds the lock.
 	Until *time.Time `json:"until,omitempty"`
 	// Ended is a word such as HandedOver. Later operators may know more words.
-	Ended   Ending `json:"ended,omitempty"`
-	Message string `json:"message,omitempty"`
+	Ended   TermEndReason `json:"ended,omitempty"`
+	Message string        `json:"message,omitempty"`
 }
 
 // SlotNumber is 0 if the lock has one holder.
-func (t Turn) SlotNumber() int {
+func (t Term) SlotNumber() int {
 	if t.Slot == nil {
 		return 0
 	}
@@ -86,57 +86,57 @@ func (l Lock) String() string {
 }
 
 // Condition is empty if the lock has none of this type.
-func (l Lock) Condition(kind string) Condition {
-	return find(l.Status.Conditions, kind)
+func (l Lock) Condition(conditionType string) Condition {
+	return findCondition(l.Status.Conditions, conditionType)
 }
 
 // Holders returns the present turns in all clusters, by slot. The oldest operator writes only status.holder.
-func (l Lock) Holders() []Turn {
-	if turn, isElsewhere := l.Elsewhere(); isElsewhere {
-		return []Turn{turn}
+func (l Lock) Holders() []Term {
+	if term, isRemote := l.RemoteHolder(); isRemote {
+		return []Term{term}
 	}
 	if len(l.Status.Holders) == 0 && l.Status.Holder != nil {
-		return []Turn{*l.Status.Holder}
+		return []Term{*l.Status.Holder}
 	}
 	return l.Status.Holders
 }
 
-// TurnOf returns the present turn of a pod of this cluster, if the status names it as a holder.
-func (l Lock) TurnOf(pod string) (Turn, bool) {
-	_, isElsewhere := l.Elsewhere()
-	for _, turn := range l.Holders() {
-		if turn.Pod == pod && !isElsewhere {
-			return turn, true
+// TermOf returns the present turn of a pod of this cluster, if the status names it as a holder.
+func (l Lock) TermOf(pod string) (Term, bool) {
+	_, isRemote := l.RemoteHolder()
+	for _, term := range l.Holders() {
+		if term.Pod == pod && !isRemote {
+			return term, true
 		}
 	}
-	return Turn{}, false
+	return Term{}, false
 }
 
 // IsPaused reports whether the operator has proved, for the present spec, that no pod holds the lock or can take it.
 func (l Lock) IsPaused() bool {
-	proof := l.Condition("Suspended")
-	return l.Spec.Suspend && proof.Status == True && proof.ObservedGeneration >= l.Metadata.Generation
+	suspended := l.Condition("Suspended")
+	return l.Spec.Suspend && suspended.Status == True && suspended.ObservedGeneration >= l.Metadata.Generation
 }
 
-// holderFaults are the reasons of the condition Degraded that are about one holder.
-var holderFaults = []Reason{HolderNotRunning, HolderWithoutWorker, HolderNotReady, HolderIdle, TargetPortMissing}
+// holderFaultReasons are the reasons of the condition Degraded that are about one holder.
+var holderFaultReasons = []Reason{HolderNotRunning, HolderWithoutWorker, HolderNotReady, HolderIdle, TargetPortMissing}
 
-// Contradicts reports whether the operator has found that Redis contradicts this pod's last report.
-func (l Lock) Contradicts(pod string) bool {
+// RedisContradictsPod reports whether the operator has found that Redis contradicts this pod's last report.
+func (l Lock) RedisContradictsPod(pod string) bool {
 	return l.Condition("Degraded").Reason == PodNotReporting && slices.Contains(l.degradedPods(), pod)
 }
 
 // FaultOfHolder returns what the condition Degraded says about this holder, or "".
 func (l Lock) FaultOfHolder(pod string) string {
 	degraded := l.Condition("Degraded")
-	if !slices.Contains(holderFaults, degraded.Reason) || !slices.Contains(l.degradedPods(), pod) {
+	if !slices.Contains(holderFaultReasons, degraded.Reason) || !slices.Contains(l.degradedPods(), pod) {
 		return ""
 	}
 	// The caller's own sentence already says that the pod holds the lock.
-	return strings.TrimPrefix(degraded.Message, "pod "+pod+holdsBut)
+	return strings.TrimPrefix(degraded.Message, "pod "+pod+holderFaultInfix)
 }
 
-const holdsBut = " holds the lock, but "
+const holderFaultInfix = " holds the lock, but "
 
 // degradedPods falls back on the message, because operators up to 0.0.6 do not write the field, and their definition of
 // the resource prunes it. A message names one holder, or the first few pods, as in "...: a, b and 3 more; ...".
@@ -145,7 +145,7 @@ func (l Lock) degradedPods() []string {
 		return l.Status.DegradedPods
 	}
 	message := l.Condition("Degraded").Message
-	if subject, _, isAboutHolder := strings.Cut(message, holdsBut); isAboutHolder {
+	if subject, _, isAboutHolder := strings.Cut(message, holderFaultInfix); isAboutHolder {
 		return []string{strings.TrimPrefix(subject, "pod ")}
 	}
 	_, names, _ := strings.Cut(message, ": ")
@@ -154,8 +154,8 @@ func (l Lock) degradedPods() []string {
 	return strings.Split(names, ", ")
 }
 
-// ExpectsRequests reports whether a pod counts as idle until its application asks for the lock.
-func (l Lock) ExpectsRequests() bool {
+// ExpectsPolling reports whether a pod counts as idle until its application asks for the lock.
+func (l Lock) ExpectsPolling() bool {
 	return !l.IsExposed() && !l.Spec.KeepIdleHolder
 }
 
@@ -164,8 +164,8 @@ func (l Lock) IsMutex() bool {
 	return l.Spec.Mode == "Mutex"
 }
 
-// Lease is 0 if the lock has no duration that can be read. The API server fills in the default.
-func (l Lock) Lease() time.Duration {
+// LeaseDuration is 0 if the lock has no duration that can be read. The API server fills in the default.
+func (l Lock) LeaseDuration() time.Duration {
 	lease, _ := time.ParseDuration(l.Spec.LeaseDuration)
 	return lease
 }

@@ -9,9 +9,9 @@ import (
 const (
 	// fieldManager owns the fields that the plugin writes. It must not start with "kubectl": in each reconciliation, Flux
 	// removes the fields of all such managers.
-	fieldManager = "holdfast-plugin"
-	fluxManager  = "kustomize-controller"
-	lastApplied  = "kubectl.kubernetes.io/last-applied-configuration"
+	fieldManager          = "holdfast-plugin"
+	fluxManager           = "kustomize-controller"
+	lastAppliedAnnotation = "kubectl.kubernetes.io/last-applied-configuration"
 )
 
 // ManagedFields is an entry of metadata.managedFields, with only the fields of a lock that the plugin writes.
@@ -32,8 +32,8 @@ type ManagedFields struct {
 func (m ManagedFields) ownsSuspend() bool  { return m.FieldsV1.Spec.Suspend != nil }
 func (m ManagedFields) ownsHandOver() bool { return m.FieldsV1.Metadata.Annotations.HandOver != nil }
 
-// tool names the program whose manifest has these fields. It is empty for a single change, such as one by kubectl edit.
-func (m ManagedFields) tool() string {
+// deployTool names the program whose manifest has these fields. It is empty for a single change, such as one by kubectl edit.
+func (m ManagedFields) deployTool() string {
 	switch {
 	case m.Manager == fluxManager || m.Manager == "helm-controller":
 		return "Flux"
@@ -47,11 +47,11 @@ func (m ManagedFields) tool() string {
 	return ""
 }
 
-// patchManager returns the field manager for a patch of the lock. A lock of Argo CD keeps the one of released plugins, because
+// patchFieldManager returns the field manager for a patch of the lock. A lock of Argo CD keeps the one of released plugins, because
 // an Application's ignoreDifferences may name it.
-func (l Lock) patchManager() string {
+func (l Lock) patchFieldManager() string {
 	appliedBy := func(tool string) bool {
-		return slices.ContainsFunc(l.Metadata.ManagedFields, func(m ManagedFields) bool { return m.tool() == tool })
+		return slices.ContainsFunc(l.Metadata.ManagedFields, func(m ManagedFields) bool { return m.deployTool() == tool })
 	}
 	if appliedBy("Argo CD") && !appliedBy("Flux") {
 		return "kubectl-patch"
@@ -59,52 +59,52 @@ func (l Lock) patchManager() string {
 	return fieldManager
 }
 
-// SuspendUndoneBy names a tool whose manifest sets spec.suspend to the opposite value, or is empty.
-func (l Lock) SuspendUndoneBy(suspend bool) string {
-	if tool := l.toolThat(ManagedFields.ownsSuspend); tool != "" && l.Spec.Suspend != suspend {
+// ToolRevertingSuspend names a tool whose manifest sets spec.suspend to the opposite value, or is empty.
+func (l Lock) ToolRevertingSuspend(suspend bool) string {
+	if tool := l.findDeployTool(ManagedFields.ownsSuspend); tool != "" && l.Spec.Suspend != suspend {
 		return tool
 	} else if applied := l.lastApplied().Spec.Suspend; applied != nil && *applied != suspend {
-		return l.clientSideTool()
+		return l.clientSideApplyTool()
 	}
 	return ""
 }
 
-// HandOverUndoneBy names a tool whose manifest sets the annotation holdfast.dev/hand-over, or is empty.
-func (l Lock) HandOverUndoneBy() string {
-	if tool := l.toolThat(ManagedFields.ownsHandOver); tool != "" {
+// ToolRevertingHandOver names a tool whose manifest sets the annotation holdfast.dev/hand-over, or is empty.
+func (l Lock) ToolRevertingHandOver() string {
+	if tool := l.findDeployTool(ManagedFields.ownsHandOver); tool != "" {
 		return tool
 	} else if l.lastApplied().Metadata.Annotations[HandOverAnnotation] != "" {
-		return l.clientSideTool()
+		return l.clientSideApplyTool()
 	}
 	return ""
 }
 
-func (l Lock) toolThat(matches func(ManagedFields) bool) string {
+func (l Lock) findDeployTool(matches func(ManagedFields) bool) string {
 	for _, entry := range l.Metadata.ManagedFields {
-		if matches(entry) && entry.tool() != "" {
-			return entry.tool()
+		if matches(entry) && entry.deployTool() != "" {
+			return entry.deployTool()
 		}
 	}
 	return ""
 }
 
-// clientSideTool names the writer of the last-applied annotation.
-func (l Lock) clientSideTool() string {
-	if tool := l.toolThat(func(m ManagedFields) bool { return strings.HasPrefix(m.Manager, "argocd") }); tool != "" {
+// clientSideApplyTool names the writer of the last-applied annotation.
+func (l Lock) clientSideApplyTool() string {
+	if tool := l.findDeployTool(func(m ManagedFields) bool { return strings.HasPrefix(m.Manager, "argocd") }); tool != "" {
 		return tool
 	}
 	return "kubectl"
 }
 
-type appliedLock struct {
+type lastAppliedManifest struct {
 	Metadata struct{ Annotations map[string]string }
 	Spec     struct{ Suspend *bool }
 }
 
 // lastApplied returns the manifest of the last client-side apply. It is empty if the annotation is missing or invalid.
-func (l Lock) lastApplied() (manifest appliedLock) {
-	if json.Unmarshal([]byte(l.Metadata.Annotations[lastApplied]), &manifest) != nil {
-		return appliedLock{}
+func (l Lock) lastApplied() (manifest lastAppliedManifest) {
+	if json.Unmarshal([]byte(l.Metadata.Annotations[lastAppliedAnnotation]), &manifest) != nil {
+		return lastAppliedManifest{}
 	}
 	return manifest
 }

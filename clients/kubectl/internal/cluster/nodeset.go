@@ -20,14 +20,14 @@ type NodeSet struct {
 	Status struct {
 		Conditions []Condition
 		Quorum     int
-		Nodes      []Node
+		Nodes      []RedisNode
 	}
 }
 
-// Node is a Redis node.
-type Node struct {
+// RedisNode is a Redis node.
+type RedisNode struct {
 	Name, Address, Reason string
-	State                 NodeState
+	State                 RedisNodeState
 }
 
 // String returns namespace/name.
@@ -36,8 +36,8 @@ func (s NodeSet) String() string {
 }
 
 // Condition is empty if the set has none of this type.
-func (s NodeSet) Condition(kind string) Condition {
-	return find(s.Status.Conditions, kind)
+func (s NodeSet) Condition(conditionType string) Condition {
+	return findCondition(s.Status.Conditions, conditionType)
 }
 
 // IsDurable reports whether each node keeps its memory through a restart. Storage counts for nodes that operators run.
@@ -53,7 +53,7 @@ func (s NodeSet) IsDurable() bool {
 // Serves reports whether the lock votes on the nodes of this set.
 func (s NodeSet) Serves(lock Lock) bool {
 	if lock.Spec.NodeSet == "" {
-		return s.Metadata.Name == ClusterNodeSet
+		return s.Metadata.Name == ClusterNodeSetName
 	}
 	return s.Metadata.Name == lock.Spec.NodeSet && s.Metadata.Namespace == lock.Metadata.Namespace
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-const ofOperatorPods = ofChart + ",app.kubernetes.io/component=operator"
+const operatorPodSelector = chartSelector + ",app.kubernetes.io/component=operator"
 
 // Deployment is that of the operator, or one of its ReplicaSets.
 type Deployment struct {
@@ -14,7 +14,7 @@ type Deployment struct {
 	Spec     struct {
 		Replicas int
 		Paused   bool
-		Template Template
+		Template OperatorPodTemplate
 	}
 	Status struct {
 		Replicas, UpdatedReplicas, ReadyReplicas int
@@ -22,8 +22,8 @@ type Deployment struct {
 	}
 }
 
-// Template is the template of the operator's pods, with the fields that values of the chart set.
-type Template struct {
+// OperatorPodTemplate is the template of the operator's pods, with the fields that values of the chart set.
+type OperatorPodTemplate struct {
 	Metadata Metadata
 	Spec     struct {
 		Containers                                                []Container
@@ -33,8 +33,8 @@ type Template struct {
 	}
 }
 
-// valueOfVariable has the chart's value for each variable of the operator. The other variables come from operator.extraEnv.
-var valueOfVariable = map[string]string{
+// helmValueByEnvVar has the chart's value for each variable of the operator. The other variables come from operator.extraEnv.
+var helmValueByEnvVar = map[string]string{
 	"HOLDFAST_SIDECAR_IMAGE":              "sidecar.image",
 	"HOLDFAST_SIDECAR_PULL_POLICY":        "sidecar.image.pullPolicy",
 	"HOLDFAST_SIDECAR_PULL_SECRETS":       "sidecar.imagePullSecrets",
@@ -56,8 +56,8 @@ var valueOfVariable = map[string]string{
 	"HOLDFAST_HOST_NETWORK_CIDRS":         "operator.hostNetworkCIDRs",
 }
 
-// values returns a text for each value of the chart. The text changes when the value does.
-func (t Template) values() map[string]string {
+// helmValueFingerprints returns a text for each value of the chart. The text changes when the value does.
+func (t OperatorPodTemplate) helmValueFingerprints() map[string]string {
 	spec := t.Spec
 	values := map[string]string{
 		"imagePullSecrets": string(spec.ImagePullSecrets), "operator.priorityClassName": string(spec.PriorityClassName),
@@ -65,14 +65,14 @@ func (t Template) values() map[string]string {
 		"operator.affinity": string(spec.Affinity), "operator.topologySpreadConstraints": string(spec.TopologySpreadConstraints),
 		"operator.hostNetwork": string(spec.HostNetwork), "operator.dnsPolicy": string(spec.DNSPolicy),
 		"webhook.certificate":                string(spec.Volumes),
-		"operator.podLabels or commonLabels": usersEntries(t.Metadata.Labels), "operator.podAnnotations": usersEntries(t.Metadata.Annotations),
+		"operator.podLabels or commonLabels": joinUserDefinedEntries(t.Metadata.Labels), "operator.podAnnotations": joinUserDefinedEntries(t.Metadata.Annotations),
 	}
 	for _, container := range spec.Containers {
 		values["operator.image"] += container.Image
 		values["operator.image.pullPolicy"] += container.ImagePullPolicy
 		values["operator.resources"] += string(container.Resources)
 		for _, variable := range container.Env {
-			name, isKnown := valueOfVariable[variable.Name]
+			name, isKnown := helmValueByEnvVar[variable.Name]
 			if !isKnown {
 				name = "operator.extraEnv"
 			}
@@ -82,8 +82,8 @@ func (t Template) values() map[string]string {
 	return values
 }
 
-// usersEntries leaves out the labels and annotations of the chart itself, of Kubernetes and of kubectl.
-func usersEntries(entries map[string]string) string {
+// joinUserDefinedEntries leaves out the labels and annotations of the chart itself, of Kubernetes and of kubectl.
+func joinUserDefinedEntries(entries map[string]string) string {
 	var lines []string
 	for key, value := range entries {
 		if prefix, _, _ := strings.Cut(key, "/"); !slices.Contains([]string{"app.kubernetes.io", "helm.sh", "kubectl.kubernetes.io", "pod-template-hash"}, prefix) {
@@ -94,11 +94,11 @@ func usersEntries(entries map[string]string) string {
 	return strings.Join(lines, "\n")
 }
 
-// PendingValues returns the sorted names of the chart's values that some replicas of these ReplicaSets do not have yet.
-func (d Deployment) PendingValues(replicaSets []Deployment) (names []string) {
-	wanted := d.Spec.Template.values()
+// PendingHelmValues returns the sorted names of the chart's values that some replicas of these ReplicaSets do not have yet.
+func (d Deployment) PendingHelmValues(replicaSets []Deployment) (names []string) {
+	wanted := d.Spec.Template.helmValueFingerprints()
 	for _, set := range replicaSets {
-		running := set.Spec.Template.values()
+		running := set.Spec.Template.helmValueFingerprints()
 		for _, values := range []map[string]string{wanted, running} {
 			for name := range values {
 				if set.Status.Replicas > 0 && wanted[name] != running[name] {
@@ -115,9 +115,11 @@ func (d Deployment) PendingValues(replicaSets []Deployment) (names []string) {
 func (d Deployment) HasOldReplicas() bool { return d.Status.Replicas > d.Status.UpdatedReplicas }
 
 // Condition is empty if the Deployment has none of this type.
-func (d Deployment) Condition(kind string) Condition { return find(d.Status.Conditions, kind) }
+func (d Deployment) Condition(conditionType string) Condition {
+	return findCondition(d.Status.Conditions, conditionType)
+}
 
-func (d Deployment) variable(name string) string {
+func (d Deployment) envValue(name string) string {
 	for _, container := range d.Spec.Template.Spec.Containers {
 		for _, variable := range container.Env {
 			if variable.Name == name {
@@ -129,31 +131,31 @@ func (d Deployment) variable(name string) string {
 }
 
 // SidecarImage returns the image that the operator gives to new pods, or "".
-func (d Deployment) SidecarImage() string { return d.variable("HOLDFAST_SIDECAR_IMAGE") }
+func (d Deployment) SidecarImage() string { return d.envValue("HOLDFAST_SIDECAR_IMAGE") }
 
-// Watches reports whether the chart's watchNamespaces is empty or has this namespace.
-func (d Deployment) Watches(namespace string) bool {
-	watched := d.variable("HOLDFAST_WATCH_NAMESPACES")
+// WatchesNamespace reports whether the chart's watchNamespaces is empty or has this namespace.
+func (d Deployment) WatchesNamespace(namespace string) bool {
+	watched := d.envValue("HOLDFAST_WATCH_NAMESPACES")
 	return watched == "" || slices.Contains(strings.Split(strings.ReplaceAll(watched, " ", ""), ","), namespace)
 }
 
 // DisablesClusterRedis reports whether the chart's clusterNodeSet.enabled is false. It is false for a chart without
 // HOLDFAST_OWN_NODE_SET, because the oldest ones name their variables differently.
 func (d Deployment) DisablesClusterRedis() bool {
-	return d.variable("HOLDFAST_OWN_NODE_SET") != "" && d.variable("HOLDFAST_CLUSTER_NODE_SET") == ""
+	return d.envValue("HOLDFAST_OWN_NODE_SET") != "" && d.envValue("HOLDFAST_CLUSTER_NODE_SET") == ""
 }
 
-// Operators lists one Deployment for each installation.
-func (a API) Operators() ([]Deployment, error) {
-	return ofOperator[Deployment](a, apps, "deployments", query{labels: ofOperatorPods})
+// OperatorDeployments lists one Deployment for each installation.
+func (a API) OperatorDeployments() ([]Deployment, error) {
+	return listOperatorObjects[Deployment](a, appsAPIPath, "deployments", listOptions{labels: operatorPodSelector})
 }
 
-// ReplicaSetsOf lists the operator's ReplicaSets.
-func (a API) ReplicaSetsOf(operator Deployment) ([]Deployment, error) {
-	return list[Deployment](a, apps, Scope{Namespace: operator.Metadata.Namespace}, "replicasets", query{labels: ofOperatorPods})
+// OperatorReplicaSets lists the operator's ReplicaSets.
+func (a API) OperatorReplicaSets(operator Deployment) ([]Deployment, error) {
+	return list[Deployment](a, appsAPIPath, Scope{Namespace: operator.Metadata.Namespace}, "replicasets", listOptions{labels: operatorPodSelector})
 }
 
-// PodsOf lists the operator's pods.
-func (a API) PodsOf(operator Deployment) ([]Pod, error) {
-	return list[Pod](a, core, Scope{Namespace: operator.Metadata.Namespace}, "pods", query{labels: ofOperatorPods})
+// OperatorPods lists the operator's pods.
+func (a API) OperatorPods(operator Deployment) ([]Pod, error) {
+	return list[Pod](a, coreAPIPath, Scope{Namespace: operator.Metadata.Namespace}, "pods", listOptions{labels: operatorPodSelector})
 }

@@ -9,13 +9,13 @@ import (
 	"time"
 )
 
-// IsUneditedOwnSet reports whether the operator has created the set for its namespace, and nobody has changed its spec.
-func (s NodeSet) IsUneditedOwnSet() bool {
+// IsUneditedNamespaceSet reports whether the operator has created the set for its namespace, and nobody has changed its spec.
+func (s NodeSet) IsUneditedNamespaceSet() bool {
 	return s.Metadata.Labels["holdfast.dev/nodes"] == "own" && s.Metadata.Name == "own" && s.Metadata.Generation == 1
 }
 
-// NewOwnSet returns the set that this operator would create for a namespace with its own Redis nodes.
-func (d Deployment) NewOwnSet() (set NodeSet, isKnown bool) {
+// NamespaceSetTemplate returns the set that this operator would create for a namespace with its own Redis nodes.
+func (d Deployment) NamespaceSetTemplate() (set NodeSet, isKnown bool) {
 	for _, container := range d.Spec.Template.Spec.Containers {
 		for _, variable := range container.Env {
 			if variable.Name == "HOLDFAST_OWN_NODE_SET" {

@@ -12,14 +12,14 @@ import (
 
 // The names on which the webhook, the sidecar and the plugin agree.
 const (
-	Sidecar         = "holdfast"
+	SidecarName     = "holdfast"
 	InjectLabel     = "holdfast.dev/inject"
 	LocksAnnotation = "holdfast.dev/locks"
 	HealthPort      = 4041
-	// waitContainer is the init container that exits when a WhenHeld pod holds its locks.
-	waitContainer = "holdfast-wait"
-	// ClusterNodeSet is the node set of locks that name none. It is in the operator's namespace.
-	ClusterNodeSet = "cluster"
+	// waitContainerName is the init container that exits when a WhenHeld pod holds its locks.
+	waitContainerName = "holdfast-wait"
+	// ClusterNodeSetName is the node set of locks that name none. It is in the operator's namespace.
+	ClusterNodeSetName = "cluster"
 )
 
 // Metadata is that of any object.
@@ -29,12 +29,12 @@ type Metadata struct {
 	Generation                            int64
 	CreationTimestamp                     time.Time
 	DeletionTimestamp                     *time.Time
-	OwnerReferences                       []Owner
+	OwnerReferences                       []OwnerReference
 	ManagedFields                         []ManagedFields
 }
 
-// Owner refers to the object that created another.
-type Owner struct {
+// OwnerReference refers to the object that created another.
+type OwnerReference struct {
 	Kind, Name string
 	Controller bool
 }
@@ -50,7 +50,7 @@ type Pod struct {
 		RuntimeClassName                               *string
 	}
 	Status struct {
-		Phase                                    Phase
+		Phase                                    PodPhase
 		Message                                  string
 		Conditions                               []Condition
 		InitContainerStatuses, ContainerStatuses []ContainerStatus
@@ -60,19 +60,19 @@ type Pod struct {
 // Container is a container in a pod's spec.
 type Container struct {
 	Name, Image, ImagePullPolicy string
-	Env                          []Variable
+	Env                          []EnvVar
 	Resources, SecurityContext   json.RawMessage
 	Ports                        []ContainerPort
 	ReadinessProbe               *Probe
 }
 
-// Variable is a variable of a container's environment.
-type Variable struct{ Name, Value string }
+// EnvVar is a variable of a container's environment.
+type EnvVar struct{ Name, Value string }
 
 // Condition is a condition of a pod, a lock or a node set.
 type Condition struct {
 	Type, Message      string
-	Status             Status
+	Status             ConditionStatus
 	Reason             Reason
 	ObservedGeneration int64
 	LastTransitionTime time.Time
@@ -85,34 +85,34 @@ type ContainerStatus struct {
 	// last one for a second, and a restarted kubelet may set it without a probe.
 	Started          bool
 	RestartCount     int
-	State, LastState State
+	State, LastState ContainerState
 }
 
-// State has at most one field that is not nil.
-type State struct {
-	Waiting    *Waiting
-	Running    *Running
-	Terminated *Terminated
+// ContainerState has at most one field that is not nil.
+type ContainerState struct {
+	Waiting    *ContainerWaiting
+	Running    *ContainerRunning
+	Terminated *ContainerTerminated
 }
 
-// Waiting says why a container does not run.
-type Waiting struct {
+// ContainerWaiting says why a container does not run.
+type ContainerWaiting struct {
 	Reason  Reason
 	Message string
 }
 
-// Running has the start of a container, by the clock of its machine.
-type Running struct{ StartedAt time.Time }
+// ContainerRunning has the start of a container, by the clock of its machine.
+type ContainerRunning struct{ StartedAt time.Time }
 
-// Terminated says how a container has ended.
-type Terminated struct {
+// ContainerTerminated says how a container has ended.
+type ContainerTerminated struct {
 	ExitCode   int
 	FinishedAt time.Time
 	Message    string
 }
 
 // String describes the state for a person.
-func (s State) String() string {
+func (s ContainerState) String() string {
 	switch {
 	case s.Running != nil:
 		return "running"
@@ -125,12 +125,12 @@ func (s State) String() string {
 }
 
 // CannotStart reports whether the kubelet has tried to start the container, and failed.
-func (s State) CannotStart() bool {
+func (s ContainerState) CannotStart() bool {
 	return s.Waiting != nil && !slices.Contains([]Reason{"", ContainerCreating, PodInitializing}, s.Waiting.Reason)
 }
 
 // IsBlockedBySidecar reports whether the container lacks only the pod's locks. The kubelet names the empty variable.
-func (s State) IsBlockedBySidecar() bool {
+func (s ContainerState) IsBlockedBySidecar() bool {
 	return s.Waiting != nil && strings.Contains(s.Waiting.Message, "HOLDFAST_MAY_START")
 }
 
@@ -140,7 +140,7 @@ func (p Pod) String() string {
 }
 
 func (p Pod) sidecarIndex() int {
-	return slices.IndexFunc(p.Spec.InitContainers, func(c Container) bool { return c.Name == Sidecar })
+	return slices.IndexFunc(p.Spec.InitContainers, func(c Container) bool { return c.Name == SidecarName })
 }
 
 // HasSidecar reports whether the webhook has injected the pod.
@@ -156,20 +156,20 @@ func (p Pod) Sidecar() Container {
 // SidecarStatus is empty until the kubelet has reported the pod.
 func (p Pod) SidecarStatus() ContainerStatus {
 	for _, status := range p.Status.InitContainerStatuses {
-		if status.Name == Sidecar {
+		if status.Name == SidecarName {
 			return status
 		}
 	}
 	return ContainerStatus{}
 }
 
-// SidecarRuns is also true before the startup probe has passed.
-func (p Pod) SidecarRuns() bool {
+// IsSidecarRunning is also true before the startup probe has passed.
+func (p Pod) IsSidecarRunning() bool {
 	return p.SidecarStatus().State.Running != nil
 }
 
-// SidecarVariable returns a variable of the sidecar, or "".
-func (p Pod) SidecarVariable(name string) string {
+// SidecarEnv returns a variable of the sidecar, or "".
+func (p Pod) SidecarEnv(name string) string {
 	for _, variable := range p.Sidecar().Env {
 		if variable.Name == name {
 			return variable.Value
@@ -180,7 +180,7 @@ func (p Pod) SidecarVariable(name string) string {
 
 // StartsWhenHeld reports whether the application relies on the pod's locks without asking for them.
 func (p Pod) StartsWhenHeld() bool {
-	return p.SidecarVariable("HOLDFAST_START") == "WhenHeld"
+	return p.SidecarEnv("HOLDFAST_START") == "WhenHeld"
 }
 
 // ApplicationHasStarted reports whether the kubelet has created a container other than Holdfast's.
@@ -188,67 +188,67 @@ func (p Pod) ApplicationHasStarted() bool {
 	return slices.ContainsFunc(
 		slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses),
 		func(status ContainerStatus) bool {
-			return status.Name != Sidecar && status.Name != waitContainer && status.ContainerID != ""
+			return status.Name != SidecarName && status.Name != waitContainerName && status.ContainerID != ""
 		})
 }
 
 // HasWaitContainer reports whether more than a startup probe keeps a WhenHeld pod from starting.
 func (p Pod) HasWaitContainer() bool {
-	return slices.ContainsFunc(p.Spec.InitContainers, func(c Container) bool { return c.Name == waitContainer })
+	return slices.ContainsFunc(p.Spec.InitContainers, func(c Container) bool { return c.Name == waitContainerName })
 }
 
-// IsOver reports whether the pod ends or has ended.
-func (p Pod) IsOver() bool {
+// IsTerminatingOrFinished reports whether the pod ends or has ended.
+func (p Pod) IsTerminatingOrFinished() bool {
 	return p.Metadata.DeletionTimestamp != nil || p.Status.Phase == PodSucceeded || p.Status.Phase == PodFailed
 }
 
-// Locks returns the names of the pod's locks.
-func (p Pod) Locks() []string {
+// LockNames returns the names of the pod's locks.
+func (p Pod) LockNames() []string {
 	return strings.Fields(strings.ReplaceAll(p.Metadata.Annotations[LocksAnnotation], ",", " "))
 }
 
 // Workload returns what creates the pod. For a pod without a controller, that is the pod.
-func (p Pod) Workload() Owner {
+func (p Pod) Workload() OwnerReference {
 	for _, owner := range p.Metadata.OwnerReferences {
 		if !owner.Controller {
 			continue
 		}
 		deployment, hasHash := strings.CutSuffix(owner.Name, "-"+p.Metadata.Labels["pod-template-hash"])
 		if owner.Kind == "ReplicaSet" && hasHash {
-			return Owner{Kind: "Deployment", Name: deployment, Controller: true}
+			return OwnerReference{Kind: "Deployment", Name: deployment, Controller: true}
 		}
 		return owner
 	}
-	return Owner{Kind: "Pod", Name: p.Metadata.Name}
+	return OwnerReference{Kind: "Pod", Name: p.Metadata.Name}
 }
 
 // Condition is empty if the pod has none of this type.
-func (p Pod) Condition(kind string) Condition {
-	return find(p.Status.Conditions, kind)
+func (p Pod) Condition(conditionType string) Condition {
+	return findCondition(p.Status.Conditions, conditionType)
 }
 
-func find(conditions []Condition, kind string) Condition {
+func findCondition(conditions []Condition, conditionType string) Condition {
 	for _, condition := range conditions {
-		if condition.Type == kind {
+		if condition.Type == conditionType {
 			return condition
 		}
 	}
 	return Condition{}
 }
 
-// Is reports whether a condition such as Ready is true.
-func (p Pod) Is(kind string) bool {
-	return p.Condition(kind).Status == True
+// IsConditionTrue reports whether a condition such as Ready is true.
+func (p Pod) IsConditionTrue(conditionType string) bool {
+	return p.Condition(conditionType).Status == True
 }
 
-// HasGate reports whether the pod is Ready only while it holds this lock.
-func (p Pod) HasGate(lock string) bool {
+// HasReadinessGate reports whether the pod is Ready only while it holds this lock.
+func (p Pod) HasReadinessGate(lock string) bool {
 	return slices.Contains(p.Spec.ReadinessGates, struct{ ConditionType string }{"holdfast.dev/" + lock})
 }
 
-// Report returns what the running sidecar says about a Leader lock. It is empty if only an earlier sidecar of the pod
+// LockCondition returns what the running sidecar says about a Leader lock. It is empty if only an earlier sidecar of the pod
 // has said something. Both times come from the clock of the pod's machine.
-func (p Pod) Report(lock string) Condition {
+func (p Pod) LockCondition(lock string) Condition {
 	condition, running := p.Condition("holdfast.dev/"+lock), p.SidecarStatus().State.Running
 	if running == nil || condition.LastTransitionTime.Before(running.StartedAt) {
 		return Condition{}
@@ -256,18 +256,18 @@ func (p Pod) Report(lock string) Condition {
 	return condition
 }
 
-// Campaigns reports whether the pod waits for a Leader lock, and would take it.
-func (p Pod) Campaigns(lock string) bool {
-	return p.Report(lock).Reason == Campaigning
+// IsCampaigning reports whether the pod waits for a Leader lock, and would take it.
+func (p Pod) IsCampaigning(lock string) bool {
+	return p.LockCondition(lock).Reason == Campaigning
 }
 
-// TakesPart reports whether the pod holds a lock or shards of it, or waits for that.
-func (p Pod) TakesPart(lock string) bool {
-	return p.Campaigns(lock) || p.Report(lock).Status == True
+// HoldsOrCampaigns reports whether the pod holds a lock or shards of it, or waits for that.
+func (p Pod) HoldsOrCampaigns(lock string) bool {
+	return p.IsCampaigning(lock) || p.LockCondition(lock).Status == True
 }
 
-// HasLostItsMachine recognizes the node controller's mark. A kubelet always gives a reason.
-func (p Pod) HasLostItsMachine() bool {
+// IsOnUnreachableNode recognizes the node controller's mark. A kubelet always gives a reason.
+func (p Pod) IsOnUnreachableNode() bool {
 	ready := p.Condition("Ready")
-	return ready.Status == False && ready.Reason == "" && p.Is("ContainersReady")
+	return ready.Status == False && ready.Reason == "" && p.IsConditionTrue("ContainersReady")
 }

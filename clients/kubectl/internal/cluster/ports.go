@@ -38,8 +38,8 @@ func (p Pod) PortNumber(port intstr.IntOrString) int {
 	return int(port.IntVal)
 }
 
-// HasProbeOn reports whether a readiness probe connects to this port.
-func (p Pod) HasProbeOn(port int) bool {
+// HasReadinessProbeOn reports whether a readiness probe connects to this port.
+func (p Pod) HasReadinessProbeOn(port int) bool {
 	return slices.ContainsFunc(slices.Concat(p.Spec.Containers, p.Spec.InitContainers), func(c Container) bool {
 		probe := c.ReadinessProbe
 		return probe != nil && port == max(p.PortNumber(probe.HTTPGet.Port), p.PortNumber(probe.TCPSocket.Port), p.PortNumber(probe.GRPC.Port))
@@ -49,12 +49,12 @@ func (p Pod) HasProbeOn(port int) bool {
 // ListensOnLoopback connects to a port from inside the pod, and sends nothing. The kubelet closes the stream if it cannot
 // connect, so a greeting or silence shows a server.
 func (a API) ListensOnLoopback(pod Pod, port int) (bool, error) {
-	return Forward(a, pod, strconv.Itoa(port), func(connection io.ReadWriter) (bool, error) {
-		const silence = 2 * time.Second
-		waiting, cancel := context.WithTimeout(a.ctx, silence)
+	return PortForward(a, pod, strconv.Itoa(port), func(connection io.ReadWriter) (bool, error) {
+		const readTimeout = 2 * time.Second
+		readCtx, cancel := context.WithTimeout(a.ctx, readTimeout)
 		defer cancel()
-		n, _ := await(waiting, func() (int, error) { return connection.Read(make([]byte, 1)) })
-		return n > 0 || waiting.Err() != nil, nil
+		n, _ := callUntilCanceled(readCtx, func() (int, error) { return connection.Read(make([]byte, 1)) })
+		return n > 0 || readCtx.Err() != nil, nil
 	})
 }
 
@@ -62,7 +62,7 @@ func (a API) ListensOnLoopback(pod Pod, port int) (bool, error) {
 func (a API) RefusesConnections(pod Pod, port int) (bool, error) {
 	target := pod.Metadata
 	target.Name += ":" + strconv.Itoa(port)
-	address := a.requestFor(http.MethodGet, core, "pods", target).SubResource("proxy").Suffix("holdfast-check").URL()
+	address := a.newObjectRequest(http.MethodGet, coreAPIPath, "pods", target).SubResource("proxy").Suffix("holdfast-check").URL()
 	request, err := http.NewRequestWithContext(a.ctx, http.MethodGet, address.String(), nil)
 	if err != nil {
 		return false, err

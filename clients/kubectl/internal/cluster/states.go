@@ -2,13 +2,13 @@ package cluster
 
 // This file names the states for which the plugin has a rule. Later versions of Holdfast and Kubernetes may write others.
 
-// Status is empty if the condition is absent.
-type Status string
+// ConditionStatus is empty if the condition is absent.
+type ConditionStatus string
 
 // A condition may also be Unknown.
 const (
-	True  Status = "True"
-	False Status = "False"
+	True  ConditionStatus = "True"
+	False ConditionStatus = "False"
 )
 
 // Reason is that of a condition, or of a container that waits.
@@ -58,17 +58,17 @@ const (
 	PodInitializing   Reason = "PodInitializing"
 )
 
-// Ending says how a term has ended.
-type Ending string
+// TermEndReason says how a term has ended.
+type TermEndReason string
 
 // The endings that have a rule.
 const (
-	EndedLostQuorum Ending = "LostQuorum"
-	EndedPodDeleted Ending = "PodDeleted"
-	EndedReleased   Ending = "Released"
-	EndedSuspended  Ending = "Suspended"
-	EndedUnhealthy  Ending = "Unhealthy"
-	EndedVanished   Ending = "Vanished"
+	EndedLostQuorum TermEndReason = "LostQuorum"
+	EndedPodDeleted TermEndReason = "PodDeleted"
+	EndedReleased   TermEndReason = "Released"
+	EndedSuspended  TermEndReason = "Suspended"
+	EndedUnhealthy  TermEndReason = "Unhealthy"
+	EndedVanished   TermEndReason = "Vanished"
 )
 
 // EventReason is the reason of an Event.
@@ -85,17 +85,17 @@ const (
 	EventSuspensionBroken     EventReason = "SuspensionBroken"
 )
 
-// Phase is that of a pod.
-type Phase string
+// PodPhase is that of a pod.
+type PodPhase string
 
 // The phases of a pod that has ended.
 const (
-	PodSucceeded Phase = "Succeeded"
-	PodFailed    Phase = "Failed"
+	PodSucceeded PodPhase = "Succeeded"
+	PodFailed    PodPhase = "Failed"
 )
 
-// NodeState says whether a Redis node votes.
-type NodeState string
+// RedisNodeState says whether a Redis node votes.
+type RedisNodeState string
 
 // Voting is the state of a healthy Redis node.
-const Voting NodeState = "Voting"
+const Voting RedisNodeState = "Voting"

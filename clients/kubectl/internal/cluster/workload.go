@@ -26,10 +26,10 @@ func (a API) WorkloadOf(event ObjectEvent) (Workload, error) {
 	about := event.InvolvedObject
 	group, resource := "apis/"+about.APIVersion, strings.ToLower(about.Kind)+"s"
 	if about.APIVersion == "v1" {
-		group = core
+		group = coreAPIPath
 	}
-	found, err := do[Workload](a, a.requestFor(http.MethodGet, group, resource, Metadata{Namespace: about.Namespace, Name: about.Name}))
-	if isAbsent(err, resource, about.Name) || err == nil && found.Metadata.UID != about.UID {
+	found, err := doRequest[Workload](a, a.newObjectRequest(http.MethodGet, group, resource, Metadata{Namespace: about.Namespace, Name: about.Name}))
+	if isObjectNotFound(err, resource, about.Name) || err == nil && found.Metadata.UID != about.UID {
 		return Workload{}, nil
 	}
 	return found, err
@@ -45,13 +45,13 @@ func (w Workload) LacksPods() bool {
 
 // Owns reports whether it has created the pod.
 func (w Workload) Owns(pod Pod) bool {
-	return pod.Metadata.Namespace == w.Metadata.Namespace && pod.controller() == Owner{w.Kind, w.Metadata.Name, true}
+	return pod.Metadata.Namespace == w.Metadata.Namespace && pod.controllerRef() == OwnerReference{w.Kind, w.Metadata.Name, true}
 }
 
-// NextPod returns its template as a pod of it, without a name.
-func (w Workload) NextPod() Pod {
+// TemplatePod returns its template as a pod of it, without a name.
+func (w Workload) TemplatePod() Pod {
 	pod := w.Spec.Template
 	pod.Metadata.Name, pod.Metadata.Namespace = "", w.Metadata.Namespace
-	pod.Metadata.OwnerReferences = []Owner{{w.Kind, w.Metadata.Name, true}}
+	pod.Metadata.OwnerReferences = []OwnerReference{{w.Kind, w.Metadata.Name, true}}
 	return pod
 }

@@ -26,7 +26,7 @@ type warning struct {
 
 // readWarnings reads Events, because nothing else says for each kind of workload why the API server refuses its pods.
 func readWarnings(api cluster.API, scope cluster.Scope) (warnings []warning, _ error) {
-	events, err := api.Warnings(scope)
+	events, err := api.WarningEvents(scope)
 	slices.SortStableFunc(events, func(a, b cluster.ObjectEvent) int { return b.LastTimestamp.Compare(a.LastTimestamp) })
 	seen := map[cluster.ObjectEvent]bool{}
 	for _, event := range events {
@@ -49,7 +49,7 @@ func (r *Report) checkWarnings(warnings []warning, err error) {
 		about, dated := w.InvolvedObject, rules.Ago(w.LastTimestamp, r.Now)+" ago: "+w.Message
 		lock := r.locks[about.Namespace+"/"+about.Name]
 		pod := w.BlockingPod()
-		_, holds := lock.TurnOf(pod)
+		_, holds := lock.TermOf(pod)
 		set := slices.IndexFunc(r.NodeSets, func(set cluster.NodeSet) bool { return set.Metadata.UID == about.UID })
 		switch {
 		case w.Reason == cluster.EventFailedCreate:
@@ -74,7 +74,7 @@ func (w warning) isOnlyReportOfRefusedValues(set cluster.NodeSet) bool {
 
 // checkRefusal knows that an Event outlives its cause by an hour.
 func (r *Report) checkRefusal(w warning, dated string) {
-	about, pod := w.InvolvedObject, w.workload.NextPod()
+	about, pod := w.InvolvedObject, w.workload.TemplatePod()
 	isNewer := func(pod cluster.Pod) bool {
 		return w.workload.Owns(pod) && pod.Metadata.CreationTimestamp.After(w.LastTimestamp)
 	}
@@ -86,10 +86,10 @@ func (r *Report) checkRefusal(w warning, dated string) {
 		Next: "kubectl -n " + about.Namespace + " describe " + strings.ToLower(w.workload.Kind) + " " + w.workload.Metadata.Name}
 	f.about(strings.ToLower(pod.Workload().Kind), cluster.Metadata{Namespace: about.Namespace, Name: pod.Workload().Name})
 	r.Refusals = append(r.Refusals, Refusal{pod, f})
-	if len(pod.Locks()) > 0 || strings.Contains(w.Message, "holdfast") {
+	if len(pod.LockNames()) > 0 || strings.Contains(w.Message, "holdfast") {
 		r.Findings = append(r.Findings, f)
 	}
-	for _, name := range pod.Locks() {
+	for _, name := range pod.LockNames() {
 		lock, exists := r.Lock(pod, name)
 		if f.locks[lock.String()] = exists; exists && r.Assess(lock).Why == rules.Unused {
 			r.blame(lock, f)

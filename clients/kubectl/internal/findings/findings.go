@@ -171,7 +171,7 @@ func (r *Report) addOnce(severity Severity, c cause, next string) *Finding {
 
 // isUnread adds the finding about something that could not be read, unless err is nil.
 func (r *Report) isUnread(subject, what string, err error) bool {
-	if cluster.LacksRight(err) {
+	if cluster.IsRBACDenied(err) {
 		r.add(Unknown, subject, "you may not read "+what, "")
 	} else if err != nil {
 		r.add(Unknown, subject, fmt.Sprintf("%s cannot be read: %v", what, err), "")

@@ -28,9 +28,9 @@ type installation struct {
 
 func readInstallation(api cluster.API) (i installation) {
 	survey.Together(
-		func() { i.operators, i.operatorsErr = api.Operators() },
+		func() { i.operators, i.operatorsErr = api.OperatorDeployments() },
 		func() { i.webhooks, i.webhooksErr = api.Webhooks() },
-		func() { i.knowsSuspend, i.schemaErr = api.KnowsSuspend() })
+		func() { i.knowsSuspend, i.schemaErr = api.CRDSupportsSuspend() })
 	return i
 }
 
@@ -129,14 +129,14 @@ func (r *Report) tryWebhook(api cluster.API) string {
 		return ""
 	}
 	lock := r.Locks[index]
-	switch pod, err := api.Create(lock.Metadata.Namespace, trialPod(lock), true); {
+	switch pod, err := api.CreatePod(lock.Metadata.Namespace, trialPod(lock), true); {
 	case err == nil && pod.HasSidecar():
 		r.add(OK, "webhook", "it gives a new pod its sidecar", "")
 		return pod.Sidecar().Image
 	case err == nil || notInjected.MatchString(err.Error()):
 		r.add(Fault, "webhook", "it does not give a new pod in namespace "+lock.Metadata.Namespace+" a sidecar",
 			"See docs/network.md#when-the-api-server-cannot-reach-the-webhook")
-	case cluster.LacksRight(err):
+	case cluster.IsRBACDenied(err):
 		r.add(Unknown, "webhook", "whether it answers; trying that needs the right to create pods", "")
 	default:
 		r.add(Unknown, "webhook", "whether it answers; the dry run of a pod has failed: "+err.Error(), "")

@@ -35,7 +35,7 @@ func (r *Report) checkLock(lock cluster.Lock) {
 		r.ofLock[name] = r.ofSet[set.String()]
 	case assessment.Group == rules.NeedsYou:
 		r.addAboutLock(Fault, lock, assessment.Why, assessment.Next)
-	case lock.IsPaused() || len(lock.PausedBy()) > 0:
+	case lock.IsPaused() || len(lock.RemoteClustersPausing()) > 0:
 		r.addAboutLock(Remark, lock, assessment.Why, assessment.Next)
 		return
 	case assessment.HasCaveat:
@@ -43,7 +43,7 @@ func (r *Report) checkLock(lock cluster.Lock) {
 	}
 	if why := rules.NoStandby(lock); why != "" {
 		severity := Remark // No cluster has a candidate between the runs of a Job.
-		if slices.ContainsFunc(lock.Status.Clusters, func(share cluster.Share) bool { return share.Candidates > 0 }) {
+		if slices.ContainsFunc(lock.Status.Clusters, func(share cluster.ClusterStatus) bool { return share.Candidates > 0 }) {
 			severity = Fault
 		}
 		r.addAboutLock(severity, lock, why, "With the context of that cluster, run kubectl holdfast --context CONTEXT status "+name)

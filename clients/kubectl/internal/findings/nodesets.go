@@ -52,9 +52,9 @@ func (r *Report) checkOwnSets(operators []cluster.Deployment) {
 	if len(operators) != 1 {
 		return
 	}
-	wanted, isKnown := operators[0].NewOwnSet()
+	wanted, isKnown := operators[0].NamespaceSetTemplate()
 	for _, set := range r.NodeSets {
-		if fields := set.FieldsDifferingFrom(wanted); isKnown && set.IsUneditedOwnSet() && len(fields) > 0 {
+		if fields := set.FieldsDifferingFrom(wanted); isKnown && set.IsUneditedNamespaceSet() && len(fields) > 0 {
 			f := r.addAboutSet(Remark, set, "the chart's values reach this set only when it is created, so it lacks the current clusterNodeSet."+
 				strings.Join(fields, ", clusterNodeSet."))
 			f.Next = "kubectl -n " + set.Metadata.Namespace + " edit rns " + set.Metadata.Name
@@ -91,7 +91,7 @@ func missingVotes(set cluster.NodeSet) (why string) {
 }
 
 func (r *Report) addAboutSet(severity Severity, set cluster.NodeSet, message string) *Finding {
-	if refused := set.Condition("UpToDate"); set.Metadata.Name == cluster.ClusterNodeSet &&
+	if refused := set.Condition("UpToDate"); set.Metadata.Name == cluster.ClusterNodeSetName &&
 		refused.Reason == cluster.ObjectRefused && strings.Contains(message, refused.Message) {
 		message += "; this set comes from the chart's clusterNodeSet, so correct those values, or the quota or policy that refuses them"
 	}

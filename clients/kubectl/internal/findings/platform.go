@@ -16,14 +16,14 @@ const kubelets = "kubelets"
 // CheckPlatform adds the findings about kubelets and controllers with which Holdfast cannot keep a promise. It is not part
 // of Read, because the list of Kubernetes nodes can be large.
 func (r *Report) CheckPlatform(api cluster.API) {
-	pods := slices.DeleteFunc(slices.Clone(r.Pods), func(pod cluster.Pod) bool { return !pod.HasSidecar() || pod.IsOver() })
+	pods := slices.DeleteFunc(slices.Clone(r.Pods), func(pod cluster.Pod) bool { return !pod.HasSidecar() || pod.IsTerminatingOrFinished() })
 	r.checkKubelets(api, pods)
 	r.checkRollouts(pods)
 	r.sort()
 }
 
 func (r *Report) checkKubelets(api cluster.API, pods []cluster.Pod) {
-	versions, err := api.Kubelets()
+	versions, err := api.KubeletVersions()
 	if r.isUnread(kubelets, "their versions", err) {
 		return
 	}
@@ -70,8 +70,8 @@ func (r *Report) checkRollouts(pods []cluster.Pod) {
 		if slices.Contains([]string{"Deployment", "StatefulSet", "ReplicaSet", "Job", "Pod"}, kind) {
 			continue
 		}
-		for _, each := range pod.Locks() {
-			if lock, _ := r.Lock(pod, each); lock.IsExposed() || pod.IsSupervised(each) {
+		for _, each := range pod.LockNames() {
+			if lock, _ := r.Lock(pod, each); lock.IsExposed() || pod.UsesHoldfastRun(each) {
 				message := "this " + kind + " does not hand " + each + " to its new pods first" + ", so a release that cannot work is found only when the old pods are gone"
 				f := r.addOnce(Remark, cause{Workloads, pod.Metadata.Namespace, name, message}, "See docs/rollouts.md#other-controllers")
 				f.about(strings.ToLower(kind), cluster.Metadata{Namespace: pod.Metadata.Namespace, Name: name}).concernLocksOf(pod)

@@ -14,13 +14,13 @@ func (r *Report) checkPods() {
 	r.isUnread(Pods, "the pods of "+r.Where(), r.PodsErr)
 	well := 0
 	for _, pod := range r.Pods {
-		isWell := len(pod.Locks()) > 0 && !pod.IsOver()
+		isWell := len(pod.LockNames()) > 0 && !pod.IsTerminatingOrFinished()
 		for _, name := range survey.LocksOf(pod) {
 			if f := r.checkPod(pod, name); f != nil {
 				isWell, r.ofPod[podLock{pod.String(), name}], f.locks[pod.Metadata.Namespace+"/"+name] = false, f, true
 			}
 		}
-		if len(pod.Locks()) == 0 && pod.HasSidecar() && !pod.IsOver() {
+		if len(pod.LockNames()) == 0 && pod.HasSidecar() && !pod.IsTerminatingOrFinished() {
 			r.addAboutPod(Remark, pod, "it has a sidecar and names no lock, as a copy by kubectl debug does", "")
 		} else if isWell {
 			well++
@@ -35,7 +35,7 @@ func (r *Report) checkPods() {
 func (r *Report) checkPod(pod cluster.Pod, name string) *Finding {
 	lock, exists := r.Lock(pod, name)
 	isOff := pod.Metadata.Labels[cluster.InjectLabel] == "false"
-	if !exists && (pod.IsOver() || isOff) {
+	if !exists && (pod.IsTerminatingOrFinished() || isOff) {
 		return nil
 	} else if !exists {
 		return r.addAboutPod(Fault, pod, "it names the lock "+name+", which does not exist", "Apply the lock, or correct the annotation "+cluster.LocksAnnotation)
@@ -46,7 +46,7 @@ func (r *Report) checkPod(pod cluster.Pod, name string) *Finding {
 	} else if !verdict.NeedsPerson {
 		return nil
 	}
-	for _, each := range pod.Locks() {
+	for _, each := range pod.LockNames() {
 		other, _ := r.Lock(pod, each)
 		if f := r.CauseOfLock(other); f != nil && f.Subject != Pods && (strings.Contains(f.Message, verdict.Why) || waitsFor(other, pod)) {
 			return f
@@ -66,7 +66,7 @@ func (r *Report) checkPod(pod cluster.Pod, name string) *Finding {
 // waitsFor reports whether a pod fails only because a lock is not Ready. Without the lock's Secret, no sidecar starts.
 func waitsFor(lock cluster.Lock, pod cluster.Pod) bool {
 	state := pod.SidecarStatus().State
-	return lock.Condition("Ready").Status != cluster.True && (pod.Report(lock.Metadata.Name).Reason == cluster.NoQuorum || state.Waiting != nil && !state.CannotStart())
+	return lock.Condition("Ready").Status != cluster.True && (pod.LockCondition(lock.Metadata.Name).Reason == cluster.NoQuorum || state.Waiting != nil && !state.CannotStart())
 }
 
 // addAboutPod gives one finding to the pods of a workload that have the same fault.
@@ -79,7 +79,7 @@ func (r *Report) checkSidecars(image string) {
 	var outdated []string
 	all := 0
 	for _, pod := range r.Pods {
-		if pod.HasSidecar() && !pod.IsOver() && pod.Metadata.Labels[cluster.InjectLabel] == "true" {
+		if pod.HasSidecar() && !pod.IsTerminatingOrFinished() && pod.Metadata.Labels[cluster.InjectLabel] == "true" {
 			if all++; pod.Sidecar().Image != image {
 				outdated = append(outdated, r.Name(pod.Metadata))
 			}
@@ -93,6 +93,6 @@ func (r *Report) checkSidecars(image string) {
 		r.add(OK, "sidecars", "all have the image "+image, "")
 	default:
 		r.add(Remark, "sidecars", fmt.Sprintf("%d of %d have another image than %s: %s", len(outdated), all, image, text.Some(outdated)),
-			"kubectl holdfast upgrade --dry-run "+r.Scope.Option())
+			"kubectl holdfast upgrade --dry-run "+r.Scope.KubectlFlag())
 	}
 }

@@ -41,7 +41,7 @@ func (r *Report) CheckPorts(api cluster.API, locks []cluster.Lock) {
 			r.Keep(func(f *Finding) bool { return f.Severity != OK || f.Subject != Locks })
 			r.addAboutLock(Fault, e.lock, fmt.Sprintf("its Service leads to port %d of %s, which refuses connections", e.port, e.pod.Metadata.Name),
 				"Correct targetPort, or let the application listen on that port on all addresses; then give the port a readiness probe")
-		case cluster.LacksRight(errs[i]):
+		case cluster.IsRBACDenied(errs[i]):
 			r.addAboutLock(Unknown, e.lock, "whether the holder listens on the Service's port; trying that needs the rights to pods/portforward and pods/proxy", "")
 		case errs[i] != nil:
 			r.addAboutLock(Unknown, e.lock, fmt.Sprintf("whether %s listens on port %d: %v", e.pod.Metadata.Name, e.port, errs[i]), "")
@@ -52,13 +52,13 @@ func (r *Report) CheckPorts(api cluster.API, locks []cluster.Lock) {
 
 func (r *Report) unprobedEndpoints(lock cluster.Lock) (endpoints []endpoint) {
 	for _, pod := range r.Situation(lock).Pods {
-		turn, holds := lock.TurnOf(pod.Metadata.Name)
-		if !holds || !pod.Is("Ready") || pod.IsOver() || r.Now.Sub(turn.Since) < rules.TimeToListen(lock) {
+		turn, holds := lock.TermOf(pod.Metadata.Name)
+		if !holds || !pod.IsConditionTrue("Ready") || pod.IsTerminatingOrFinished() || r.Now.Sub(turn.Since) < rules.TimeToListen(lock) {
 			continue
 		}
 		for _, port := range lock.Spec.Exposure.Service.Ports {
 			number := pod.PortNumber(cmp.Or(port.TargetPort, intstr.FromInt(port.Port)))
-			if number != 0 && !pod.HasProbeOn(number) {
+			if number != 0 && !pod.HasReadinessProbeOn(number) {
 				isHTTP := slices.Contains([]string{port.Name, port.TargetPort.StrVal}, "http")
 				endpoints = append(endpoints, endpoint{lock, pod, number, isHTTP})
 			}

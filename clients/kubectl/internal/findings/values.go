@@ -27,7 +27,7 @@ func (r *Report) checkValues(api cluster.API, operators []cluster.Deployment) {
 	for _, lock := range r.Locks {
 		// The status of such a lock may still say that it is Ready.
 		switch {
-		case !operator.Watches(lock.Metadata.Namespace):
+		case !operator.WatchesNamespace(lock.Metadata.Namespace):
 			r.blameValue(lock, "the chart's watchNamespaces lacks this namespace, so the operator ignores its locks, and new pods are refused",
 				"Add the namespace to watchNamespaces, or delete its locks")
 		case lock.Spec.NodeSet == "" && operator.DisablesClusterRedis():
@@ -47,11 +47,11 @@ func (r *Report) blameValue(lock cluster.Lock, message, next string) {
 func (r *Report) checkOperatorRollout(api cluster.API, operator cluster.Deployment) {
 	effect := "old replicas still run"
 	// Without the ReplicaSets, the finding only lacks the names.
-	replicaSets, _ := api.ReplicaSetsOf(operator)
-	if pending := operator.PendingValues(replicaSets); len(pending) > 0 {
+	replicaSets, _ := api.OperatorReplicaSets(operator)
+	if pending := operator.PendingHelmValues(replicaSets); len(pending) > 0 {
 		effect = "these values of the chart are not in effect: " + strings.Join(pending, ", ")
 	}
-	pods, err := api.PodsOf(operator)
+	pods, err := api.OperatorPods(operator)
 	kubectl := "kubectl -n " + operator.Metadata.Namespace
 	if obstacle := r.rolloutObstacle(operator, pods); obstacle != "" {
 		r.add(Fault, "operator", "its rollout is stuck, so "+effect+"; "+obstacle, kubectl+" describe pods"+ofOperator)
@@ -79,7 +79,7 @@ func (r *Report) rolloutObstacle(operator cluster.Deployment, pods []cluster.Pod
 }
 
 func (r *Report) replicaObstacle(pod cluster.Pod) string {
-	if pod.IsOver() || pod.Is("Ready") {
+	if pod.IsTerminatingOrFinished() || pod.IsConditionTrue("Ready") {
 		return ""
 	} else if scheduled := pod.Condition("PodScheduled"); scheduled.Status == cluster.False {
 		return "cannot be scheduled: " + scheduled.Message
@@ -98,7 +98,7 @@ func (r *Report) replicaObstacle(pod cluster.Pod) string {
 // checkClusterNodeSet amends the findings about the cluster's Redis whose cause also blocks a value of the chart.
 func (r *Report) checkClusterNodeSet() {
 	for _, set := range r.NodeSets {
-		if set.Metadata.Name != cluster.ClusterNodeSet {
+		if set.Metadata.Name != cluster.ClusterNodeSetName {
 			continue
 		}
 		// The replacement of pods stops at the first Redis node that does not work with the new values.

@@ -28,7 +28,7 @@ func (v view) printDetails(api cluster.API, lock cluster.Lock) {
 	v.printRest()
 	fmt.Fprintln(out)
 	text.Table(out, "  ", facts(situation, assessment))
-	if lock.IsShared() {
+	if lock.IsMultiCluster() {
 		fmt.Fprintln(out)
 		printClusters(out, lock)
 	}
@@ -43,7 +43,7 @@ func (v view) printDetails(api cluster.API, lock cluster.Lock) {
 	if err != nil {
 		fmt.Fprintln(out)
 		text.Linef(out, "  Earlier terms are missing: %v", err)
-	} else if len(turns) > 0 && lock.IsShards() {
+	} else if len(turns) > 0 && lock.IsSharded() {
 		moves := rules.Moves(turns)
 		fmt.Fprintln(out)
 		text.Table(out, "  ", moveRows(moves[max(0, len(moves)-lastTurns):], s.Now))
@@ -57,9 +57,9 @@ func headline(s *survey.Survey, lock cluster.Lock) string {
 	switch by, since := heldBy(s, lock); {
 	case lock.IsMutex():
 		return fmt.Sprintf("each key has its own holder; see kubectl holdfast keys %v", lock)
-	case lock.IsShards():
+	case lock.IsSharded():
 		return shardsHeadline(lock)
-	case lock.IsBlind():
+	case lock.IsRemoteStateUnknown():
 		return "no pod of this cluster holds it"
 	case isHolderUnknown(lock):
 		return "no pod reports that it holds it"
@@ -87,12 +87,12 @@ func facts(situation rules.Situation, assessment rules.Assessment) [][]string {
 		crash += " plus " + delay
 	}
 	rows = append(rows, []string{"after a crash", crash})
-	if holders := lock.Holders(); len(holders) == 1 && !lock.IsShards() {
+	if holders := lock.Holders(); len(holders) == 1 && !lock.IsSharded() {
 		rows = append(rows, []string{"token", strconv.FormatInt(holders[0].FencingToken, 10)})
 	}
 	switch {
 	case lock.IsMutex():
-	case lock.IsShared():
+	case lock.IsMultiCluster():
 		rows = append(rows, []string{"acquired", rules.Count(lock.Status.Transitions, "time") + " in this cluster"})
 	default:
 		rows = append(rows, []string{"acquired", rules.Count(lock.Status.Transitions, "time")})
@@ -100,7 +100,7 @@ func facts(situation rules.Situation, assessment rules.Assessment) [][]string {
 	if preferred := rules.Preferred(lock); preferred != "" && lock.Condition("Preferred").Status != cluster.False {
 		rows = append(rows, []string{"preferred", preferred})
 	}
-	if lock.IsShards() {
+	if lock.IsSharded() {
 		rows = append(rows, shardFacts(situation, assessment)...)
 	}
 	return rows
@@ -123,7 +123,7 @@ func (v view) podRows(situation rules.Situation, assessment rules.Assessment) []
 		if v.CauseOfPod(pods[verdict.Pod], situation.Lock.Metadata.Name) != nil {
 			why = "see above"
 		}
-		if turn, holds := situation.Lock.TurnOf(verdict.Pod); holds && turn.Slot != nil && !situation.Lock.IsShards() && verdict.State == rules.Holds {
+		if turn, holds := situation.Lock.TermOf(verdict.Pod); holds && turn.Slot != nil && !situation.Lock.IsSharded() && verdict.State == rules.Holds {
 			why = fmt.Sprintf("slot %d with token %d, %s", *turn.Slot, turn.FencingToken, why)
 		}
 		rows = append(rows, []string{mark, verdict.Pod, pods[verdict.Pod].Spec.NodeName, rank, string(verdict.State), why})

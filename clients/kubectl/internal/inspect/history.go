@@ -68,12 +68,12 @@ func (c *history) run(_ context.Context, typed string) error {
 	}
 	if c.shard != nil {
 		text.Linef(out, "%s: the history has %s of shard %s", lock.Metadata.Name, rules.Count(len(turns), "turn"), *c.shard)
-	} else if lock.IsShared() { // The status counts only the turns of this cluster.
+	} else if lock.IsMultiCluster() { // The status counts only the turns of this cluster.
 		text.Linef(out, "%s: %s, as cluster %s saw them", lock.Metadata.Name, rules.Count(len(turns), "turn"), lock.Status.Cluster)
 	} else {
 		text.Linef(out, "%s: %d of %s", lock.Metadata.Name, len(turns), rules.Count(max(len(turns), lock.Status.Transitions), "turn"))
 	}
-	if len(turns) > 0 && lock.IsShards() && c.shard == nil {
+	if len(turns) > 0 && lock.IsSharded() && c.shard == nil {
 		fmt.Fprintln(out)
 		text.Table(out, "  ", moveRows(rules.Moves(turns), s.Now))
 	} else if len(turns) > 0 {
@@ -92,7 +92,7 @@ func turnsOf(api cluster.API, lock cluster.Lock) ([]rules.Turn, error) {
 		return rules.Turns(lock, nil), nil
 	}
 	events, err := api.EventsOf(lock)
-	if cluster.LacksRight(err) {
+	if cluster.IsRBACDenied(err) {
 		return nil, errors.New("the lock's status has no history, and you may not list Events; ask for the role view")
 	}
 	return rules.Turns(lock, events), err
@@ -100,14 +100,14 @@ func turnsOf(api cluster.API, lock cluster.Lock) ([]rules.Turn, error) {
 
 func turnRows(lock cluster.Lock, turns []rules.Turn, now time.Time) [][]string {
 	rows := [][]string{{"FROM (" + now.Format("MST") + ")", "", "HOLDER", "", "HELD IT", "NOBODY BEFORE", "TOKEN", "ENDED"}}
-	if lock.IsShared() {
+	if lock.IsMultiCluster() {
 		rows[0][3] = "CLUSTER"
 	}
 	for i := len(turns) - 1; i >= 0; i-- {
 		turn := turns[i]
 		from, held, ended := course(turn, now)
 		slot := ""
-		if turn.Slot != nil && !lock.IsShards() {
+		if turn.Slot != nil && !lock.IsSharded() {
 			rows[0][1], slot = "SLOT", strconv.Itoa(*turn.Slot)
 		}
 		rows = append(rows, []string{from, slot, turn.Pod, clusterName(lock, turn.Cluster), held, gap(turn), strconv.FormatInt(turn.FencingToken, 10), ended})

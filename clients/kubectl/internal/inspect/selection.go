@@ -43,7 +43,7 @@ func choose(report *findings.Report, names []cli.Name, selector *cli.Selector) (
 
 // meanings are tried in their order. A type only decides which comes first, because released versions ignore it.
 func meanings(name cli.Name) []func(cluster.Pod) bool {
-	isOfLock := func(pod cluster.Pod) bool { return slices.Contains(pod.Locks(), name.Name) }
+	isOfLock := func(pod cluster.Pod) bool { return slices.Contains(pod.LockNames(), name.Name) }
 	return []func(cluster.Pod) bool{
 		func(pod cluster.Pod) bool {
 			return name.Kind == cluster.LockKind && isOfLock(pod) || pod.Workload().Kind == name.Kind && pod.Workload().Name == name.Name
@@ -52,7 +52,7 @@ func meanings(name cli.Name) []func(cluster.Pod) bool {
 		func(pod cluster.Pod) bool { return pod.Workload().Name == name.Name },
 		isOfLock,
 		func(pod cluster.Pod) bool {
-			return slices.ContainsFunc(pod.Metadata.OwnerReferences, func(owner cluster.Owner) bool { return isMadeBy(owner.Name, name.Name) })
+			return slices.ContainsFunc(pod.Metadata.OwnerReferences, func(owner cluster.OwnerReference) bool { return isMadeBy(owner.Name, name.Name) })
 		},
 	}
 }
@@ -74,7 +74,7 @@ func (s *selection) add(report *findings.Report, matches func(cluster.Pod) bool)
 		}
 	}
 	for _, pod := range found {
-		for _, name := range pod.Locks() {
+		for _, name := range pod.LockNames() {
 			if lock, exists := report.Lock(pod, name); exists {
 				s.locks = append(s.locks, lock)
 			}

@@ -75,7 +75,7 @@ func moveRows(moves []rules.Move, now time.Time) [][]string {
 // ofShard keeps the turns of one shard.
 func ofShard(lock cluster.Lock, turns []rules.Turn, typed string) ([]rules.Turn, error) {
 	shard, err := strconv.Atoi(typed)
-	if !lock.IsShards() {
+	if !lock.IsSharded() {
 		return nil, fmt.Errorf("%s has no shards; leave out --shard", lock.Metadata.Name)
 	} else if err != nil || shard < 0 || shard >= lock.ShardCount() {
 		return nil, fmt.Errorf("%s has no shard %q; write a number from 0 to %d", lock.Metadata.Name, typed, lock.ShardCount()-1)

@@ -82,10 +82,10 @@ type entry struct {
 	Name      string         `json:"name"`
 	Mode      string         `json:"mode"`
 	Paused    bool           `json:"paused"`
-	Holders   []cluster.Turn `json:"holders"`
+	Holders   []cluster.Term `json:"holders"`
 	// Cluster and Clusters are empty unless clusters share the lock.
-	Cluster  string          `json:"cluster,omitempty"`
-	Clusters []cluster.Share `json:"clusters,omitempty"`
+	Cluster  string                  `json:"cluster,omitempty"`
+	Clusters []cluster.ClusterStatus `json:"clusters,omitempty"`
 	// Preferred is nil unless the lock has that condition.
 	Preferred *preferred `json:"preferred,omitempty"`
 	rules.Assessment
@@ -114,7 +114,7 @@ var (
 func entries(s *findings.Report, locks []cluster.Lock) []entry {
 	all := []entry{}
 	for _, lock := range locks {
-		holders := append([]cluster.Turn{}, lock.Holders()...)
+		holders := append([]cluster.Term{}, lock.Holders()...)
 		all = append(all, entry{lock.Metadata.Namespace, lock.Metadata.Name, lock.Spec.Mode, lock.IsPaused(), holders,
 			lock.Status.Cluster, lock.Status.Clusters, preferredOf(lock), s.Assess(lock), lock})
 	}
@@ -131,11 +131,11 @@ func (v view) printOverview(all []entry, output *cli.Output) {
 		if v.PodsErr != nil {
 			standby = "?"
 		}
-		if each.lock.IsShared() {
+		if each.lock.IsMultiCluster() {
 			rows[0][3] = "IN CLUSTER"
 		}
 		if output.IsWide() {
-			rows[0][6], rows[0][7], mode, set = "MODE", "NODE SET", each.Mode, cmp.Or(each.lock.Spec.NodeSet, cluster.ClusterNodeSet)
+			rows[0][6], rows[0][7], mode, set = "MODE", "NODE SET", each.Mode, cmp.Or(each.lock.Spec.NodeSet, cluster.ClusterNodeSetName)
 		}
 		if cause := v.CauseOfLock(each.lock); cause != nil && cause.Subject == findings.Locks {
 			v.shown[cause] = true
@@ -185,19 +185,19 @@ func heldBy(s *survey.Survey, lock cluster.Lock) (by, since string) {
 	switch {
 	case lock.IsMutex():
 		return "(keys)", ""
-	case lock.IsShards() && len(holders) == 0:
+	case lock.IsSharded() && len(holders) == 0:
 		return spread(lock), ""
-	case lock.IsBlind() || isHolderUnknown(lock):
+	case lock.IsRemoteStateUnknown() || isHolderUnknown(lock):
 		return "unknown", ""
 	case len(holders) == 0 && held.Type == "":
 		return "nobody", ""
 	case len(holders) == 0:
 		return "nobody", rules.Ago(lock.FreeSince(), s.Now)
-	case len(holders) == 1 && !lock.IsShards() && lock.Spec.Holders <= 1:
+	case len(holders) == 1 && !lock.IsSharded() && lock.Spec.Holders <= 1:
 		return holders[0].Pod, rules.Ago(holders[0].Since, s.Now)
 	}
-	newest := slices.MaxFunc(holders, func(a, b cluster.Turn) int { return a.Since.Compare(b.Since) })
-	if lock.IsShards() {
+	newest := slices.MaxFunc(holders, func(a, b cluster.Term) int { return a.Since.Compare(b.Since) })
+	if lock.IsSharded() {
 		return spread(lock), rules.Ago(newest.Since, s.Now)
 	}
 	return fmt.Sprintf("%d of %d slots", len(holders), lock.Spec.Holders), rules.Ago(newest.Since, s.Now)

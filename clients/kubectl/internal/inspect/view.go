@@ -64,7 +64,7 @@ func (v view) printRest() {
 		}
 	}
 	if len(unknown) > 0 {
-		rows = append(rows, []string{"??", "unknown", strings.Join(unknown, ", ") + "; see kubectl holdfast check " + v.Scope.Option()})
+		rows = append(rows, []string{"??", "unknown", strings.Join(unknown, ", ") + "; see kubectl holdfast check " + v.Scope.KubectlFlag()})
 	}
 	if len(rows) > 0 {
 		fmt.Fprintln(v.out)

@@ -41,7 +41,7 @@ func (c why) complete(_ []string, word cli.Name) (names []string) {
 	if word.Kind == "" || word.Kind == cluster.LockKind {
 		names = c.LockNames(nil, word)
 	}
-	pods, _ := c.API.Pods(word.Scope, "")
+	pods, _ := c.API.LabelledPods(word.Scope, "")
 	for _, pod := range pods {
 		if word.Kind == "" || word.Kind == "Pod" {
 			names = append(names, pod.Metadata.Name)
@@ -93,7 +93,7 @@ func (v view) explain(chosen selection) {
 	}
 	for _, pod := range chosen.pods {
 		text.Linef(v.out, "%s", v.Name(pod.Metadata))
-		if len(pod.Locks()) == 0 && !pod.HasSidecar() {
+		if len(pod.LockNames()) == 0 && !pod.HasSidecar() {
 			text.Linef(v.out, `  -- it names no lock; its template needs the label holdfast.dev/inject: "true" and the annotation holdfast.dev/locks`)
 		}
 		for _, name := range survey.LocksOf(pod) {
@@ -104,7 +104,7 @@ func (v view) explain(chosen selection) {
 		}
 	}
 	for _, lock := range chosen.locks {
-		if lock.IsShards() && v.CauseOfLock(lock) == nil {
+		if lock.IsSharded() && v.CauseOfLock(lock) == nil {
 			text.Linef(v.out, "lock %s", v.Name(lock.Metadata))
 			text.Linef(v.out, "  %s %s", v.mark(lock), cmp.Or(v.Assess(lock).Why, shardsHeadline(lock)))
 		} else if lock.Condition("Preferred").Status == cluster.True {
@@ -133,7 +133,7 @@ func (v view) explainLock(pod cluster.Pod, name string) (mark, why, next string)
 	switch holders := lock.Holders(); {
 	case verdict.State == rules.Holds:
 		why = rules.Holding(lock, verdict)
-	case lock.IsShards(): // A line about the lock follows.
+	case lock.IsSharded(): // A line about the lock follows.
 	case len(holders) == 1:
 		why += "; " + holders[0].Pod + " holds it" + inCluster(lock)
 	case len(holders) > 1:

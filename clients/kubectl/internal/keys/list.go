@@ -63,7 +63,7 @@ func (c reader) list(ctx context.Context, typed string) error {
 		switch {
 		case ctx.Err() != nil:
 			return cluster.ErrInterrupted
-		case cluster.LacksRight(answer.err):
+		case cluster.IsRBACDenied(answer.err):
 			return missingRight(lock)
 		case errors.As(answer.err, &refused) && (refused.status == http.StatusNotFound || refused.status == http.StatusMethodNotAllowed):
 			silent = append(silent, fmt.Sprintf("%s: its sidecar is too old to list keys; use kubectl holdfast key %v KEY, or upgrade it", pod, lock))
@@ -92,7 +92,7 @@ func (c reader) list(ctx context.Context, typed string) error {
 	}
 	text.Linef(out, "%s: %s held; %d of %s answered", lock.Metadata.Name, rules.Count(len(leases), "key"), len(pods)-len(silent), rules.Count(len(pods), "pod"))
 	printLeases(c.Raw, leases, c.Clock.Now())
-	if lock.IsShared() {
+	if lock.IsMultiCluster() {
 		fmt.Fprintln(out)
 		text.Linef(out, "These are the keys of cluster %s. For a key in any cluster, see kubectl holdfast key %v KEY", lock.Status.Cluster, lock)
 	}

@@ -63,7 +63,7 @@ func (c reader) one(ctx context.Context, arguments []string) error {
 	if err != nil {
 		return err
 	}
-	pods = slices.DeleteFunc(pods, func(pod cluster.Pod) bool { return !pod.SidecarRuns() })
+	pods = slices.DeleteFunc(pods, func(pod cluster.Pod) bool { return !pod.IsSidecarRunning() })
 	if len(pods) == 0 {
 		return fmt.Errorf("no sidecar of %s runs, so none can ask the Redis nodes; see kubectl holdfast status %v", lock.Metadata.Name, lock)
 	}
@@ -75,7 +75,7 @@ func (c reader) one(ctx context.Context, arguments []string) error {
 		switch {
 		case ctx.Err() != nil:
 			return cluster.ErrInterrupted
-		case cluster.LacksRight(err):
+		case cluster.IsRBACDenied(err):
 			return missingRight(lock)
 		case errors.As(err, &refused) && refused.status == http.StatusBadRequest:
 			return errors.New(text.Line(refused.Detail))

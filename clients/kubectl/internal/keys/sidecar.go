@@ -42,26 +42,26 @@ func readMutex(session *cli.Session, name string) (cluster.Lock, []cluster.Pod, 
 	s, lock, err := session.ReadLock(name, survey.LabelledPods)
 	if err != nil {
 		return lock, nil, err
-	} else if lock.IsShards() {
+	} else if lock.IsSharded() {
 		return lock, nil, fmt.Errorf("%s has mode Shards, and so no keys; kubectl holdfast status %v shows which pod has which shards", lock.Metadata.Name, lock)
 	} else if !lock.IsMutex() {
 		return lock, nil, fmt.Errorf("%s has mode Leader, and so no keys; see kubectl holdfast status %v", lock.Metadata.Name, lock)
 	}
 	return lock, slices.DeleteFunc(slices.Clone(s.Situation(lock).Pods), func(pod cluster.Pod) bool {
-		hasRun := pod.SidecarRuns() || pod.SidecarStatus().ContainerID != ""
+		hasRun := pod.IsSidecarRunning() || pod.SidecarStatus().ContainerID != ""
 		return !pod.HasSidecar() || !hasRun || pod.Status.Phase == cluster.PodSucceeded || pod.Status.Phase == cluster.PodFailed
 	}), s.NeedPods()
 }
 
 // ask sends GET to a pod's sidecar, and reads the JSON of the answer.
 func ask[T any](api cluster.API, pod cluster.Pod, path string) (none T, _ error) {
-	if !pod.SidecarRuns() {
+	if !pod.IsSidecarRunning() {
 		return none, errors.New("its sidecar does not run")
 	}
 	api, cancel := api.WithTimeout(timeout)
 	defer cancel()
-	port := cmp.Or(pod.SidecarVariable("HOLDFAST_PORT"), "4040")
-	return cluster.Forward(api, pod, port, func(connection io.ReadWriter) (result T, _ error) {
+	port := cmp.Or(pod.SidecarEnv("HOLDFAST_PORT"), "4040")
+	return cluster.PortForward(api, pod, port, func(connection io.ReadWriter) (result T, _ error) {
 		fmt.Fprintf(connection, "GET %s HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n", path)
 		response, err := http.ReadResponse(bufio.NewReader(io.LimitReader(connection, longestAnswer)), nil)
 		if err != nil {

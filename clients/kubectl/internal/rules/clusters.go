@@ -33,10 +33,10 @@ func Disagreement(set *cluster.NodeSet) string {
 
 // standbyElsewhere counts the pods of other clusters that can take over, or acquire keys.
 func standbyElsewhere(lock cluster.Lock) (sum int) {
-	if lock.Spec.Suspend || len(lock.PausedBy()) > 0 {
+	if lock.Spec.Suspend || len(lock.RemoteClustersPausing()) > 0 {
 		return 0
 	}
-	holder, _ := lock.Elsewhere()
+	holder, _ := lock.RemoteHolder()
 	for _, share := range lock.Status.Clusters {
 		if share.Name == holder.Cluster {
 			sum += max(0, share.Candidates-1)
@@ -49,9 +49,9 @@ func standbyElsewhere(lock cluster.Lock) (sum int) {
 
 // endsUnseen reports whether pods of another cluster may have held the lock after this turn without a trace here. The
 // operator sees their turns only while it reaches the nodes, and their times come from other clocks.
-func endsUnseen(lock cluster.Lock, before, next cluster.Turn) bool {
+func endsUnseen(lock cluster.Lock, before, next cluster.Term) bool {
 	here := lock.Status.Cluster
-	return lock.IsShared() && before.Ended != cluster.EndedSuspended && (before.Cluster != here || next.Cluster != here || before.Ended == cluster.EndedLostQuorum)
+	return lock.IsMultiCluster() && before.Ended != cluster.EndedSuspended && (before.Cluster != here || next.Cluster != here || before.Ended == cluster.EndedLostQuorum)
 }
 
 // notReady adds what the set says, because a shared set does not start until its clusters agree.
@@ -71,7 +71,7 @@ func (a assessed) notReady(ready cluster.Condition, isNew bool) Assessment {
 }
 
 func (a assessed) pausedElsewhere() Assessment {
-	by := Clusters(a.Lock.PausedBy())
+	by := Clusters(a.Lock.RemoteClustersPausing())
 	if holders := a.Lock.Holders(); len(holders) > 0 {
 		return Assessment{Group: NeedsYou, Why: "not paused yet by " + by + ": " + holders[0].Pod + " still holds it", Next: a.describe()}
 	}
@@ -88,7 +88,7 @@ func (a assessed) blind() Assessment {
 
 // wantedElsewhere is about a free lock whose only candidates are in other clusters.
 func (a assessed) wantedElsewhere(isOverdue bool) Assessment {
-	where := Clusters(a.Lock.OtherCandidates())
+	where := Clusters(a.Lock.RemoteClustersWithCandidates())
 	if isOverdue {
 		return Assessment{Group: NeedsYou, Why: "pods of " + where + " campaign, but none acquires the lock; run kubectl holdfast why with the context of such a cluster", Next: a.describe()}
 	}
@@ -96,7 +96,7 @@ func (a assessed) wantedElsewhere(isOverdue bool) Assessment {
 }
 
 // Role says what a cluster does about a lock.
-func Role(lock cluster.Lock, share cluster.Share) string {
+func Role(lock cluster.Lock, share cluster.ClusterStatus) string {
 	switch holders := lock.Holders(); {
 	case share.Suspended:
 		return "pauses it"
@@ -104,7 +104,7 @@ func Role(lock cluster.Lock, share cluster.Share) string {
 		return "holds it"
 	case share.Candidates == 0:
 		return "has no candidate"
-	case lock.Spec.Suspend || len(lock.PausedBy()) > 0:
+	case lock.Spec.Suspend || len(lock.RemoteClustersPausing()) > 0:
 		return "paused"
 	case lock.IsMutex():
 		return "acquires keys"

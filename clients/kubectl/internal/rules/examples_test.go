@@ -84,7 +84,7 @@ func TestEachReasonOfAPodHasAnExample(t *testing.T) {
 	var shown []string
 	for _, example := range readExamples(t).Locks {
 		for _, pod := range example.Pods {
-			shown = append(shown, string(pod.Report(example.Lock.Metadata.Name).Reason))
+			shown = append(shown, string(pod.LockCondition(example.Lock.Metadata.Name).Reason))
 		}
 	}
 	source := read(t, "../../../../contract/src/main/java/dev/holdfast/contract/ConditionReasons.java")

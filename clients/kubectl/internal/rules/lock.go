@@ -70,7 +70,7 @@ func Assess(situation Situation, now time.Time) Assessment {
 	living := filter(verdicts, func(v Verdict) bool { return v.State != Off && v.State != Ended })
 	a := assessed{situation, now, living}
 	result := a.assessment()
-	isPaused := a.Lock.IsPaused() || len(a.Lock.PausedBy()) > 0
+	isPaused := a.Lock.IsPaused() || len(a.Lock.RemoteClustersPausing()) > 0
 	if degraded := a.Lock.Condition("Degraded"); degraded.Status == cluster.True && result.Group != NeedsYou && !isPaused {
 		result = Assessment{Group: NeedsYou, Why: degraded.Message, Next: a.describe()}
 	}
@@ -83,8 +83,8 @@ func (a assessed) assessment() Assessment {
 	ready, suspended, degraded := a.Lock.Condition("Ready"), a.Lock.Condition("Suspended"), a.Lock.Condition("Degraded")
 	isNew := a.now.Sub(a.Lock.Metadata.CreationTimestamp) < timeToStart
 	switch {
-	case a.Lock.IsPaused() && len(a.Lock.PausedBy()) > 0:
-		return Assessment{Group: Idle, Why: "paused for " + Ago(suspended.LastTransitionTime, a.now) + ", and also by " + Clusters(a.Lock.PausedBy()),
+	case a.Lock.IsPaused() && len(a.Lock.RemoteClustersPausing()) > 0:
+		return Assessment{Group: Idle, Why: "paused for " + Ago(suspended.LastTransitionTime, a.now) + ", and also by " + Clusters(a.Lock.RemoteClustersPausing()),
 			Next: a.plugin("resume " + a.Lock.Metadata.Name)}
 	case a.Lock.IsPaused():
 		return Assessment{Group: Idle, Why: "paused for " + Ago(suspended.LastTransitionTime, a.now), Next: a.plugin("resume " + a.Lock.Metadata.Name)}
@@ -102,11 +102,11 @@ func (a assessed) assessment() Assessment {
 		return a.notReady(ready, isNew)
 	case degraded.Reason == cluster.RunsWithoutLock || degraded.Reason == cluster.PodNotReporting:
 		return Assessment{Group: NeedsYou, Why: degraded.Message, Next: a.describe()}
-	case a.Lock.IsShards():
+	case a.Lock.IsSharded():
 		return a.shards()
-	case len(a.Lock.PausedBy()) > 0:
+	case len(a.Lock.RemoteClustersPausing()) > 0:
 		return a.pausedElsewhere()
-	case a.Lock.IsBlind() && !a.Lock.IsMutex():
+	case a.Lock.IsRemoteStateUnknown() && !a.Lock.IsMutex():
 		return a.blind()
 	case a.PodsUnknown && len(a.Lock.Holders()) > 0:
 		return Assessment{Group: Fine, Why: "its pods are unknown"}
@@ -121,7 +121,7 @@ func (a assessed) assessment() Assessment {
 }
 
 func (a assessed) mutex() Assessment {
-	if len(a.in(Ready)) > 0 || len(a.living) == 0 && len(a.Lock.OtherCandidates()) > 0 {
+	if len(a.in(Ready)) > 0 || len(a.living) == 0 && len(a.Lock.RemoteClustersWithCandidates()) > 0 {
 		return a.fine()
 	}
 	return a.withoutCandidate()
@@ -134,7 +134,7 @@ func (a assessed) holderFault() (fault Assessment, exists bool) {
 			return Assessment{Group: NeedsYou, Why: holder.Pod + " " + Holding(a.Lock, holder), Next: holder.Next}, true
 		}
 	}
-	_, isElsewhere := a.Lock.Elsewhere()
+	_, isElsewhere := a.Lock.RemoteHolder()
 	for _, turn := range a.Lock.Holders() {
 		if !isElsewhere && !slices.ContainsFunc(a.Pods, func(pod cluster.Pod) bool { return pod.Metadata.Name == turn.Pod }) {
 			return Assessment{Group: NeedsYou, Why: "its status names " + turn.Pod + ", but that pod is gone", Next: a.plugin("check")}, true
@@ -159,9 +159,9 @@ func (a assessed) held() Assessment {
 	}
 	why := holders[0].Pod + " " + Holding(a.Lock, holders[0])
 	mayHaveAsked := func(pod cluster.Pod) bool {
-		return pod.TakesPart(a.Lock.Metadata.Name) && !pod.HasNeverAsked(a.Lock.Metadata.Name)
+		return pod.HoldsOrCampaigns(a.Lock.Metadata.Name) && !pod.HasNeverPolled(a.Lock.Metadata.Name)
 	}
-	if a.Lock.ExpectsRequests() && !slices.ContainsFunc(a.Pods, mayHaveAsked) {
+	if a.Lock.ExpectsPolling() && !slices.ContainsFunc(a.Pods, mayHaveAsked) {
 		why = "no pod has asked for it yet"
 	}
 	return Assessment{Group: Fine, Why: why, HasCaveat: true}
@@ -171,9 +171,9 @@ func (a assessed) held() Assessment {
 func (a assessed) caveatOfStandbys(holders []Verdict) string {
 	name, standbys := a.Lock.Metadata.Name, filter(a.living, isStandby)
 	mayWork := func(pod cluster.Pod) bool {
-		return !pod.HasNeverAsked(name) && slices.ContainsFunc(holders, func(v Verdict) bool { return v.Pod == pod.Metadata.Name })
+		return !pod.HasNeverPolled(name) && slices.ContainsFunc(holders, func(v Verdict) bool { return v.Pod == pod.Metadata.Name })
 	}
-	if i := slices.IndexFunc(a.Pods, func(pod cluster.Pod) bool { return pod.IsAsking(name) }); i >= 0 && !slices.ContainsFunc(a.Pods, mayWork) {
+	if i := slices.IndexFunc(a.Pods, func(pod cluster.Pod) bool { return pod.IsPolling(name) }); i >= 0 && !slices.ContainsFunc(a.Pods, mayWork) {
 		return holders[0].Pod + " holds it, but has never asked for it, while a worker waits in " + a.Pods[i].Metadata.Name
 	}
 	if allHaveCaveats(standbys) {
@@ -187,7 +187,7 @@ func allHaveCaveats(verdicts []Verdict) bool {
 }
 
 func (a assessed) withHolder() Assessment {
-	_, isElsewhere := a.Lock.Elsewhere()
+	_, isElsewhere := a.Lock.RemoteHolder()
 	broken, free := a.in(Cannot), a.Lock.Spec.Holders-len(a.in(Holds))
 	switch {
 	case len(broken) == 0 || slices.ContainsFunc(a.living, isStandby):
@@ -197,7 +197,7 @@ func (a assessed) withHolder() Assessment {
 		return Assessment{Group: NeedsYou, Why: Count(free, "slot") + " without a holder; " + why, Next: next}
 	case isElsewhere:
 		return Assessment{Group: Fine, Why: "no pod of this cluster can take over: " + broken[0].Why, Next: broken[0].Next}
-	case a.Lock.IsShared():
+	case a.Lock.IsMultiCluster():
 		return Assessment{Group: Fine, Why: "no other pod of this cluster can take over: " + broken[0].Why, Next: broken[0].Next}
 	}
 	return Assessment{Group: Fine, Why: "no other pod can take over: " + broken[0].Why, Next: broken[0].Next}
@@ -225,7 +225,7 @@ func (a assessed) fine() Assessment {
 // patience is how long a take-over may last. The lease of a holder that has vanished must expire first.
 func (a assessed) patience() time.Duration {
 	delay, _ := time.ParseDuration(a.Lock.Spec.LockDelay)
-	return a.Lock.Lease() + delay + timeToShow
+	return a.Lock.LeaseDuration() + delay + timeToShow
 }
 
 func (a assessed) free() Assessment {
@@ -233,13 +233,13 @@ func (a assessed) free() Assessment {
 	isLong := a.now.Sub(a.Lock.FreeSince()) >= patience
 	switch {
 	case slices.ContainsFunc(a.living, isStandby):
-	case len(a.Lock.OtherCandidates()) > 0:
+	case len(a.Lock.RemoteClustersWithCandidates()) > 0:
 		return a.wantedElsewhere(isLong)
 	default:
 		return a.withoutCandidate()
 	}
 	isOverdue := func(pod cluster.Pod) bool {
-		return Judge(a.Lock, pod, a.now).CanTakeOver && a.now.Sub(pod.Report(a.Lock.Metadata.Name).LastTransitionTime) >= patience
+		return Judge(a.Lock, pod, a.now).CanTakeOver && a.now.Sub(pod.LockCondition(a.Lock.Metadata.Name).LastTransitionTime) >= patience
 	}
 	if !isLong || !slices.ContainsFunc(a.Pods, isOverdue) {
 		if delay, _ := time.ParseDuration(a.Lock.Spec.LockDelay); delay > 0 && len(a.Lock.Status.History) > 0 {
@@ -252,13 +252,13 @@ func (a assessed) free() Assessment {
 	}
 	first := filter(a.living, isStandby)[0].Pod
 	return Assessment{Group: NeedsYou, Why: "pods campaign, but none acquires it",
-		Next: "kubectl -n " + a.Lock.Metadata.Namespace + " logs " + first + " -c " + cluster.Sidecar}
+		Next: "kubectl -n " + a.Lock.Metadata.Namespace + " logs " + first + " -c " + cluster.SidecarName}
 }
 
 // hasResigned reads the history, because a pod does not report its standDown. Any other release has a message there.
 func (a assessed) hasResigned(pod string) bool {
 	const longestStandDown = 24 * time.Hour
-	var last cluster.Turn
+	var last cluster.Term
 	for _, turn := range a.Lock.Status.History {
 		if turn.Pod == pod && turn.FencingToken > last.FencingToken {
 			last = turn

@@ -75,7 +75,7 @@ type judged struct {
 func Judge(lock cluster.Lock, pod cluster.Pod, now time.Time) Verdict {
 	verdict := judged{lock, pod, now}.verdict()
 	verdict.Pod = pod.Metadata.Name
-	if lock.IsShards() {
+	if lock.IsSharded() {
 		verdict.Shards = lock.ShardsOf(verdict.Pod)
 	}
 	if len(lock.Spec.Prefer) > 0 {
@@ -91,7 +91,7 @@ func (j judged) verdict() Verdict {
 		return Verdict{State: Ended, Why: "the pod has ended"}
 	}
 	// A sidecar may acquire a lock before the kubelet shows that it runs.
-	if turn, isShown := j.lock.TurnOf(pod.Metadata.Name); isShown && pod.Is(j.conditionType()) {
+	if turn, isShown := j.lock.TermOf(pod.Metadata.Name); isShown && pod.IsConditionTrue(j.conditionType()) {
 		return j.holds(turn.Since)
 	}
 	if pod.Metadata.DeletionTimestamp != nil {
@@ -103,12 +103,12 @@ func (j judged) verdict() Verdict {
 	switch sidecar := pod.SidecarStatus().State; {
 	case pod.Spec.NodeName == "":
 		return j.notYet(with("the pod has no Kubernetes node", pod.Condition("PodScheduled").Message), j.describe())
-	case j.pod.HasLostItsMachine():
+	case j.pod.IsOnUnreachableNode():
 		return cannot(j.lostMachine())
 	case sidecar.CannotStart():
 		return cannot(j.failure(pod.SidecarStatus(), "its sidecar"))
 	case sidecar.Terminated != nil:
-		return cannot(fmt.Sprintf("its sidecar has ended with code %d", sidecar.Terminated.ExitCode), j.logs(cluster.Sidecar))
+		return cannot(fmt.Sprintf("its sidecar has ended with code %d", sidecar.Terminated.ExitCode), j.logs(cluster.SidecarName))
 	case sidecar.Running == nil:
 		return j.notYet("its sidecar has not started", j.describe())
 	case j.lock.IsMutex() && j.lock.Condition("Ready").Reason == cluster.NodeSetReplaced:
@@ -127,7 +127,7 @@ func (j judged) leftOut() (Verdict, bool) {
 		return Verdict{}, false
 	case label == "true":
 		return cannot("the pod has no sidecar, because the webhook did not add one", j.kubectl("delete pod "+j.pod.Metadata.Name)), true
-	case hasSidecar && j.pod.Report(j.lock.Metadata.Name).Type != "":
+	case hasSidecar && j.pod.LockCondition(j.lock.Metadata.Name).Type != "":
 		// A sidecar reads the label only at its start.
 		return cannot("the pod has lost its label, so the operator does not see whether it holds the lock",
 			j.kubectl("label --overwrite pod "+j.pod.Metadata.Name+" "+cluster.InjectLabel+"=true")), true
@@ -141,34 +141,34 @@ func (j judged) leftOut() (Verdict, bool) {
 
 // reported reads the condition that a running sidecar has written.
 func (j judged) reported() Verdict {
-	report, logs := j.pod.Report(j.lock.Metadata.Name), j.logs(cluster.Sidecar)
-	cause, text := report.Cause()
+	report, logs := j.pod.LockCondition(j.lock.Metadata.Name), j.logs(cluster.SidecarName)
+	cause, text := report.NotHeldCause()
 	switch {
-	case j.lock.Contradicts(j.pod.Metadata.Name):
+	case j.lock.RedisContradictsPod(j.pod.Metadata.Name):
 		// The lock's Service may lead to this pod, so deleting it could end the traffic.
 		return cannot("Redis contradicts its last report, and it may hold the lock; check whether it reaches the API server before you restart it", logs)
 	case report.Type == "" && j.now.Sub(j.pod.SidecarStatus().State.Running.StartedAt) < timeToReport:
 		return Verdict{State: Starts, Why: "its sidecar has not reported yet"}
 	case report.Type == "":
 		return cannot("its sidecar does not report, and may not reach the API server; if it lacks CPU, "+moreCPU, logs)
-	case report.Reason == cluster.Superseded || j.lock.Supersedes(j.pod.Token(j.lock.Metadata.Name)):
+	case report.Reason == cluster.Superseded || j.lock.HasNewerRemoteHolder(j.pod.FencingToken(j.lock.Metadata.Name)):
 		return cannot("another pod has taken the lock, and its sidecar has not reported since", logs)
 	case report.Status == cluster.True && j.now.Sub(report.LastTransitionTime) < timeToShow:
 		return j.holds(report.LastTransitionTime)
 	case report.Status == cluster.True:
 		why := with("by its own report, which the lock's status does not show", report.Message)
-		if j.lock.IsShards() {
+		if j.lock.IsSharded() {
 			why = "shards " + why
 		}
 		return Verdict{State: Holds, Why: why, NeedsPerson: true, Next: "kubectl holdfast check -n " + j.pod.Metadata.Namespace}
 	case j.pod.LacksCPU(j.lock.Metadata.Name):
 		return j.unlessStuck(cannot(noCPU, logs))
-	case j.lock.IsShards() && (report.Reason == cluster.Campaigning || report.Reason == cluster.NotHeld && cause != cluster.Stopping):
+	case j.lock.IsSharded() && (report.Reason == cluster.Campaigning || report.Reason == cluster.NotHeld && cause != cluster.Stopping):
 		return j.withoutShard(report)
-	case (j.lock.Spec.Suspend || len(j.lock.PausedBy()) > 0) && (report.Reason == cluster.Suspended || report.Reason == cluster.Campaigning):
+	case (j.lock.Spec.Suspend || len(j.lock.RemoteClustersPausing()) > 0) && (report.Reason == cluster.Suspended || report.Reason == cluster.Campaigning):
 		// An older sidecar campaigns during a pause, and the nodes refuse it.
 		return j.unlessStuck(Verdict{State: Paused, Why: "the lock is paused"})
-	case report.Reason == cluster.Suspended && j.lock.IsBlind():
+	case report.Reason == cluster.Suspended && j.lock.IsRemoteStateUnknown():
 		return Verdict{State: Paused, Why: "another cluster may pause the lock"}
 	case report.Reason == cluster.Suspended:
 		return Verdict{State: Paused, Why: "its sidecar has not seen the end of the pause yet", Next: logs}
@@ -182,7 +182,7 @@ func (j judged) reported() Verdict {
 		return j.notYet(report.Message, logs)
 	case cause == cluster.Stopping:
 		return Verdict{State: Ended, Why: "its sidecar stops"}
-	case cause == cluster.EarlierLock:
+	case cause == cluster.AwaitingEarlierLock:
 		return Verdict{State: Waits, Why: "it waits for an earlier lock of its list"}
 	case cause == cluster.Unhealthy:
 		return j.unhealthy()
@@ -192,12 +192,12 @@ func (j judged) reported() Verdict {
 
 func (j judged) holds(since time.Time) Verdict {
 	held := Verdict{State: Holds, Why: "for " + Ago(since, j.now)}
-	if j.lock.IsShards() {
+	if j.lock.IsSharded() {
 		held.Why = Shards(j.lock.ShardsOf(j.pod.Metadata.Name))
 	}
 	fault, next := j.stuck()
 	if fault == "" && j.pod.LacksCPU(j.lock.Metadata.Name) {
-		fault, next = noCPU, j.logs(cluster.Sidecar)
+		fault, next = noCPU, j.logs(cluster.SidecarName)
 	}
 	lacksWorker := j.pod.LacksWorker(j.lock.Metadata.Name)
 	if fault == "" && lacksWorker {
@@ -209,7 +209,7 @@ func (j judged) holds(since time.Time) Verdict {
 	}
 	// The time of a deletion is the end of the grace period.
 	switch end := j.pod.Metadata.DeletionTimestamp; {
-	case j.pod.HasLostItsMachine():
+	case j.pod.IsOnUnreachableNode():
 		fault, next = j.lostMachine()
 	case end != nil && j.now.Sub(*end) >= timeToStart:
 		fault, next = "the pod should have ended "+Ago(*end, j.now)+" ago", j.describe()
@@ -227,14 +227,14 @@ func (j judged) withCaveat(verdict Verdict) Verdict {
 	switch name := j.lock.Metadata.Name; {
 	case j.pod.IsFailing(name):
 		verdict.Why += ", but it is failing: its containers do not run"
-	case j.lock.ExpectsRequests() && j.pod.HasNeverAsked(name):
+	case j.lock.ExpectsPolling() && j.pod.HasNeverPolled(name):
 		verdict.Why += ", but it is idle: its application has never asked for the lock"
 	// A Service of the user's may select the holder's label.
 	case (j.lock.IsExposed() || verdict.State == Holds) && j.pod.Condition("ContainersReady").Status == cluster.False:
 		verdict.Why += ", but its containers are not ready"
 	case j.lock.IsExposed() && verdict.State == Holds && j.pod.Condition("Ready").Status == cluster.False:
 		verdict.Why += ", but it is not Ready"
-	case j.lock.Condition("Degraded").Reason == cluster.ReadinessGateMissing && !j.pod.HasGate(name):
+	case j.lock.Condition("Degraded").Reason == cluster.ReadinessGateMissing && !j.pod.HasReadinessGate(name):
 		verdict.Why += ", but it lacks the readiness gate"
 	default:
 		return verdict
@@ -266,7 +266,7 @@ func (j judged) unlessStuck(verdict Verdict) Verdict {
 func (j judged) stuck() (fault, next string) {
 	for _, container := range slices.Concat(j.pod.Status.InitContainerStatuses, j.pod.Status.ContainerStatuses) {
 		switch ended := container.State.Terminated; {
-		case container.Name == cluster.Sidecar, container.State.IsBlockedBySidecar():
+		case container.Name == cluster.SidecarName, container.State.IsBlockedBySidecar():
 		case container.State.CannotStart():
 			return j.failure(container, "its container "+container.Name)
 		case ended != nil && ended.ExitCode != 0:
@@ -282,7 +282,7 @@ func (j judged) failure(container cluster.ContainerStatus, subject string) (faul
 	case cluster.ErrImagePull, cluster.ImagePullBackOff, cluster.ErrImageNeverPull, cluster.InvalidImageName:
 		return "the image " + container.Image + " cannot be pulled", j.describe()
 	case cluster.CrashLoopBackOff:
-		if last := container.LastState.Terminated; container.Name == cluster.Sidecar && last != nil && last.ExitCode == portInUse {
+		if last := container.LastState.Terminated; container.Name == cluster.SidecarName && last != nil && last.ExitCode == portInUse {
 			return "a port of its sidecar is in use", j.logs(container.Name) + " --previous"
 		}
 		return subject + " keeps ending", j.logs(container.Name) + " --previous"

@@ -16,7 +16,7 @@ func LongQuarantine(lock cluster.Lock, set *cluster.NodeSet) (why, next string) 
 		return "", ""
 	}
 	longest := durationOf(set.Spec.MaxLeaseDuration)
-	lease, next := lock.Lease(), "Shorten its leases or its lockDelay, or accept that; see docs/redis-nodes.md#quarantine"
+	lease, next := lock.LeaseDuration(), "Shorten its leases or its lockDelay, or accept that; see docs/redis-nodes.md#quarantine"
 	switch {
 	case lock.IsMutex() && lock.Spec.MaxLeaseDuration == "":
 		lease, next = longest, "Set its maxLeaseDuration to the longest lease that its callers need; see docs/redis-nodes.md#quarantine"

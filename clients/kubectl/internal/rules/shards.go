@@ -54,7 +54,7 @@ func shardsHave(numbers []int) string {
 
 // Holding continues a sentence about a pod in the state Holds.
 func Holding(lock cluster.Lock, verdict Verdict) string {
-	if lock.IsShards() {
+	if lock.IsSharded() {
 		return "holds " + verdict.Why
 	}
 	return "holds it " + verdict.Why
@@ -64,7 +64,7 @@ func Holding(lock cluster.Lock, verdict Verdict) string {
 func WithoutOwner(lock cluster.Lock) []int {
 	free := []int{}
 	for shard := range lock.ShardCount() {
-		if !slices.ContainsFunc(lock.Holders(), func(turn cluster.Turn) bool { return turn.SlotNumber() == shard }) {
+		if !slices.ContainsFunc(lock.Holders(), func(turn cluster.Term) bool { return turn.SlotNumber() == shard }) {
 			free = append(free, shard)
 		}
 	}
@@ -72,7 +72,7 @@ func WithoutOwner(lock cluster.Lock) []int {
 }
 
 func (a assessed) shardMap() *ShardMap {
-	if !a.Lock.IsShards() {
+	if !a.Lock.IsSharded() {
 		return nil
 	}
 	shards := ShardMap{Of: a.Lock.ShardCount(), WithoutOwner: WithoutOwner(a.Lock)}
@@ -116,8 +116,8 @@ func (a assessed) restless() (shards []int, times int) {
 }
 
 // endedInCrash also asks the pod, because a sidecar that outlives its application releases the shards in good order.
-func (a assessed) endedInCrash(turn cluster.Turn) bool {
-	isInTurn := func(state cluster.State) bool {
+func (a assessed) endedInCrash(turn cluster.Term) bool {
+	isInTurn := func(state cluster.ContainerState) bool {
 		end := state.Terminated
 		return end != nil && end.ExitCode != 0 && !end.FinishedAt.Before(turn.Since) && !end.FinishedAt.After(*turn.Until)
 	}
@@ -186,7 +186,7 @@ func (a assessed) unowned(free []int) Assessment {
 	}
 	hasHadTime := func(pod cluster.Pod) bool {
 		return slices.ContainsFunc(askers, func(v Verdict) bool { return v.Pod == pod.Metadata.Name }) &&
-			a.now.Sub(pod.Report(a.Lock.Metadata.Name).LastTransitionTime) >= a.patience()
+			a.now.Sub(pod.LockCondition(a.Lock.Metadata.Name).LastTransitionTime) >= a.patience()
 	}
 	if a.now.Sub(a.Lock.FreeSince()) < a.patience() || !slices.ContainsFunc(a.Pods, hasHadTime) {
 		if len(a.Lock.Holders()) == 0 {
@@ -206,7 +206,7 @@ func (a assessed) unowned(free []int) Assessment {
 
 // withoutShard reads the condition of a pod that has no shard.
 func (j judged) withoutShard(report cluster.Condition) Verdict {
-	cause, text := report.Cause()
+	cause, text := report.NotHeldCause()
 	switch {
 	case report.Reason == cluster.Campaigning:
 		return j.unlessStuck(Verdict{State: Ready, Why: "takes part, and has no shard"})
@@ -214,5 +214,5 @@ func (j judged) withoutShard(report cluster.Condition) Verdict {
 		return j.unlessStuck(j.notYet("its application does not ask for shards with GET /v1/locks/"+j.lock.Metadata.Name,
 			j.kubectl("logs "+j.pod.Metadata.Name)))
 	}
-	return j.notYet(text, j.logs(cluster.Sidecar))
+	return j.notYet(text, j.logs(cluster.SidecarName))
 }

@@ -39,7 +39,7 @@ func TestEachTurnIsInOneMoveOfItsPod(t *testing.T) {
 		want, got := map[string]int{}, map[string]int{}
 		for range random.Intn(80) {
 			pod, shard := string(rune('a'+random.Intn(3))), random.Intn(16)
-			turns = append(turns, Turn{Turn: cluster.Turn{Pod: pod, Slot: &shard, Since: time.Unix(random.Int63n(10), 0)}})
+			turns = append(turns, Turn{Term: cluster.Term{Pod: pod, Slot: &shard, Since: time.Unix(random.Int63n(10), 0)}})
 			want[pod+strconv.Itoa(shard)]++
 		}
 		for _, move := range Moves(turns) {

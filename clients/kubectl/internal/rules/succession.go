@@ -19,20 +19,20 @@ type Succession struct {
 
 // CanWork reports whether a pod would acquire the lock, and work with it.
 func (s Succession) CanWork(pod cluster.Pod) bool {
-	return pod.Campaigns(s.Lock.Metadata.Name) && s.IsFit(pod)
+	return pod.IsCampaigning(s.Lock.Metadata.Name) && s.IsFit(pod)
 }
 
 // IsFit is the part of CanWork that also applies to a holder.
 func (s Succession) IsFit(pod cluster.Pod) bool {
-	return pod.HasSidecar() && !pod.IsOver() && !pod.HasLostItsMachine() && !pod.LacksWorker(s.Lock.Metadata.Name) &&
-		!s.WouldYield(pod) && (pod.Is("ContainersReady") && !pod.IsFailing(s.Lock.Metadata.Name) || pod.StartsWhenHeld())
+	return pod.HasSidecar() && !pod.IsTerminatingOrFinished() && !pod.IsOnUnreachableNode() && !pod.LacksWorker(s.Lock.Metadata.Name) &&
+		!s.WouldYield(pod) && (pod.IsConditionTrue("ContainersReady") && !pod.IsFailing(s.Lock.Metadata.Name) || pod.StartsWhenHeld())
 }
 
 // WouldYield reports whether the pod is idle, so that its sidecar would hand the lock on to a pod that asks for it.
 func (s Succession) WouldYield(pod cluster.Pod) bool {
 	name := s.Lock.Metadata.Name
-	return s.Lock.ExpectsRequests() && pod.HasNeverAsked(name) &&
-		slices.ContainsFunc(s.Pods, func(other cluster.Pod) bool { return other.IsAsking(name) })
+	return s.Lock.ExpectsPolling() && pod.HasNeverPolled(name) &&
+		slices.ContainsFunc(s.Pods, func(other cluster.Pod) bool { return other.IsPolling(name) })
 }
 
 // Compare is negative if a is the better holder, and 0 if the operator has no reason to prefer either.
@@ -96,7 +96,7 @@ func (s Succession) isBetter(pod, holder cluster.Pod, cause Cause) bool {
 	case Cordon:
 		return s.isCordoned(holder) && !s.isCordoned(pod)
 	case Rollout:
-		return (s.Lock.IsExposed() || pod.IsSupervised(s.Lock.Metadata.Name)) && s.isOutdated(holder) && !s.isOutdated(pod) &&
+		return (s.Lock.IsExposed() || pod.UsesHoldfastRun(s.Lock.Metadata.Name)) && s.isOutdated(holder) && !s.isOutdated(pod) &&
 			pod.Workload() == holder.Workload() && (s.isCordoned(holder) || !s.isCordoned(pod))
 	case Preference:
 		return Rank(s.Lock, pod) < Rank(s.Lock, holder) && !s.isOutdated(pod) && !s.isCordoned(pod)
@@ -106,7 +106,7 @@ func (s Succession) isBetter(pod, holder cluster.Pod, cause Cause) bool {
 
 // runsOnlyAsHolder reports whether the pod's program starts only with a term, so that its readiness as a standby says nothing.
 func (s Succession) runsOnlyAsHolder(pod cluster.Pod) bool {
-	return pod.StartsWhenHeld() || pod.IsSupervised(s.Lock.Metadata.Name)
+	return pod.StartsWhenHeld() || pod.UsesHoldfastRun(s.Lock.Metadata.Name)
 }
 
 // RunsOnAfterLoss reports whether the pod's application would go on working without the lock.

@@ -82,9 +82,9 @@ func TestNoSuccessorIsFailingOrWouldYield(t *testing.T) {
 }
 
 func podWith(t *testing.T, name string, traits []string) (pod cluster.Pod) {
-	pod.Metadata = cluster.Metadata{Name: name, OwnerReferences: []cluster.Owner{{Kind: "StatefulSet", Name: "web", Controller: true}}}
-	pod.Spec.NodeName, pod.Spec.InitContainers = name, []cluster.Container{{Name: cluster.Sidecar}}
-	pod.Status.InitContainerStatuses = []cluster.ContainerStatus{{Name: cluster.Sidecar, State: cluster.State{Running: &cluster.Running{}}}}
+	pod.Metadata = cluster.Metadata{Name: name, OwnerReferences: []cluster.OwnerReference{{Kind: "StatefulSet", Name: "web", Controller: true}}}
+	pod.Spec.NodeName, pod.Spec.InitContainers = name, []cluster.Container{{Name: cluster.SidecarName}}
+	pod.Status.InitContainerStatuses = []cluster.ContainerStatus{{Name: cluster.SidecarName, State: cluster.ContainerState{Running: &cluster.ContainerRunning{}}}}
 	pod.Status.Conditions = []cluster.Condition{{Type: "Ready"}, {Type: "ContainersReady", Status: "True"}, {Type: "holdfast.dev/pay", Reason: "Campaigning"}}
 	ready, containers, report := &pod.Status.Conditions[0], &pod.Status.Conditions[1], &pod.Status.Conditions[2]
 	for _, trait := range traits {
@@ -103,7 +103,7 @@ func podWith(t *testing.T, name string, traits []string) (pod cluster.Pod) {
 		case "deleted":
 			pod.Metadata.DeletionTimestamp = &time.Time{}
 		case "whenHeld":
-			pod.Spec.InitContainers[0].Env = []cluster.Variable{{Name: "HOLDFAST_START", Value: "WhenHeld"}}
+			pod.Spec.InitContainers[0].Env = []cluster.EnvVar{{Name: "HOLDFAST_START", Value: "WhenHeld"}}
 		case "stop":
 			pod.Metadata.Annotations = map[string]string{"holdfast.dev/on-lost": "Stop"}
 		case "supervised":

@@ -12,7 +12,7 @@ import (
 
 // Turn is a turn with the gap before it.
 type Turn struct {
-	cluster.Turn
+	cluster.Term
 	// GapSeconds is for how long nobody held the slot before. It is nil if that is not known.
 	GapSeconds *int64 `json:"gapSeconds,omitempty"`
 	// AfterPause is whether the gap was wanted.
@@ -22,10 +22,10 @@ type Turn struct {
 // HasHistory reports whether status.history is up to date. An older operator writes none, and after a rollback it
 // leaves that of a newer one as it is.
 func HasHistory(lock cluster.Lock) bool {
-	if lock.IsShards() { // Each operator that knows this mode writes a history, and its Events do not name each turn.
+	if lock.IsSharded() { // Each operator that knows this mode writes a history, and its Events do not name each turn.
 		return true
 	}
-	isMissing := func(holder cluster.Turn) bool { return !slices.ContainsFunc(lock.Status.History, sameAs(holder)) }
+	isMissing := func(holder cluster.Term) bool { return !slices.ContainsFunc(lock.Status.History, sameAs(holder)) }
 	return len(lock.Status.History) > 0 && !slices.ContainsFunc(lock.Holders(), isMissing)
 }
 
@@ -39,11 +39,11 @@ func Turns(lock cluster.Lock, events []cluster.ObjectEvent) []Turn {
 	last := map[int]int{}
 	for i, next := range known {
 		next.Cluster = lock.ClusterOf(next)
-		turn := Turn{Turn: next}
+		turn := Turn{Term: next}
 		if index, exists := last[next.SlotNumber()]; exists && turns[index].Until == nil {
 			// Nobody saw that turn end. Its pod may have vanished long before the next one began.
 			turns[index].Until = &known[i].Since
-		} else if exists && !endsUnseen(lock, turns[index].Turn, next) {
+		} else if exists && !endsUnseen(lock, turns[index].Term, next) {
 			gap := max(0, int64(next.Since.Sub(*turns[index].Until)/time.Second))
 			turn.GapSeconds, turn.AfterPause = &gap, turns[index].Ended == cluster.EndedSuspended
 		}
@@ -55,7 +55,7 @@ func Turns(lock cluster.Lock, events []cluster.ObjectEvent) []Turn {
 
 var acquired = regexp.MustCompile(`^(\S+) holds (?:slot (\d+) )?with fencing token (\d+)$`)
 
-func fromEvents(lock cluster.Lock, events []cluster.ObjectEvent) []cluster.Turn {
+func fromEvents(lock cluster.Lock, events []cluster.ObjectEvent) []cluster.Term {
 	turns := slices.Clone(lock.Holders())
 	releases := map[string][]time.Time{}
 	for _, event := range events {
@@ -65,7 +65,7 @@ func fromEvents(lock cluster.Lock, events []cluster.ObjectEvent) []cluster.Turn 
 		case event.Reason == cluster.EventReleased:
 			releases[event.Message] = append(releases[event.Message], event.LastTimestamp)
 		case event.Reason == cluster.EventAcquired && found != nil:
-			turn := cluster.Turn{Pod: found[1], Since: event.LastTimestamp}
+			turn := cluster.Term{Pod: found[1], Since: event.LastTimestamp}
 			turn.FencingToken, _ = strconv.ParseInt(found[3], 10, 64)
 			if slot, err := strconv.Atoi(found[2]); err == nil {
 				turn.Slot = &slot
@@ -76,7 +76,7 @@ func fromEvents(lock cluster.Lock, events []cluster.ObjectEvent) []cluster.Turn 
 		}
 	}
 	// Times have whole seconds, and come from several clocks. Tokens always rise.
-	slices.SortFunc(turns, func(a, b cluster.Turn) int {
+	slices.SortFunc(turns, func(a, b cluster.Term) int {
 		return cmp.Or(cmp.Compare(a.FencingToken, b.FencingToken), a.SlotNumber()-b.SlotNumber())
 	})
 	for i, turn := range turns {
@@ -88,8 +88,8 @@ func fromEvents(lock cluster.Lock, events []cluster.ObjectEvent) []cluster.Turn 
 }
 
 // end is nil if only the next turn shows that this one is over.
-func end(lock cluster.Lock, turn cluster.Turn, later []cluster.Turn, releases []time.Time) *time.Time {
-	next := slices.IndexFunc(later, func(other cluster.Turn) bool { return other.SlotNumber() == turn.SlotNumber() })
+func end(lock cluster.Lock, turn cluster.Term, later []cluster.Term, releases []time.Time) *time.Time {
+	next := slices.IndexFunc(later, func(other cluster.Term) bool { return other.SlotNumber() == turn.SlotNumber() })
 	slices.SortFunc(releases, time.Time.Compare)
 	for _, release := range releases {
 		// A holder's own time may be a second before the Event of the release.
@@ -106,6 +106,6 @@ func end(lock cluster.Lock, turn cluster.Turn, later []cluster.Turn, releases []
 	return &turn.Since
 }
 
-func sameAs(turn cluster.Turn) func(cluster.Turn) bool {
-	return func(other cluster.Turn) bool { return other.Pod == turn.Pod && other.FencingToken == turn.FencingToken }
+func sameAs(turn cluster.Term) func(cluster.Term) bool {
+	return func(other cluster.Term) bool { return other.Pod == turn.Pod && other.FencingToken == turn.FencingToken }
 }

@@ -100,15 +100,15 @@ func (c *handOver) run(ctx context.Context, typed, wanted string) error {
 	}
 	name, pods := lock.Metadata.Name, s.Situation(lock).Pods
 	holders := holdersAmong(pods, lock)
-	elsewhere, isElsewhere := lock.Elsewhere()
+	elsewhere, isElsewhere := lock.RemoteHolder()
 	switch {
 	case lock.IsMutex():
 		return fmt.Errorf("%s has mode Mutex, and only applications release its keys; see kubectl holdfast keys %v", name, lock)
-	case lock.IsShards():
+	case lock.IsSharded():
 		return fmt.Errorf("%s has mode Shards, and its pods divide the shards themselves; to move the shards of a pod, delete that pod. See kubectl holdfast status %v", name, lock)
 	case lock.Spec.Suspend:
 		return fmt.Errorf("%s is paused; first run kubectl holdfast resume %v", name, lock)
-	case len(lock.PausedBy()) > 0:
+	case len(lock.RemoteClustersPausing()) > 0:
 		return pausedElsewhere(lock)
 	case c.toCluster != "":
 		return c.moveToCluster(ctx, api, s, lock, out)
@@ -116,7 +116,7 @@ func (c *handOver) run(ctx context.Context, typed, wanted string) error {
 		return heldElsewhere(lock, elsewhere)
 	case len(holders) == 0 && lock.Condition("Degraded").Reason == cluster.PodNotReporting:
 		return fmt.Errorf("no pod reports that it holds %s. %s", name, text.Line(lock.Condition("Degraded").Message))
-	case len(holders) == 0 && lock.IsBlind():
+	case len(holders) == 0 && lock.IsRemoteStateUnknown():
 		return fmt.Errorf("no pod of this cluster holds %s; see kubectl holdfast status %v", name, lock)
 	case len(holders) == 0:
 		return fmt.Errorf("nobody holds %s; see kubectl holdfast status %v", name, lock)
@@ -129,7 +129,7 @@ func (c *handOver) run(ctx context.Context, typed, wanted string) error {
 		return err
 	}
 	able := slices.DeleteFunc(slices.Clone(pods), func(pod cluster.Pod) bool { return !rules.Judge(lock, pod, s.Now).CanTakeOver })
-	order := rules.Succession{Lock: lock, Pods: pods, Cordoned: api.CordonedMachines(), Outdated: api.OldPods(pods)}
+	order := rules.Succession{Lock: lock, Pods: pods, Cordoned: api.CordonedNodes(), Outdated: api.OutdatedPods(pods)}
 	chosen, err := successor(s, order, holder, able, wanted)
 	if err != nil {
 		return err
@@ -139,7 +139,7 @@ func (c *handOver) run(ctx context.Context, typed, wanted string) error {
 	}
 
 	began, next := c.Clock.Now(), chosen.Metadata.Name
-	if err := api.RequestHandOver(holder, name, next); cluster.LacksRight(err) {
+	if err := api.RequestHandOver(holder, name, next); cluster.IsRBACDenied(err) {
 		return fmt.Errorf("you may not patch pods in %s, which a hand-over needs; the role edit allows it", s.Where())
 	} else if err != nil {
 		return fmt.Errorf("%s cannot be asked to hand over: %w", holder.Metadata.Name, err)
@@ -172,8 +172,8 @@ func (c *handOver) awaitStatus(ctx context.Context, api cluster.API, lock cluste
 	// The hand-over has worked even if the operator is away.
 	_ = patience{timeToAnswer}.until(ctx, c.Clock, func() error {
 		now, err := reread(api, lock)
-		turn, holds := now.TurnOf(old.Metadata.Name)
-		if err == nil && (len(now.Holders()) == 0 || holds && fmt.Sprint(turn.FencingToken) == old.Token(lock.Metadata.Name)) {
+		turn, holds := now.TermOf(old.Metadata.Name)
+		if err == nil && (len(now.Holders()) == 0 || holds && fmt.Sprint(turn.FencingToken) == old.FencingToken(lock.Metadata.Name)) {
 			return errors.New("the status is old")
 		}
 		return err
@@ -199,20 +199,20 @@ type tenure struct{ pod, token string }
 // newHolder returns the pod with a token that none had before. Another slot may change hands at the same time, so the
 // successor counts first.
 func newHolder(api cluster.API, lock cluster.Lock, holder cluster.Pod, before []cluster.Pod, successor string) (tenure, error) {
-	pods, err := api.Pods(cluster.Scope{Namespace: lock.Metadata.Namespace}, "")
+	pods, err := api.LabelledPods(cluster.Scope{Namespace: lock.Metadata.Namespace}, "")
 	if err != nil {
 		return tenure{}, err
 	}
 	name, now := lock.Metadata.Name, holdersAmong(pods, lock)
 	isAmong := func(pods []cluster.Pod, pod cluster.Pod) bool {
 		return slices.ContainsFunc(pods, func(other cluster.Pod) bool {
-			return other.Metadata.Name == pod.Metadata.Name && other.Token(name) == pod.Token(name)
+			return other.Metadata.Name == pod.Metadata.Name && other.FencingToken(name) == pod.FencingToken(name)
 		})
 	}
-	if lock.IsShared() {
+	if lock.IsMultiCluster() {
 		// A pod of another cluster may be faster than the successor, and only the status shows that.
 		status, _ := api.RereadLock(lock)
-		if turn, _ := status.Elsewhere(); status.Supersedes(holder.Token(name)) {
+		if turn, _ := status.RemoteHolder(); status.HasNewerRemoteHolder(holder.FencingToken(name)) {
 			return tenure{turn.Pod, fmt.Sprint(turn.FencingToken)}, nil
 		}
 	}
@@ -225,14 +225,14 @@ func newHolder(api cluster.API, lock cluster.Lock, holder cluster.Pod, before []
 			fmt.Errorf("%s has released %s, but no pod reports that it has acquired it", holder.Metadata.Name, name))
 	}
 	taker := now[max(0, slices.Index(names(now), successor))]
-	return tenure{taker.Metadata.Name, taker.Token(name)}, nil
+	return tenure{taker.Metadata.Name, taker.FencingToken(name)}, nil
 }
 
 // unreported ends the wait if Redis contradicts one of these pods. A sidecar that cannot patch its pod hands over and
 // acquires all the same, and only the operator sees that.
 func unreported(api cluster.API, lock cluster.Lock, holder cluster.Pod, pods ...string) error {
 	now, err := api.RereadLock(lock)
-	if err != nil || !slices.ContainsFunc(pods, now.Contradicts) {
+	if err != nil || !slices.ContainsFunc(pods, now.RedisContradictsPod) {
 		return nil
 	}
 	return final{fmt.Errorf("the term of %s is over, but no pod reports that it has acquired %s. %s",
@@ -240,7 +240,7 @@ func unreported(api cluster.API, lock cluster.Lock, holder cluster.Pod, pods ...
 }
 
 func removeRequest(out io.Writer, api cluster.API, holder cluster.Pod, lock string) {
-	if err := api.RemoveRequest(holder, lock); err != nil && !errors.Is(err, cluster.ErrGone) {
+	if err := api.RemoveHandOverRequest(holder, lock); err != nil && !errors.Is(err, cluster.ErrPodGone) {
 		text.Linef(out, "!! The request could not be removed. Run kubectl -n %s annotate pod %s resign.holdfast.dev/%s-",
 			holder.Metadata.Namespace, holder.Metadata.Name, lock)
 	}
@@ -248,8 +248,8 @@ func removeRequest(out io.Writer, api cluster.API, holder cluster.Pod, lock stri
 
 func holdersAmong(pods []cluster.Pod, lock cluster.Lock) []cluster.Pod {
 	return slices.DeleteFunc(slices.Clone(pods), func(pod cluster.Pod) bool {
-		token := pod.Token(lock.Metadata.Name)
-		return token == "" || lock.Supersedes(token)
+		token := pod.FencingToken(lock.Metadata.Name)
+		return token == "" || lock.HasNewerRemoteHolder(token)
 	})
 }
 

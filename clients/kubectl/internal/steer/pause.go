@@ -56,7 +56,7 @@ func (c *suspension) pause(ctx context.Context, typed string) error {
 	} else if !stored.Spec.Suspend {
 		return fmt.Errorf("%s is NOT paused: the cluster's definition of locks has no spec.suspend; upgrade Holdfast with its CRDs", lock.Metadata.Name)
 	}
-	if lock.IsShared() {
+	if lock.IsMultiCluster() {
 		text.Linef(out, "Clusters share %s, so this pauses it in all of them. Resume it in this one, %s.", lock.Metadata.Name, lock.Status.Cluster)
 	}
 	if holders := holderNames(stored); holders != "" {
@@ -131,7 +131,7 @@ func (c *suspension) resume(ctx context.Context, typed string) error {
 	if !lock.Spec.Suspend && lock.Condition("Suspended").Type == "" {
 		if err := pausedElsewhere(lock); err != nil {
 			return err
-		} else if lock.IsBlind() {
+		} else if lock.IsRemoteStateUnknown() {
 			return fmt.Errorf("this cluster does not pause %s, and too few Redis nodes answer to say whether another cluster does; see kubectl holdfast status %v", name, lock)
 		}
 		text.Linef(out, "%s is not paused.", name)
@@ -140,7 +140,7 @@ func (c *suspension) resume(ctx context.Context, typed string) error {
 	if _, err := c.setSuspend(s, lock, false); err != nil {
 		return err
 	}
-	if lock.IsShared() {
+	if lock.IsMultiCluster() {
 		text.Linef(out, "Waiting for a pod of any cluster to acquire %s.", name)
 	} else {
 		text.Linef(out, "Waiting for a pod to acquire %s.", name)
@@ -155,15 +155,15 @@ func (c *suspension) resume(ctx context.Context, typed string) error {
 			return final{errors.New("somebody has set spec.suspend again; if a tool applies the lock from Git, remove it there")}
 		case now.Condition("Ready").ObservedGeneration < now.Metadata.Generation:
 			return errors.New("the operator has not seen the request")
-		case len(now.PausedBy()) > 0:
+		case len(now.RemoteClustersPausing()) > 0:
 			return final{fmt.Errorf("this cluster's pause is over, but %w", pausedElsewhere(now))}
 		case len(now.Holders()) > 0:
 			return nil
 		case now.Condition("Suspended").Type != "":
 			return errors.New("the operator has not ended the pause: " + text.Line(now.Condition("Suspended").Message))
-		case now.IsBlind():
+		case now.IsRemoteStateUnknown():
 			return errors.New("the operator does not read a quorum of the Redis nodes")
-		case now.Status.Candidates > 0 || len(now.OtherCandidates()) > 0:
+		case now.Status.Candidates > 0 || len(now.RemoteClustersWithCandidates()) > 0:
 			return errors.New("the pause is over, but no pod has acquired the lock")
 		}
 		return nil
@@ -181,10 +181,10 @@ func (c *suspension) resume(ctx context.Context, typed string) error {
 
 func (c *suspension) setSuspend(s *survey.Survey, lock cluster.Lock, suspend bool) (cluster.Lock, error) {
 	stored, err := c.API.SetSuspend(lock, suspend)
-	if cluster.LacksRight(err) {
+	if cluster.IsRBACDenied(err) {
 		return stored, fmt.Errorf("you may not patch DistributedLocks in %s; ask for that right", s.Where())
 	}
-	if tool := lock.SuspendUndoneBy(suspend); err == nil && tool != "" {
+	if tool := lock.ToolRevertingSuspend(suspend); err == nil && tool != "" {
 		effect := "pause %s again"
 		if suspend {
 			effect = "end the pause of %s"
@@ -196,7 +196,7 @@ func (c *suspension) setSuspend(s *survey.Survey, lock cluster.Lock, suspend boo
 
 func reread(api cluster.API, lock cluster.Lock) (cluster.Lock, error) {
 	now, err := api.RereadLock(lock)
-	if cluster.IsNotFound(err) || cluster.LacksRight(err) {
+	if cluster.IsNotFound(err) || cluster.IsRBACDenied(err) {
 		return now, final{err}
 	}
 	return now, err

@@ -24,8 +24,8 @@ func successor(s *survey.Survey, order rules.Succession, holder cluster.Pod, abl
 		return cluster.Pod{}, fmt.Errorf("%s cannot take %s over: %s", wanted, lock.Metadata.Name, text.Line(rules.Judge(lock, all[index], s.Now).Why))
 	case isOther:
 		return cluster.Pod{}, fmt.Errorf("%s is no pod of this cluster; run %s", wanted, toCluster(lock, other))
-	case len(able) == 0 && len(lock.OtherCandidates()) > 0:
-		return cluster.Pod{}, fmt.Errorf("no other pod of this cluster can take %s over; run %s", lock.Metadata.Name, toCluster(lock, lock.OtherCandidates()[0]))
+	case len(able) == 0 && len(lock.RemoteClustersWithCandidates()) > 0:
+		return cluster.Pod{}, fmt.Errorf("no other pod of this cluster can take %s over; run %s", lock.Metadata.Name, toCluster(lock, lock.RemoteClustersWithCandidates()[0]))
 	case len(able) == 0:
 		return cluster.Pod{}, fmt.Errorf("no other pod can take %s over; see kubectl holdfast status %v", lock.Metadata.Name, lock)
 	case wanted != "":

@@ -20,7 +20,7 @@ const requestTime = "2006-01-02T15:04:05.000Z"
 // moveToCluster lets the operators do the work, because only they reach across clusters.
 func (c *handOver) moveToCluster(ctx context.Context, api cluster.API, s *survey.Survey, lock cluster.Lock, out io.Writer) error {
 	name, began := lock.Metadata.Name, c.Clock.Now()
-	if holders := lock.Holders(); lock.IsShared() && len(holders) > 0 && holders[0].Cluster == c.toCluster {
+	if holders := lock.Holders(); lock.IsMultiCluster() && len(holders) > 0 && holders[0].Cluster == c.toCluster {
 		text.Linef(out, "%s holds %s in cluster %s already.", holders[0].Pod, name, c.toCluster)
 		return nil
 	}
@@ -30,12 +30,12 @@ func (c *handOver) moveToCluster(ctx context.Context, api cluster.API, s *survey
 	}
 
 	request := c.toCluster + " " + began.UTC().Format(requestTime)
-	if err := api.RequestCluster(lock, request); cluster.LacksRight(err) {
+	if err := api.RequestHandOverToCluster(lock, request); cluster.IsRBACDenied(err) {
 		return fmt.Errorf("you may not patch DistributedLocks in %s, which --to-cluster needs; ask for that right", s.Where())
 	} else if err != nil {
 		return fmt.Errorf("%s cannot be asked to move: %w", name, err)
 	}
-	if tool := lock.HandOverUndoneBy(); tool != "" {
+	if tool := lock.ToolRevertingHandOver(); tool != "" {
 		warnOfManifest(out, tool, "the annotation "+cluster.HandOverAnnotation, "move "+name+" again")
 	}
 	withdraw := fmt.Sprintf("To withdraw the request, run kubectl -n %s annotate dlock %s %s-", lock.Metadata.Namespace, name, cluster.HandOverAnnotation)
@@ -71,7 +71,7 @@ func (c *handOver) moveToCluster(ctx context.Context, api cluster.API, s *survey
 func (c *handOver) allowsMove(lock cluster.Lock, local []cluster.Pod) error {
 	name, clusters := lock.Metadata.Name, lock.ClusterNames()
 	switch index := slices.Index(clusters, c.toCluster); {
-	case !lock.IsShared():
+	case !lock.IsMultiCluster():
 		return fmt.Errorf("no clusters share %s; that needs a RedisNodeSet with external.clusters, and clusterName in the chart; see docs/clusters.md", name)
 	case len(clusters) == 0:
 		return fmt.Errorf("the operator does not read a quorum of the Redis nodes of %s; see kubectl holdfast status %v", name, lock)
@@ -106,7 +106,7 @@ func missingForMove(lock cluster.Lock, request string) error {
 }
 
 // heldElsewhere says what to run in a cluster without the holder.
-func heldElsewhere(lock cluster.Lock, holder cluster.Turn) error {
+func heldElsewhere(lock cluster.Lock, holder cluster.Term) error {
 	return fmt.Errorf("%s holds %s in cluster %s, and this is cluster %s\nTo move it here, run %s\nTo move it within %[3]s, run the command with the --context of that cluster",
 		text.Line(holder.Pod), lock.Metadata.Name, text.Line(holder.Cluster), text.Line(lock.Status.Cluster), toCluster(lock, lock.Status.Cluster))
 }
@@ -123,7 +123,7 @@ func toCluster(lock cluster.Lock, name string) string {
 
 // pausedElsewhere is nil unless another cluster pauses the lock.
 func pausedElsewhere(lock cluster.Lock) error {
-	if by := lock.PausedBy(); len(by) > 0 {
+	if by := lock.RemoteClustersPausing(); len(by) > 0 {
 		return fmt.Errorf("%s is paused by %s; with its context, run kubectl holdfast --context CONTEXT resume %v", lock.Metadata.Name, text.Line(rules.Clusters(by)), lock)
 	}
 	return nil

@@ -82,7 +82,7 @@ func Read(api cluster.API, clock Clock, scope cluster.Scope, parts ...Part) (*Su
 	for _, part := range parts {
 		switch part {
 		case LabelledPods:
-			calls = append(calls, func() { s.Pods, s.PodsErr = api.Pods(scope, "") })
+			calls = append(calls, func() { s.Pods, s.PodsErr = api.LabelledPods(scope, "") })
 		case PodsWithLocks:
 			calls = append(calls, func() { s.Pods, s.PodsErr = podsWithLocks(api, scope) })
 		case AllPods:
@@ -102,18 +102,18 @@ func Read(api cluster.API, clock Clock, scope cluster.Scope, parts ...Part) (*Su
 		return nil, cluster.ErrInterrupted
 	case cluster.IsNotFound(err):
 		return nil, ErrNotInstalled
-	case cluster.LacksRight(err) && scope.All:
+	case cluster.IsRBACDenied(err) && scope.All:
 		return nil, errors.New("you may not list the DistributedLocks of all namespaces; name one with -n")
-	case cluster.LacksRight(err):
+	case cluster.IsRBACDenied(err):
 		return nil, fmt.Errorf("you may not list DistributedLocks in %s; name another with -n, or ask for the role view there", s.Where())
 	case err != nil:
 		return nil, err
-	case s.PodsErr != nil && !cluster.LacksRight(s.PodsErr):
+	case s.PodsErr != nil && !cluster.IsRBACDenied(s.PodsErr):
 		return nil, s.PodsErr
 	}
 	// A list succeeds in a namespace that does not exist.
 	if !scope.All && len(s.Locks)+len(s.Pods) == 0 {
-		s.LacksNamespace, s.NamespaceErr = api.LacksNamespace(scope.Namespace)
+		s.LacksNamespace, s.NamespaceErr = api.IsNamespaceMissing(scope.Namespace)
 	}
 	for _, set := range ofCluster {
 		if !slices.ContainsFunc(s.NodeSets, func(known cluster.NodeSet) bool { return known.String() == set.String() }) {
@@ -141,14 +141,14 @@ func podsWithLocks(api cluster.API, scope cluster.Scope) ([]cluster.Pod, error) 
 	}
 	var labelled, others []cluster.Pod
 	var err, othersErr error
-	Together(func() { labelled, err = api.Pods(scope, "") }, func() { others, othersErr = api.UnlabelledPods(scope) })
+	Together(func() { labelled, err = api.LabelledPods(scope, "") }, func() { others, othersErr = api.UnlabelledPods(scope) })
 	return append(labelled, others...), cmp.Or(err, othersErr)
 }
 
 // LocksOf returns each lock that a pod names once.
 func LocksOf(pod cluster.Pod) []string {
 	var names []string
-	for _, name := range pod.Locks() {
+	for _, name := range pod.LockNames() {
 		if !slices.Contains(names, name) {
 			names = append(names, name)
 		}
@@ -228,7 +228,7 @@ func (s *Survey) Warnings() []string {
 	for _, lease := range s.Leases {
 		if s.IsAway(lease) {
 			warnings = append(warnings, "The operator has been away for "+rules.Ago(lease.Spec.RenewTime, s.Now)+
-				", so this picture is old. Locks still move between running pods. See kubectl holdfast check "+s.Scope.Option())
+				", so this picture is old. Locks still move between running pods. See kubectl holdfast check "+s.Scope.KubectlFlag())
 		}
 	}
 	if s.PodsErr != nil {

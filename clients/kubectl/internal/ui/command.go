@@ -58,7 +58,7 @@ func serve(ctx context.Context, session *cli.Session, port int, opensBrowser boo
 	if err != nil {
 		return fmt.Errorf("%w; choose another --port, or leave it out", err)
 	}
-	handler := server{"/" + rand.Text() + "/", session.API.Get, selector, connection{session.ClusterName(), session.Options()}}
+	handler := server{"/" + rand.Text() + "/", session.API.GetStream, selector, connection{session.ClusterName(), session.Options()}}
 	front := &http.Server{Handler: handler, ReadHeaderTimeout: 10 * time.Second}
 	context.AfterFunc(ctx, func() { front.Close() })
 	address := "http://" + listener.Addr().String() + handler.prefix

@@ -39,7 +39,7 @@ type shownLock struct {
 	ForJobs     bool       `json:"forJobs,omitempty"`
 	Preferred   string     `json:"preferred,omitempty"`
 
-	Holders       []cluster.Turn `json:"holders"`
+	Holders       []cluster.Term `json:"holders"`
 	HolderUnknown bool           `json:"holderUnknown,omitempty"`
 	FreeSince     time.Time      `json:"freeSince,omitzero"`
 	PausedSince   *time.Time     `json:"pausedSince,omitempty"`
@@ -80,7 +80,7 @@ type sharing struct {
 }
 
 type share struct {
-	cluster.Share
+	cluster.ClusterStatus
 	Role     string `json:"role"`
 	HandOver string `json:"handOver,omitempty"`
 }
@@ -92,11 +92,11 @@ func show(situation rules.Situation, events []cluster.ObjectEvent, now time.Time
 		Mode: lock.Spec.Mode, Slots: cmp.Or(lock.Spec.Holders, 1), Suspend: lock.Spec.Suspend,
 		LeaseDuration: lock.Spec.LeaseDuration, LockDelay: lock.Spec.LockDelay,
 		Assessment: rules.Assess(situation, now), Pods: []shownPod{}, PodsUnknown: situation.PodsUnknown, Preferred: rules.Preferred(lock),
-		Holders: append([]cluster.Turn{}, lock.Holders()...), FreeSince: lock.FreeSince(),
+		Holders: append([]cluster.Term{}, lock.Holders()...), FreeSince: lock.FreeSince(),
 		Turns: rules.Turns(lock, events), Transitions: lock.Status.Transitions,
 		Redis: redis{NodeSet: lock.Spec.NodeSet, Votes: lock.Condition("NodeSetReady").Message},
 	}
-	shown.HolderUnknown = lock.IsBlind() && !lock.IsPaused() || len(shown.Holders) == 0 && lock.Condition("Degraded").Reason == cluster.PodNotReporting
+	shown.HolderUnknown = lock.IsRemoteStateUnknown() && !lock.IsPaused() || len(shown.Holders) == 0 && lock.Condition("Degraded").Reason == cluster.PodNotReporting
 	if lock.IsPaused() {
 		shown.PausedSince = new(lock.Condition("Suspended").LastTransitionTime)
 	}
@@ -106,7 +106,7 @@ func show(situation rules.Situation, events []cluster.ObjectEvent, now time.Time
 	nodeOf := map[string]string{}
 	for _, pod := range situation.Pods {
 		nodeOf[pod.Metadata.Name] = pod.Spec.NodeName
-		shown.ForJobs = shown.ForJobs || slices.ContainsFunc(pod.Metadata.OwnerReferences, func(owner cluster.Owner) bool { return owner.Kind == "Job" })
+		shown.ForJobs = shown.ForJobs || slices.ContainsFunc(pod.Metadata.OwnerReferences, func(owner cluster.OwnerReference) bool { return owner.Kind == "Job" })
 	}
 	for _, verdict := range shown.Assessment.Pods {
 		pod := shownPod{Verdict: verdict, Node: nodeOf[verdict.Pod], HandOver: handOverToPod(lock, verdict)}
@@ -121,7 +121,7 @@ func show(situation rules.Situation, events []cluster.ObjectEvent, now time.Time
 			shown.Redis.Nodes = append(shown.Redis.Nodes, redisNode{node.Name, string(node.State), node.Reason})
 		}
 	}
-	if lock.IsShared() {
+	if lock.IsMultiCluster() {
 		shown.Sharing = newSharing(lock, situation.NodeSet, shown.Why)
 	}
 	return shown
@@ -129,7 +129,7 @@ func show(situation rules.Situation, events []cluster.ObjectEvent, now time.Time
 
 // newSharing leaves out the faults that the lock's reason names already.
 func newSharing(lock cluster.Lock, set *cluster.NodeSet, why string) *sharing {
-	s := &sharing{Here: lock.Status.Cluster, Clusters: []share{}, Blind: lock.IsBlind(), PausedElsewhere: len(lock.PausedBy()) > 0}
+	s := &sharing{Here: lock.Status.Cluster, Clusters: []share{}, Blind: lock.IsRemoteStateUnknown(), PausedElsewhere: len(lock.RemoteClustersPausing()) > 0}
 	for _, each := range lock.Status.Clusters {
 		s.Clusters = append(s.Clusters, share{each, rules.Role(lock, each), handOverToCluster(lock, each)})
 	}
@@ -146,16 +146,16 @@ var isShellSafe = regexp.MustCompile(`^[\w.:/-]*$`).MatchString
 // handOverToPod returns a command with the holder's token, so an old copy does nothing. It is empty if no hand-over would work.
 func handOverToPod(lock cluster.Lock, to rules.Verdict) string {
 	holders, name, namespace := lock.Holders(), lock.Metadata.Name, lock.Metadata.Namespace
-	_, isElsewhere := lock.Elsewhere()
-	if lock.IsShards() || len(holders) != 1 || isElsewhere || !to.CanTakeOver || !isShellSafe(name+namespace+to.Pod+holders[0].Pod) {
+	_, isElsewhere := lock.RemoteHolder()
+	if lock.IsSharded() || len(holders) != 1 || isElsewhere || !to.CanTakeOver || !isShellSafe(name+namespace+to.Pod+holders[0].Pod) {
 		return ""
 	}
 	return fmt.Sprintf(`kubectl -n %s annotate --overwrite pod %s resign.holdfast.dev/%s="%d %s"`, namespace, holders[0].Pod, name, holders[0].FencingToken, to.Pod)
 }
 
-func handOverToCluster(lock cluster.Lock, to cluster.Share) string {
+func handOverToCluster(lock cluster.Lock, to cluster.ClusterStatus) string {
 	holders, name, namespace := lock.Holders(), lock.Metadata.Name, lock.Metadata.Namespace
-	isSuspended := lock.Spec.Suspend || len(lock.PausedBy()) > 0
+	isSuspended := lock.Spec.Suspend || len(lock.RemoteClustersPausing()) > 0
 	if len(holders) == 0 || holders[0].Cluster == to.Name || to.Candidates == 0 || isSuspended || !isShellSafe(name+namespace+to.Name) {
 		return ""
 	}

@@ -66,7 +66,7 @@ func TestASilentWatchResumesOnANewConnectionWithoutAList(t *testing.T) {
 
 			var pods mirror[cluster.Pod]
 			saidOld := false
-			watcher[cluster.Pod]{api: &apiServer{get: api.Get}, of: resource{path: "/api/v1/pods"}, mirror: &pods,
+			watcher[cluster.Pod]{api: &apiServer{get: api.GetStream}, of: resource{path: "/api/v1/pods"}, mirror: &pods,
 				metadata: func(pod cluster.Pod) cluster.Metadata { return pod.Metadata },
 				update: func(change func()) {
 					change()

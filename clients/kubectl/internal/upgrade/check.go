@@ -150,13 +150,13 @@ func (u *upgrade) runCheck(ctx context.Context, c check) (resumes bool, err erro
 	// The name is known beforehand, so the pod is deleted even if the response to its creation is lost.
 	namespace, name := c.beside.Metadata.Namespace, checkName()
 	defer func() {
-		if err := u.api.DeleteByName(namespace, name); err != nil {
+		if err := u.api.DeletePodByName(namespace, name); err != nil {
 			u.say("!!", "%v; run kubectl -n %s delete pod %s", err, namespace, name)
 		}
 	}()
 	var pod cluster.Pod
 	err = u.until(ctx, func() (err error) {
-		pod, err = u.api.Create(namespace, c.manifest(name, int(u.timeout.Seconds())+60), false)
+		pod, err = u.api.CreatePod(namespace, c.manifest(name, int(u.timeout.Seconds())+60), false)
 		// A quota may have room again when another check has ended.
 		if err != nil && !strings.Contains(err.Error(), "exceeded quota") && !strings.Contains(err.Error(), "resourcequotas") {
 			return final{err}
@@ -167,8 +167,8 @@ func (u *upgrade) runCheck(ctx context.Context, c check) (resumes bool, err erro
 		return false, err
 	}
 	err = u.until(ctx, func() error {
-		now, err := u.api.Reread(pod)
-		if errors.Is(err, cluster.ErrGone) {
+		now, err := u.api.RereadPod(pod)
+		if errors.Is(err, cluster.ErrPodGone) {
 			return final{errors.New("something has deleted the pod that tried the image")}
 		} else if err == nil {
 			resumes, err = verdict(now)
@@ -194,7 +194,7 @@ func (u *upgrade) injectedImage(groups [][]cluster.Pod) (string, error) {
 		metadata["annotations"].(cluster.Object)[cluster.LocksAnnotation] = like.Metadata.Annotations[cluster.LocksAnnotation]
 
 		var pod cluster.Pod
-		if pod, err = u.api.Create(like.Metadata.Namespace, manifest, true); err != nil {
+		if pod, err = u.api.CreatePod(like.Metadata.Namespace, manifest, true); err != nil {
 			continue
 		}
 		if pod.HasSidecar() {

@@ -23,7 +23,7 @@ type fake struct {
 	// kubelet has the steps that are still to come, for each pod.
 	kubelet  map[string][]change
 	checks   map[string]cluster.Pod
-	warnings []cluster.Event
+	warnings []cluster.PodEvent
 	// calls has what has changed the cluster.
 	calls []string
 	// cannotResume has the pods that were told that their next image resumes nothing.
@@ -70,11 +70,11 @@ func (f *fake) call(format string, arguments ...any) error {
 }
 
 // share makes this the cluster dub, which shares all locks with fra.
-func (f *fake) share(holder *cluster.Turn) *fake {
+func (f *fake) share(holder *cluster.Term) *fake {
 	for i := range f.locks {
 		status := &f.locks[i].Status
 		status.Cluster, status.Holder = "dub", holder
-		status.Clusters = []cluster.Share{{Name: "fra", Candidates: 2}, {Name: "dub", Candidates: len(f.pods)}}
+		status.Clusters = []cluster.ClusterStatus{{Name: "fra", Candidates: 2}, {Name: "dub", Candidates: len(f.pods)}}
 	}
 	return f
 }
@@ -102,7 +102,7 @@ func (f *fake) Sleep(_ context.Context, d time.Duration) {
 	}
 }
 
-func (f *fake) Pods(cluster.Scope, string) ([]cluster.Pod, error) {
+func (f *fake) LabelledPods(cluster.Scope, string) ([]cluster.Pod, error) {
 	defer f.locked()()
 	return slices.Clone(f.pods), nil
 }
@@ -112,28 +112,28 @@ func (f *fake) Locks(cluster.Scope) ([]cluster.Lock, error) {
 	return slices.Clone(f.locks), nil
 }
 
-func (f *fake) Kubelets() (map[string]string, error) { return nil, nil }
+func (f *fake) KubeletVersions() (map[string]string, error) { return nil, nil }
 
-func (f *fake) CordonedMachines() []string { return f.cordoned }
+func (f *fake) CordonedNodes() []string { return f.cordoned }
 
-func (f *fake) OldPods([]cluster.Pod) []string { return nil }
+func (f *fake) OutdatedPods([]cluster.Pod) []string { return nil }
 
-func (f *fake) Reread(p cluster.Pod) (cluster.Pod, error) {
+func (f *fake) RereadPod(p cluster.Pod) (cluster.Pod, error) {
 	defer f.locked()()
 	if check, ok := f.checks[p.Metadata.Name]; ok {
 		return check, nil
 	} else if now := f.find(p.Metadata.Name); now != nil {
 		return *now, nil
 	}
-	return cluster.Pod{}, cluster.ErrGone
+	return cluster.Pod{}, cluster.ErrPodGone
 }
 
-func (f *fake) SidecarWarnings(cluster.Pod) ([]cluster.Event, error) {
+func (f *fake) SidecarWarnings(cluster.Pod) ([]cluster.PodEvent, error) {
 	defer f.locked()()
 	return slices.Clone(f.warnings), nil
 }
 
-func (f *fake) SetSidecarImage(p cluster.Pod, next cluster.Image, dryRun bool) error {
+func (f *fake) SetSidecarImage(p cluster.Pod, next cluster.TargetImage, dryRun bool) error {
 	defer f.locked()()
 	if dryRun {
 		return f.before("try to patch")
@@ -166,17 +166,17 @@ func (f *fake) restart(before cluster.Pod, name string) {
 	image(name)(f.find(before.Metadata.Name))
 	runs := sidecar(func(s *cluster.ContainerStatus) {
 		s.ContainerID, s.Started, s.RestartCount = s.ContainerID+"+", false, s.RestartCount+1
-		s.State = cluster.State{Running: &cluster.Running{StartedAt: f.now}}
+		s.State = cluster.ContainerState{Running: &cluster.ContainerRunning{StartedAt: f.now}}
 	})
 	exits := func(code int) change {
 		return sidecar(func(s *cluster.ContainerStatus) {
-			s.State = cluster.State{Terminated: &cluster.Terminated{ExitCode: code}}
+			s.State = cluster.ContainerState{Terminated: &cluster.ContainerTerminated{ExitCode: code}}
 		})
 	}
 	passes := sidecar(func(s *cluster.ContainerStatus) { s.Started = true })
 	resumes := func(p *cluster.Pod) {
-		for _, lock := range p.Locks() {
-			if token := before.Token(lock); token == "" {
+		for _, lock := range p.LockNames() {
+			if token := before.FencingToken(lock); token == "" {
 				reports(lock, "Campaigning", "")(p)
 			} else if !keepsLeases(before.Sidecar().Image, *p) || !keepsLeases(name, *p) {
 				reports(lock, "Held", token+"1")(p)
@@ -196,7 +196,7 @@ func (f *fake) restart(before cluster.Pod, name string) {
 		steps = []change{runs, passes, resumes}
 	case "missing":
 		steps = []change{exits(0), func(*cluster.Pod) {
-			f.warnings = append(f.warnings, cluster.Event{Message: `Failed to pull image "missing"`})
+			f.warnings = append(f.warnings, cluster.PodEvent{Message: `Failed to pull image "missing"`})
 		}}
 	case "unpullable":
 		steps = []change{sidecarWaits("ErrImagePull")}
@@ -213,27 +213,27 @@ func (f *fake) restart(before cluster.Pod, name string) {
 
 func keepsLeases(image string, p cluster.Pod) bool {
 	return image != "forgetful" &&
-		(p.SidecarVariable("HOLDFAST_STATE") != "" || image != "volume-only" && p.SidecarVariable("HOLDFAST_SHARED_MEMORY") != "")
+		(p.SidecarEnv("HOLDFAST_STATE") != "" || image != "volume-only" && p.SidecarEnv("HOLDFAST_SHARED_MEMORY") != "")
 }
 
 func (f *fake) RequestHandOver(holder cluster.Pod, lock, successor string) error {
 	defer f.locked()()
 	f.kubelet[holder.Metadata.Name] = []change{
 		reports(lock, "Campaigning", ""),
-		func(*cluster.Pod) { reports(lock, "Held", holder.Token(lock)+"1")(f.find(successor)) },
+		func(*cluster.Pod) { reports(lock, "Held", holder.FencingToken(lock)+"1")(f.find(successor)) },
 	}
 	if f.isOutrun {
-		f.kubelet[holder.Metadata.Name][1] = func(*cluster.Pod) { f.share(&cluster.Turn{Pod: "a-1", Cluster: "fra", FencingToken: 8}) }
+		f.kubelet[holder.Metadata.Name][1] = func(*cluster.Pod) { f.share(&cluster.Term{Pod: "a-1", Cluster: "fra", FencingToken: 8}) }
 	}
 	return f.call("hand %s from %s to %s", lock, holder.Metadata.Name, successor)
 }
 
-func (f *fake) RemoveRequest(cluster.Pod, string) error {
+func (f *fake) RemoveHandOverRequest(cluster.Pod, string) error {
 	defer f.locked()()
 	return f.call("remove the request")
 }
 
-func (f *fake) Create(_ string, manifest cluster.Object, dryRun bool) (cluster.Pod, error) {
+func (f *fake) CreatePod(_ string, manifest cluster.Object, dryRun bool) (cluster.Pod, error) {
 	defer f.locked()()
 	if dryRun {
 		return pod("dry-run", "", image("v2")), f.before("ask the webhook")
@@ -248,16 +248,16 @@ func (f *fake) Create(_ string, manifest cluster.Object, dryRun bool) (cluster.P
 			return v["name"] == "HOLDFAST_START" && v["value"] == "Immediately"
 		})
 		if !status.Started {
-			status.State.Terminated = &cluster.Terminated{ExitCode: 2, Message: `HOLDFAST_START is "Immediately"; set Always or WhenHeld`}
+			status.State.Terminated = &cluster.ContainerTerminated{ExitCode: 2, Message: `HOLDFAST_START is "Immediately"; set Always or WhenHeld`}
 		}
 	case "missing":
-		status.State.Waiting = &cluster.Waiting{Reason: "ErrImagePull", Message: "not found"}
+		status.State.Waiting = &cluster.ContainerWaiting{Reason: "ErrImagePull", Message: "not found"}
 	case "deaf":
-		status.State.Running = &cluster.Running{}
+		status.State.Running = &cluster.ContainerRunning{}
 	case "crashing":
-		status.State.Terminated = &cluster.Terminated{ExitCode: 2, Message: "unknown option"}
+		status.State.Terminated = &cluster.ContainerTerminated{ExitCode: 2, Message: "unknown option"}
 	case "forgetful":
-		status.State.Terminated = &cluster.Terminated{ExitCode: 2, Message: "mount the locks' Secrets there, or set HOLDFAST_LOCKS"}
+		status.State.Terminated = &cluster.ContainerTerminated{ExitCode: 2, Message: "mount the locks' Secrets there, or set HOLDFAST_LOCKS"}
 	default:
 		status.Started = true
 	}
@@ -266,7 +266,7 @@ func (f *fake) Create(_ string, manifest cluster.Object, dryRun bool) (cluster.P
 	return check, f.before("create a check")
 }
 
-func (f *fake) Delete(p cluster.Pod) error {
+func (f *fake) DeletePod(p cluster.Pod) error {
 	defer f.locked()()
 	f.kubelet[p.Metadata.Name] = []change{func(p *cluster.Pod) {
 		*p = pod(p.Metadata.Name+"new", p.Metadata.Annotations[cluster.LocksAnnotation], waiting, image("v2"))
@@ -274,7 +274,7 @@ func (f *fake) Delete(p cluster.Pod) error {
 	return f.call("delete %s", p.Metadata.Name)
 }
 
-func (f *fake) DeleteByName(_, name string) error {
+func (f *fake) DeletePodByName(_, name string) error {
 	defer f.locked()()
 	delete(f.checks, name)
 	return nil

@@ -21,18 +21,18 @@ func pod(name, locks string, changes ...change) cluster.Pod {
 		Name: name, Namespace: "shop", UID: "uid-" + name,
 		Labels:          map[string]string{"pod-template-hash": "abc"},
 		Annotations:     map[string]string{cluster.LocksAnnotation: locks},
-		OwnerReferences: []cluster.Owner{{Kind: "ReplicaSet", Name: workload + "-abc", Controller: true}},
+		OwnerReferences: []cluster.OwnerReference{{Kind: "ReplicaSet", Name: workload + "-abc", Controller: true}},
 	}
 	p.Spec.NodeName = "node1"
-	p.Spec.InitContainers = []cluster.Container{{Name: cluster.Sidecar, Image: "v1", Env: []cluster.Variable{
+	p.Spec.InitContainers = []cluster.Container{{Name: cluster.SidecarName, Image: "v1", Env: []cluster.EnvVar{
 		{Name: "HOLDFAST_LOCKS", Value: "/etc/holdfast-locks"}, {Name: "HOLDFAST_STATE", Value: "/state"},
 	}}}
 	p.Status.InitContainerStatuses = []cluster.ContainerStatus{{
-		Name: cluster.Sidecar, ContainerID: "first", Started: true, State: cluster.State{Running: &cluster.Running{StartedAt: start}},
+		Name: cluster.SidecarName, ContainerID: "first", Started: true, State: cluster.ContainerState{Running: &cluster.ContainerRunning{StartedAt: start}},
 	}}
 	p.Status.ContainerStatuses = []cluster.ContainerStatus{{Name: "app", ContainerID: "app"}}
 	ready("True")(&p)
-	for _, lock := range p.Locks() {
+	for _, lock := range p.LockNames() {
 		reports(lock, "Campaigning", "")(&p)
 	}
 	for _, c := range changes {
@@ -46,7 +46,7 @@ func set(p *cluster.Pod, condition cluster.Condition) {
 	p.Status.Conditions = append(others, condition)
 }
 
-func ready(status cluster.Status) change {
+func ready(status cluster.ConditionStatus) change {
 	return func(p *cluster.Pod) {
 		set(p, cluster.Condition{Type: "Ready", Status: status})
 		set(p, cluster.Condition{Type: "ContainersReady", Status: status})
@@ -92,7 +92,7 @@ func sidecar(edit func(*cluster.ContainerStatus)) change {
 
 func sidecarWaits(reason string) change {
 	return sidecar(func(s *cluster.ContainerStatus) {
-		s.Started, s.State = false, cluster.State{Waiting: &cluster.Waiting{Reason: cluster.Reason(reason)}}
+		s.Started, s.State = false, cluster.ContainerState{Waiting: &cluster.ContainerWaiting{Reason: cluster.Reason(reason)}}
 	})
 }
 
@@ -101,7 +101,7 @@ func released(p *cluster.Pod) { p.Spec.InitContainers[0].Env = p.Sidecar().Env[:
 
 func variable(name, value string) change {
 	return func(p *cluster.Pod) {
-		p.Spec.InitContainers[0].Env = append(p.Sidecar().Env, cluster.Variable{Name: name, Value: value})
+		p.Spec.InitContainers[0].Env = append(p.Sidecar().Env, cluster.EnvVar{Name: name, Value: value})
 	}
 }
 
@@ -112,7 +112,7 @@ func sharedMemory(p *cluster.Pod) {
 }
 
 func whenHeld(p *cluster.Pod) {
-	p.Spec.InitContainers[0].Env = append(p.Sidecar().Env, cluster.Variable{Name: "HOLDFAST_START", Value: "WhenHeld"})
+	p.Spec.InitContainers[0].Env = append(p.Sidecar().Env, cluster.EnvVar{Name: "HOLDFAST_START", Value: "WhenHeld"})
 }
 
 func runtimeClass(name string) func(*cluster.Pod) {
@@ -120,7 +120,7 @@ func runtimeClass(name string) func(*cluster.Pod) {
 }
 
 func stopsOnLoss(p *cluster.Pod) {
-	p.Spec.InitContainers[0].Env = append(p.Sidecar().Env, cluster.Variable{Name: "HOLDFAST_STOP_WITHIN", Value: "12s"})
+	p.Spec.InitContainers[0].Env = append(p.Sidecar().Env, cluster.EnvVar{Name: "HOLDFAST_STOP_WITHIN", Value: "12s"})
 }
 
 func waiting(p *cluster.Pod) {

@@ -26,10 +26,10 @@ func groups(pods []cluster.Pod, locks []cluster.Lock) [][]cluster.Pod {
 		isMutex[key{lock.Metadata.Namespace, "", lock.Metadata.Name}] = lock.IsMutex()
 	}
 
-	pods = slices.DeleteFunc(slices.Clone(pods), func(pod cluster.Pod) bool { return pod.IsOver() || !pod.HasSidecar() })
+	pods = slices.DeleteFunc(slices.Clone(pods), func(pod cluster.Pod) bool { return pod.IsTerminatingOrFinished() || !pod.HasSidecar() })
 	slices.SortFunc(pods, func(a, b cluster.Pod) int { return cmp.Compare(a.String(), b.String()) })
 	for _, pod := range pods {
-		for _, name := range pod.Locks() {
+		for _, name := range pod.LockNames() {
 			lock := key{pod.Metadata.Namespace, "", name}
 			if !isMutex[lock] && rootOf(pod) != root(lock) {
 				joined[rootOf(pod)] = root(lock)

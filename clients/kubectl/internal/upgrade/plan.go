@@ -83,9 +83,9 @@ func (r planner) plan(pods []cluster.Pod, locks []cluster.Lock, isDue func(clust
 	var members, due []*member
 	for _, pod := range pods {
 		m := &member{pod, pod.Sidecar().Image == r.image, map[string]bool{}, map[string]bool{}}
-		for _, lock := range pod.Locks() {
-			m.campaigns[lock] = pod.Campaigns(lock)
-			if pod.Token(lock) != "" {
+		for _, lock := range pod.LockNames() {
+			m.campaigns[lock] = pod.IsCampaigning(lock)
+			if pod.FencingToken(lock) != "" {
 				m.holds[lock] = true
 			}
 		}
@@ -116,7 +116,7 @@ func inTurn(a, b *member) int {
 // isUnwell reports whether the sidecar has failed or restarted, and does not work yet. A new pod is not unwell.
 func isUnwell(pod cluster.Pod) bool {
 	status := pod.SidecarStatus()
-	works := pod.SidecarRuns() && (status.Started || pod.StartsWhenHeld())
+	works := pod.IsSidecarRunning() && (status.Started || pod.StartsWhenHeld())
 	return !works && (status.RestartCount > 0 || status.State.Terminated != nil || status.State.CannotStart())
 }
 
@@ -137,17 +137,17 @@ func (r planner) decide(m *member, members []*member, locks []cluster.Lock) step
 	switch {
 	case m.hasImage:
 		return step{pod: m.Pod, action: await}
-	case m.SidecarVariable("HOLDFAST_LOCKS") == "":
+	case m.SidecarEnv("HOLDFAST_LOCKS") == "":
 		return skipped(m, "a later sidecar cannot read the configuration of this pod; "+recreate(m.Pod))
-	case isUnwell(m.Pod) && !m.SidecarRuns():
+	case isUnwell(m.Pod) && !m.IsSidecarRunning():
 		return step{pod: m.Pod, action: restart, notes: []string{"its sidecar does not run now"}}
-	case m.StartsWhenHeld() && m.SidecarRuns() && (!m.SidecarStatus().Started || m.HasWaitContainer()) && !m.ApplicationHasStarted() && !holdsAll(m):
+	case m.StartsWhenHeld() && m.IsSidecarRunning() && (!m.SidecarStatus().Started || m.HasWaitContainer()) && !m.ApplicationHasStarted() && !holdsAll(m):
 		return r.decideForWaiting(m)
-	case m.SidecarVariable("HOLDFAST_STOP_WITHIN") != "":
+	case m.SidecarEnv("HOLDFAST_STOP_WITHIN") != "":
 		return skipped(m, "it has holdfast.dev/on-lost: Stop, so a slow restart of its sidecar would end its work; "+recreate(m.Pod))
-	case m.StartsWhenHeld() && m.SidecarRuns() && m.ApplicationHasStarted() && !holdsAll(m):
+	case m.StartsWhenHeld() && m.IsSidecarRunning() && m.ApplicationHasStarted() && !holdsAll(m):
 		return skipped(m, "its application runs without its lock; "+recreate(m.Pod))
-	case !m.SidecarRuns() || !m.SidecarStatus().Started:
+	case !m.IsSidecarRunning() || !m.SidecarStatus().Started:
 		return skipped(m, "it is starting; run this again when it runs")
 	case isBefore(r.kubelets[m.Spec.NodeName], firstKubelet):
 		return skipped(m, fmt.Sprintf("its Kubernetes node has version %s, and an upgrade in place needs 1.%d; %s",
@@ -180,7 +180,7 @@ func (r planner) decideForRunning(m *member, members []*member, locks []cluster.
 			refusals = append(refusals, fmt.Sprintf("%s; %s, or use --accept %s", what, recreate(m.Pod), h))
 		}
 	}
-	for _, name := range m.Locks() {
+	for _, name := range m.LockNames() {
 		index := slices.IndexFunc(locks, func(lock cluster.Lock) bool {
 			return lock.Metadata.Name == name && lock.Metadata.Namespace == m.Metadata.Namespace
 		})
@@ -195,11 +195,11 @@ func (r planner) decideForRunning(m *member, members []*member, locks []cluster.
 			if obstacle != "" {
 				risk(lostKeys, fmt.Sprintf("it loses any keys of %s, because %s", name, obstacle))
 			}
-		case lock.Contradicts(m.Metadata.Name):
+		case lock.RedisContradictsPod(m.Metadata.Name):
 			return skipped(m, fmt.Sprintf("it may hold %s, because Redis contradicts its last report; see kubectl holdfast status %v", name, lock))
-		case m.Report(name).Status == "":
+		case m.LockCondition(name).Status == "":
 			return skipped(m, "its sidecar has not said whether it holds "+name+"; run this again, or read the sidecar's log")
-		case lock.IsShards() && m.Report(name).Status == cluster.True:
+		case lock.IsSharded() && m.LockCondition(name).Status == cluster.True:
 			s.notes = append(s.notes, "its shards of "+name+" may move to other pods")
 		case !m.holds[name]:
 		case successor != nil && (obstacle != "" || lock.IsExposed() && !r.keepHolders):
@@ -212,7 +212,7 @@ func (r planner) decideForRunning(m *member, members []*member, locks []cluster.
 		case m.StartsWhenHeld():
 			s.loses = append(s.loses, name)
 			risk(unguarded, fmt.Sprintf("its application runs on without %s, because %s", name, obstacle))
-		case len(lock.OtherCandidates()) > 0:
+		case len(lock.RemoteClustersWithCandidates()) > 0:
 			s.loses = append(s.loses, name)
 			risk(gap, fmt.Sprintf("%s moves to another cluster, because %s and no pod of this one can take over", name, obstacle))
 		default:
@@ -244,7 +244,7 @@ func (r planner) obstacleToResuming(pod cluster.Pod, lock cluster.Lock) string {
 		return "the new image resumes no leases"
 	case mayRunInGVisor(pod):
 		return fmt.Sprintf("its RuntimeClass %s may be gVisor, where leases do not resume", *pod.Spec.RuntimeClassName)
-	case lock.Lease() < shortestLease:
+	case lock.LeaseDuration() < shortestLease:
 		return fmt.Sprintf("a restart may outlast a lease below %v", shortestLease)
 	}
 	return ""
@@ -257,17 +257,17 @@ func mayRunInGVisor(pod cluster.Pod) bool {
 	return name != nil && (pod.StartsWhenHeld() || strings.Contains(*name, "gvisor") || strings.Contains(*name, "runsc"))
 }
 
-func (r planner) imageFor(pod cluster.Pod) cluster.Image {
-	return cluster.Image{Name: r.image, CannotResume: savesState(pod) && r.cannotResume[usage{r.image, usesSharedMemory(pod)}]}
+func (r planner) imageFor(pod cluster.Pod) cluster.TargetImage {
+	return cluster.TargetImage{Name: r.image, CannotResume: savesState(pod) && r.cannotResume[usage{r.image, usesSharedMemory(pod)}]}
 }
 
 func savesState(pod cluster.Pod) bool {
-	return pod.SidecarVariable("HOLDFAST_STATE") != "" || usesSharedMemory(pod)
+	return pod.SidecarEnv("HOLDFAST_STATE") != "" || usesSharedMemory(pod)
 }
 
 // usesSharedMemory is false for a pod that also has the volume, because the sidecar prefers the volume.
 func usesSharedMemory(pod cluster.Pod) bool {
-	return pod.SidecarVariable("HOLDFAST_STATE") == "" && pod.SidecarVariable("HOLDFAST_SHARED_MEMORY") != ""
+	return pod.SidecarEnv("HOLDFAST_STATE") == "" && pod.SidecarEnv("HOLDFAST_SHARED_MEMORY") != ""
 }
 
 // successorOf returns the pod that can best take a lock over, or nil. With WhenHeld, a holder's application would run on
@@ -280,7 +280,7 @@ func (r planner) successorOf(holder *member, lock cluster.Lock, members []*membe
 	able := slices.DeleteFunc(slices.Clone(members), func(m *member) bool {
 		// For these causes, the operator would return the lock at once.
 		_, cause := order.NextMove(m.Pod, []cluster.Pod{holder.Pod})
-		return !m.campaigns[lock.Metadata.Name] || lock.Contradicts(m.Metadata.Name) || !order.IsFit(m.Pod) || m.StartsWhenHeld() ||
+		return !m.campaigns[lock.Metadata.Name] || lock.RedisContradictsPod(m.Metadata.Name) || !order.IsFit(m.Pod) || m.StartsWhenHeld() ||
 			cause == rules.Cordon || cause == rules.Rollout
 	})
 	if len(able) == 0 || holder.StartsWhenHeld() {
@@ -297,7 +297,7 @@ func (r planner) successorOf(holder *member, lock cluster.Lock, members []*membe
 }
 
 func holdsAll(m *member) bool {
-	return len(m.holds) == len(m.Locks())
+	return len(m.holds) == len(m.LockNames())
 }
 
 // isBefore is false for a version that is unknown.

@@ -217,8 +217,8 @@ func TestPlanForPodsThatReleasedVersionsInjected(t *testing.T) {
 	var format0, format1 cluster.Pod
 	read("8c2a253/pods/injected-holder.payments.json", &format0)
 	read("6b8e1d52/pods/injected-holder.json", &format1)
-	locks := make([]cluster.Lock, len(format1.Locks()))
-	for i, name := range format1.Locks() {
+	locks := make([]cluster.Lock, len(format1.LockNames()))
+	for i, name := range format1.LockNames() {
 		read("6b8e1d52/resources/DistributedLock."+name+".json", &locks[i])
 	}
 	r := planner{image: "v2", accepted: []harm{gap, lostKeys}}
@@ -228,7 +228,7 @@ func TestPlanForPodsThatReleasedVersionsInjected(t *testing.T) {
 		t.Errorf("a pod of 8c2a253 gets: %v", s)
 	}
 	assertLines(t, r.plan(pods{format1}, locks, all)[0].loses, "reports", "workers")
-	assertLines(t, []string{format1.Token("reports"), format1.Workload().Name}, "1798014644275448", "keeper")
+	assertLines(t, []string{format1.FencingToken("reports"), format1.Workload().Name}, "1798014644275448", "keeper")
 }
 
 func TestGroupsJoinWorkloadsThatShareALeaderLock(t *testing.T) {

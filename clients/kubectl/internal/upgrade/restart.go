@@ -23,11 +23,11 @@ func (l lostLock) Error() string {
 // pod could stay without a sidecar.
 func (u *upgrade) restart(s step) error {
 	refusal := u.refusalsFromNowOn(s.pod)
-	if err := u.api.SetSidecarImage(s.pod, u.rules.imageFor(s.pod), false); errors.Is(err, cluster.ErrChanged) || errors.Is(err, cluster.ErrGone) {
+	if err := u.api.SetSidecarImage(s.pod, u.rules.imageFor(s.pod), false); errors.Is(err, cluster.ErrPodChanged) || errors.Is(err, cluster.ErrPodGone) {
 		return err
 	} else if err != nil {
 		// The patch may have arrived although its answer has not.
-		if now, unknown := u.api.Reread(s.pod); unknown == nil && now.Sidecar().Image == s.pod.Sidecar().Image {
+		if now, unknown := u.api.RereadPod(s.pod); unknown == nil && now.Sidecar().Image == s.pod.Sidecar().Image {
 			return fmt.Errorf("%v keeps its sidecar, because the patch failed: %w", s.pod, err)
 		}
 	}
@@ -37,13 +37,13 @@ func (u *upgrade) restart(s step) error {
 		if err := failure(s.pod, now, refusal); err != nil {
 			return final{err}
 		}
-		if now.SidecarRuns() && now.SidecarStatus().ContainerID == s.pod.SidecarStatus().ContainerID {
+		if now.IsSidecarRunning() && now.SidecarStatus().ContainerID == s.pod.SidecarStatus().ContainerID {
 			return errors.New("the kubelet has not restarted the sidecar")
 		}
 		return s.missing(now)
 	})
 	switch {
-	case err == nil || errors.Is(err, cluster.ErrGone):
+	case err == nil || errors.Is(err, cluster.ErrPodGone):
 		return err
 	case errors.As(err, &lostLock{}):
 		// The old image would not bring the lock back.
@@ -64,7 +64,7 @@ func failure(before, now cluster.Pod, refusal func() error) error {
 	old, status := before.SidecarStatus(), now.SidecarStatus()
 	hasEnded := status.State.Terminated != nil
 	switch {
-	case !before.SidecarRuns(): // The status may still be about the old image.
+	case !before.IsSidecarRunning(): // The status may still be about the old image.
 		return nil
 	case hasEnded && status.ContainerID == old.ContainerID:
 		return refusal()
@@ -100,7 +100,7 @@ func (u *upgrade) restore(s step) string {
 	u.say("!!", "%v: patching %s back", pod, old)
 	var failed cluster.Pod
 	err := u.until(context.Background(), func() (err error) {
-		if failed, err = u.api.Reread(pod); errors.Is(err, cluster.ErrGone) {
+		if failed, err = u.api.RereadPod(pod); errors.Is(err, cluster.ErrPodGone) {
 			return final{err}
 		} else if err != nil {
 			return err
@@ -109,9 +109,9 @@ func (u *upgrade) restore(s step) string {
 	})
 	if err != nil {
 		return fmt.Sprintf("Its old image could not be patched back: %v\nRun kubectl -n %s set image pod/%s %s=%s",
-			err, pod.Metadata.Namespace, pod.Metadata.Name, cluster.Sidecar, old)
+			err, pod.Metadata.Namespace, pod.Metadata.Name, cluster.SidecarName, old)
 	}
-	if !pod.SidecarRuns() {
+	if !pod.IsSidecarRunning() {
 		return "It has its old image again, which did not run either. See " + describe
 	}
 	err = u.watch(context.Background(), pod, func(now cluster.Pod) error {
@@ -139,10 +139,10 @@ func (u *upgrade) watch(ctx context.Context, pod cluster.Pod, missing func(now c
 	var healthy string // The id of the container.
 	var since time.Time
 	return u.until(ctx, func() error {
-		now, err := u.api.Reread(pod)
+		now, err := u.api.RereadPod(pod)
 		switch {
-		case errors.Is(err, cluster.ErrGone) || err == nil && now.IsOver():
-			return final{cluster.ErrGone}
+		case errors.Is(err, cluster.ErrPodGone) || err == nil && now.IsTerminatingOrFinished():
+			return final{cluster.ErrPodGone}
 		case err != nil:
 			return err
 		}
@@ -165,19 +165,19 @@ func (s step) missing(now cluster.Pod) error {
 	if err := sidecarMissing(now); err != nil {
 		return err
 	}
-	for _, lock := range s.pod.Locks() {
+	for _, lock := range s.pod.LockNames() {
 		isKept := slices.Contains(s.keeps, lock)
-		takesPart := now.TakesPart(lock)
+		takesPart := now.HoldsOrCampaigns(lock)
 		switch {
-		case isKept && takesPart && now.Token(lock) != s.pod.Token(lock):
-			return final{lostLock{lock, s.pod.Token(lock)}}
+		case isKept && takesPart && now.FencingToken(lock) != s.pod.FencingToken(lock):
+			return final{lostLock{lock, s.pod.FencingToken(lock)}}
 		case s.pod.StartsWhenHeld() && len(s.loses) > 0: // It campaigns for one lock after the other.
-		case !takesPart && s.pod.TakesPart(lock):
-			return fmt.Errorf("the sidecar neither holds %s nor campaigns for it: %q", lock, now.Report(lock).Message)
+		case !takesPart && s.pod.HoldsOrCampaigns(lock):
+			return fmt.Errorf("the sidecar neither holds %s nor campaigns for it: %q", lock, now.LockCondition(lock).Message)
 		}
 	}
 	// Behind a readiness gate, only a holder is Ready. With WhenHeld, only a holder passes its startup probe.
-	isNoLonger := func(kind string) bool { return s.pod.Is(kind) && !now.Is(kind) }
+	isNoLonger := func(kind string) bool { return s.pod.IsConditionTrue(kind) && !now.IsConditionTrue(kind) }
 	losesNone := len(s.loses) == 0
 	if losesNone && isNoLonger("Ready") || (losesNone || !s.pod.StartsWhenHeld()) && isNoLonger("ContainersReady") {
 		return errors.New("the pod is not Ready")
@@ -187,7 +187,7 @@ func (s step) missing(now cluster.Pod) error {
 
 func sidecarMissing(pod cluster.Pod) error {
 	switch status := pod.SidecarStatus(); {
-	case !pod.SidecarRuns():
+	case !pod.IsSidecarRunning():
 		return fmt.Errorf("the sidecar does not run: %v", status.State)
 	case !status.Started && !pod.StartsWhenHeld():
 		return errors.New("the sidecar has not passed its startup probe")

@@ -18,20 +18,20 @@ const mostTries = 10
 
 // api has the calls of cluster.API that an upgrade makes.
 type api interface {
-	Pods(scope cluster.Scope, selector string) ([]cluster.Pod, error)
+	LabelledPods(scope cluster.Scope, selector string) ([]cluster.Pod, error)
 	Locks(scope cluster.Scope) ([]cluster.Lock, error)
-	Kubelets() (map[string]string, error)
-	CordonedMachines() []string
-	OldPods(pods []cluster.Pod) []string
-	Reread(pod cluster.Pod) (cluster.Pod, error)
-	SidecarWarnings(pod cluster.Pod) ([]cluster.Event, error)
-	SetSidecarImage(pod cluster.Pod, image cluster.Image, dryRun bool) error
+	KubeletVersions() (map[string]string, error)
+	CordonedNodes() []string
+	OutdatedPods(pods []cluster.Pod) []string
+	RereadPod(pod cluster.Pod) (cluster.Pod, error)
+	SidecarWarnings(pod cluster.Pod) ([]cluster.PodEvent, error)
+	SetSidecarImage(pod cluster.Pod, image cluster.TargetImage, dryRun bool) error
 	RestoreSidecarImage(pod cluster.Pod) error
 	RequestHandOver(holder cluster.Pod, lock, successor string) error
-	RemoveRequest(pod cluster.Pod, lock string) error
-	Create(namespace string, manifest cluster.Object, dryRun bool) (cluster.Pod, error)
-	Delete(pod cluster.Pod) error
-	DeleteByName(namespace, name string) error
+	RemoveHandOverRequest(pod cluster.Pod, lock string) error
+	CreatePod(namespace string, manifest cluster.Object, dryRun bool) (cluster.Pod, error)
+	DeletePod(pod cluster.Pod) error
+	DeletePodByName(namespace, name string) error
 }
 
 // An upgrade is one run of the command. It stores nothing, so the next run goes on wherever this one ends.
@@ -99,7 +99,7 @@ func (u *upgrade) prepare(ctx context.Context) ([][]step, error) {
 
 	var plans [][]step
 	var restarted, samples []cluster.Pod
-	cordoned := u.api.CordonedMachines()
+	cordoned := u.api.CordonedNodes()
 	for _, group := range all {
 		steps := u.plan(group, cordoned, isSelected)
 		if len(steps) > 0 {
@@ -126,13 +126,13 @@ func (u *upgrade) prepare(ctx context.Context) ([][]step, error) {
 
 func (u *upgrade) plan(group []cluster.Pod, cordoned []string, isDue func(cluster.Pod) bool) []step {
 	now := u.rules
-	now.cordoned, now.outdated = cordoned, u.api.OldPods(group)
+	now.cordoned, now.outdated = cordoned, u.api.OutdatedPods(group)
 	return now.plan(group, u.locks, isDue)
 }
 
 // read returns the groups that have a selected pod.
 func (u *upgrade) read() (all [][]cluster.Pod, isSelected func(cluster.Pod) bool, err error) {
-	pods, err := u.api.Pods(u.scope, u.selector)
+	pods, err := u.api.LabelledPods(u.scope, u.selector)
 	if err != nil || len(pods) == 0 {
 		return nil, nil, err
 	}
@@ -142,14 +142,14 @@ func (u *upgrade) read() (all [][]cluster.Pod, isSelected func(cluster.Pod) bool
 	}
 	isSelected = func(pod cluster.Pod) bool { return selected[pod.Metadata.UID] }
 	if u.selector != "" {
-		if pods, err = u.api.Pods(u.scope, ""); err != nil {
+		if pods, err = u.api.LabelledPods(u.scope, ""); err != nil {
 			return nil, nil, err
 		}
 	}
 	if u.locks, err = u.api.Locks(u.scope); err != nil {
 		return nil, nil, err
 	}
-	if u.rules.kubelets, err = u.api.Kubelets(); err != nil && !cluster.LacksRight(err) {
+	if u.rules.kubelets, err = u.api.KubeletVersions(); err != nil && !cluster.IsRBACDenied(err) {
 		return nil, nil, err
 	}
 	all = slices.DeleteFunc(groups(pods, u.locks), func(group []cluster.Pod) bool { return !slices.ContainsFunc(group, isSelected) })
@@ -158,7 +158,7 @@ func (u *upgrade) read() (all [][]cluster.Pod, isSelected func(cluster.Pod) bool
 
 // checkPatch lets the API server judge the patch, before a lock is handed over for nothing.
 func (u *upgrade) checkPatch(_ context.Context, pod cluster.Pod) error {
-	if err := u.api.SetSidecarImage(pod, u.rules.imageFor(pod), true); err != nil && !errors.Is(err, cluster.ErrGone) {
+	if err := u.api.SetSidecarImage(pod, u.rules.imageFor(pod), true); err != nil && !errors.Is(err, cluster.ErrPodGone) {
 		return fmt.Errorf("%v cannot be patched: %w\nYou need the right to patch pods, and the cluster's policies must allow the image", pod, err)
 	}
 	return nil
@@ -197,13 +197,13 @@ func (u *upgrade) carryOut(ctx context.Context, planned []step) error {
 	tries := map[string]int{}
 	for len(due) > 0 && ctx.Err() == nil {
 		var pods []cluster.Pod
-		if err := u.until(ctx, func() (err error) { pods, err = u.api.Pods(scope, ""); return err }); err != nil {
+		if err := u.until(ctx, func() (err error) { pods, err = u.api.LabelledPods(scope, ""); return err }); err != nil {
 			return err
 		}
 		var steps []step
 		for _, group := range groups(pods, u.locks) {
 			if slices.ContainsFunc(group, isDue) {
-				steps = append(steps, u.plan(group, u.api.CordonedMachines(), isDue)...)
+				steps = append(steps, u.plan(group, u.api.CordonedNodes(), isDue)...)
 			}
 		}
 		if len(steps) == 0 || ctx.Err() != nil {
@@ -244,9 +244,9 @@ func (u *upgrade) take(ctx context.Context, s step, pods []cluster.Pod) (isDone 
 		err = u.await(ctx, s)
 	}
 	switch {
-	case errors.Is(err, cluster.ErrChanged):
+	case errors.Is(err, cluster.ErrPodChanged):
 		return false, nil
-	case errors.Is(err, cluster.ErrGone):
+	case errors.Is(err, cluster.ErrPodGone):
 		u.say("--", "%v has ended", s.pod)
 		return true, nil
 	case err != nil:
@@ -254,7 +254,7 @@ func (u *upgrade) take(ctx context.Context, s step, pods []cluster.Pod) (isDone 
 	}
 	kept := ""
 	for _, lock := range s.keeps {
-		kept += fmt.Sprintf("; it still holds %s with token %s", lock, s.pod.Token(lock))
+		kept += fmt.Sprintf("; it still holds %s with token %s", lock, s.pod.FencingToken(lock))
 	}
 	u.say("ok", "%v: upgraded in %.0f s%s", s.pod, u.clock.Now().Sub(began).Seconds(), kept)
 	u.mutex.Lock()
@@ -273,14 +273,14 @@ func (u *upgrade) handOver(ctx context.Context, s step, before []cluster.Pod) er
 		defer u.removeRequest(s.pod, each.lock)
 	}
 	err := u.until(ctx, func() error {
-		pods, err := u.api.Pods(cluster.Scope{Namespace: s.pod.Metadata.Namespace}, "")
+		pods, err := u.api.LabelledPods(cluster.Scope{Namespace: s.pod.Metadata.Namespace}, "")
 		if err != nil {
 			return err
 		}
 		for _, each := range s.handOvers {
 			old, now := tokens(before, each.lock), tokens(pods, each.lock)
 			hasNew := slices.ContainsFunc(now, func(token string) bool { return !slices.Contains(old, token) })
-			if slices.Contains(now, s.pod.Token(each.lock)) || !hasNew && !u.hasLeftCluster(s.pod, each.lock) {
+			if slices.Contains(now, s.pod.FencingToken(each.lock)) || !hasNew && !u.hasLeftCluster(s.pod, each.lock) {
 				return fmt.Errorf("%s has no new holder", each.lock)
 			}
 		}
@@ -295,15 +295,17 @@ func (u *upgrade) handOver(ctx context.Context, s step, before []cluster.Pod) er
 // hasLeftCluster reports whether a pod of another cluster was faster than the successor.
 func (u *upgrade) hasLeftCluster(holder cluster.Pod, name string) bool {
 	key := holder.Metadata.Namespace + "/" + name
-	if !slices.ContainsFunc(u.locks, func(lock cluster.Lock) bool { return lock.String() == key && lock.IsShared() }) {
+	if !slices.ContainsFunc(u.locks, func(lock cluster.Lock) bool { return lock.String() == key && lock.IsMultiCluster() }) {
 		return false
 	}
 	locks, _ := u.api.Locks(cluster.Scope{Namespace: holder.Metadata.Namespace}) // The caller asks again.
-	return slices.ContainsFunc(locks, func(lock cluster.Lock) bool { return lock.String() == key && lock.Supersedes(holder.Token(name)) })
+	return slices.ContainsFunc(locks, func(lock cluster.Lock) bool {
+		return lock.String() == key && lock.HasNewerRemoteHolder(holder.FencingToken(name))
+	})
 }
 
 func (u *upgrade) removeRequest(pod cluster.Pod, lock string) {
-	if err := u.api.RemoveRequest(pod, lock); err != nil && !errors.Is(err, cluster.ErrGone) {
+	if err := u.api.RemoveHandOverRequest(pod, lock); err != nil && !errors.Is(err, cluster.ErrPodGone) {
 		u.say("!!", "%v; run kubectl -n %s annotate pod %s resign.holdfast.dev/%s-", err, pod.Metadata.Namespace, pod.Metadata.Name, lock)
 	}
 }
@@ -311,7 +313,7 @@ func (u *upgrade) removeRequest(pod cluster.Pod, lock string) {
 func tokens(pods []cluster.Pod, lock string) []string {
 	var all []string
 	for _, pod := range pods {
-		if token := pod.Token(lock); token != "" {
+		if token := pod.FencingToken(lock); token != "" {
 			all = append(all, token)
 		}
 	}
@@ -320,18 +322,20 @@ func tokens(pods []cluster.Pod, lock string) []string {
 
 // replace returns when the pod ends, and a new pod of the workload runs its sidecar.
 func (u *upgrade) replace(ctx context.Context, s step, before []cluster.Pod) error {
-	if err := u.api.Delete(s.pod); err != nil {
+	if err := u.api.DeletePod(s.pod); err != nil {
 		return fmt.Errorf("%v cannot be deleted: %w", s.pod, err)
 	}
 	u.say("", "%v", s)
 	isReplacement := func(pod cluster.Pod) bool {
-		return pod.Workload() == s.pod.Workload() && pod.SidecarRuns() &&
+		return pod.Workload() == s.pod.Workload() && pod.IsSidecarRunning() &&
 			!slices.ContainsFunc(before, func(old cluster.Pod) bool { return old.Metadata.UID == pod.Metadata.UID })
 	}
 	// A proxy may answer a deletion that it has not passed on, and a workload also gets new pods when it scales up.
-	stays := func(pod cluster.Pod) bool { return pod.Metadata.UID == s.pod.Metadata.UID && !pod.IsOver() }
+	stays := func(pod cluster.Pod) bool {
+		return pod.Metadata.UID == s.pod.Metadata.UID && !pod.IsTerminatingOrFinished()
+	}
 	err := u.until(ctx, func() error {
-		switch pods, err := u.api.Pods(cluster.Scope{Namespace: s.pod.Metadata.Namespace}, ""); {
+		switch pods, err := u.api.LabelledPods(cluster.Scope{Namespace: s.pod.Metadata.Namespace}, ""); {
 		case err != nil:
 			return err
 		case slices.ContainsFunc(pods, stays):

@@ -48,13 +48,13 @@ func TestEachPodRecoversBeforeTheNextAndASecondRunDoesNothing(t *testing.T) {
 	if !strings.Contains(out, "it still holds plain with token 7") || !strings.Contains(again, "all selected pods have this image") {
 		t.Error(out, again)
 	}
-	if len(f.checks) > 0 || !f.pods[0].Is("Ready") {
+	if len(f.checks) > 0 || !f.pods[0].IsConditionTrue("Ready") {
 		t.Errorf("checks left: %v; last pod: %+v", f.checks, f.pods[0].Status)
 	}
 }
 
 func TestClusterWithoutTheHolderNeedsNoHandOver(t *testing.T) {
-	f := newFake(pod("a-1", "service"), pod("a-2", "service")).share(&cluster.Turn{Pod: "a-1", Cluster: "fra", FencingToken: 8})
+	f := newFake(pod("a-1", "service"), pod("a-2", "service")).share(&cluster.Term{Pod: "a-1", Cluster: "fra", FencingToken: 8})
 	f.mustUpgrade(t, options{})
 	assertLines(t, f.calls, "patch a-1 v2", "patch a-2 v2")
 }
@@ -107,7 +107,7 @@ func TestFollowerThatHasJustGotTheLockIsPlannedAgain(t *testing.T) {
 	f.once("patch a-2", func() error {
 		reports("plain", "Campaigning", "")(f.find("a-1"))
 		reports("plain", "Held", "8")(f.find("a-2"))
-		return cluster.ErrChanged
+		return cluster.ErrPodChanged
 	})
 	f.mustUpgrade(t, options{})
 	assertLines(t, f.calls, "patch a-1 v2", "hand plain from a-2 to a-1", "remove the request", "patch a-2 v2")
@@ -115,7 +115,7 @@ func TestFollowerThatHasJustGotTheLockIsPlannedAgain(t *testing.T) {
 
 func TestPodThatEndsMeanwhileIsNoFailure(t *testing.T) {
 	f := holderAndFollower()
-	f.once("patch a-2", func() error { f.find("a-2").Metadata.DeletionTimestamp = &start; return cluster.ErrGone })
+	f.once("patch a-2", func() error { f.find("a-2").Metadata.DeletionTimestamp = &start; return cluster.ErrPodGone })
 	f.mustUpgrade(t, options{})
 	assertLines(t, f.calls, "patch a-1 v2")
 }
@@ -145,7 +145,7 @@ func TestPodThatDoesNotRecoverGetsItsImageBack(t *testing.T) {
 
 func TestWarningFromAnEarlierRunIsNoFailure(t *testing.T) {
 	f := holderAndFollower()
-	f.warnings = []cluster.Event{{Message: `Failed to pull image "v2"`}}
+	f.warnings = []cluster.PodEvent{{Message: `Failed to pull image "v2"`}}
 	f.mustUpgrade(t, options{})
 }
 
