@@ -28,7 +28,7 @@ func (s *Session) Complete(candidates Candidates) cobra.CompletionFunc {
 			word := ParseName(typed, s.Scope, slices.Collect(maps.Values(shortNames))...)
 			for _, name := range candidates(operands, word) {
 				if rest, matched := strings.CutPrefix(name, word.Name); matched && !slices.Contains(operands, typed+rest) {
-					matches = append(matches, text.Line(typed+rest))
+					matches = append(matches, text.SanitizeLine(typed+rest))
 				}
 			}
 		}

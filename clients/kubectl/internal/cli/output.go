@@ -96,7 +96,7 @@ func (o *Output) Print(value map[string]any) error {
 		return []byte(withOptions(string(field), string(quoted[1:len(quoted)-1])))
 	})
 	if o.format == "json" { // This keeps the order of the fields.
-		return text.JSON(o.session.Raw, json.RawMessage(content))
+		return text.PrintJSON(o.session.Raw, json.RawMessage(content))
 	}
 	// Unlike encoding/json, this keeps a fencing token an integer.
 	var document map[string]any
@@ -125,6 +125,6 @@ func (o *Output) printColumns(columns string, document map[string]any) error {
 	if o.NoHeaders {
 		rows = rows[1:]
 	}
-	text.Table(o.session.Raw, "", rows)
+	text.PrintTable(o.session.Raw, "", rows)
 	return nil
 }

@@ -23,7 +23,7 @@ func (r *Report) checkNodeSets() {
 		}
 	}
 	if len(well) > 0 {
-		r.add(OK, "nodes", "all Redis nodes vote in "+text.Some(well), "")
+		r.add(OK, "nodes", "all Redis nodes vote in "+text.AbbreviateList(well), "")
 	}
 }
 

@@ -43,7 +43,7 @@ func (r *Report) checkKubelets(api cluster.API, pods []cluster.Pod) {
 		}) {
 			severity = Fault
 		}
-		r.add(severity, kubelets, text.Some(faulty)+": a restarted kubelet of 1.35.0 to 1.35.3 starts no container in a pod with a sidecar",
+		r.add(severity, kubelets, text.AbbreviateList(faulty)+": a restarted kubelet of 1.35.0 to 1.35.3 starts no container in a pod with a sidecar",
 			"Upgrade to 1.35.4 or later; see docs/install.md#kubernetes-versions")
 	}
 	for _, pod := range pods {

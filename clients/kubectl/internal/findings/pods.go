@@ -92,7 +92,7 @@ func (r *Report) checkSidecars(image string) {
 	case len(outdated) == 0:
 		r.add(OK, "sidecars", "all have the image "+image, "")
 	default:
-		r.add(Remark, "sidecars", fmt.Sprintf("%d of %d have another image than %s: %s", len(outdated), all, image, text.Some(outdated)),
+		r.add(Remark, "sidecars", fmt.Sprintf("%d of %d have another image than %s: %s", len(outdated), all, image, text.AbbreviateList(outdated)),
 			"kubectl holdfast upgrade --dry-run "+r.Scope.KubectlFlag())
 	}
 }

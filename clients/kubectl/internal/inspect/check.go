@@ -68,15 +68,15 @@ func (v view) printAll() {
 	for _, f := range v.Findings {
 		rows = append(rows, v.rows(f)...)
 	}
-	text.Table(v.out, "", rows)
+	text.PrintTable(v.out, "", rows)
 	fmt.Fprintln(v.out)
 	switch {
 	case v.Count(findings.Fault) > 0:
 	case v.Count(findings.Unknown) > 0:
-		text.Linef(v.out, "No fault was found in %s, but the lines with ?? were not checked.", v.Where())
+		text.PrintLinef(v.out, "No fault was found in %s, but the lines with ?? were not checked.", v.Where())
 	case v.hasCaveat():
-		text.Linef(v.out, "No fault was found in %s, but see the lines with --.", v.Where())
+		text.PrintLinef(v.out, "No fault was found in %s, but see the lines with --.", v.Where())
 	default:
-		text.Linef(v.out, "Everything is in order in %s.", v.Where())
+		text.PrintLinef(v.out, "Everything is in order in %s.", v.Where())
 	}
 }

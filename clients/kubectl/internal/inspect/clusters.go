@@ -11,9 +11,9 @@ import (
 
 func printClusters(out io.Writer, lock cluster.Lock) {
 	if len(lock.Status.Clusters) == 0 {
-		text.Linef(out, "  This is cluster %s. The others are unknown, because too few Redis nodes answer.", lock.Status.Cluster)
+		text.PrintLinef(out, "  This is cluster %s. The others are unknown, because too few Redis nodes answer.", lock.Status.Cluster)
 	} else {
-		text.Table(out, "  ", clusterRows(lock))
+		text.PrintTable(out, "  ", clusterRows(lock))
 	}
 }
 

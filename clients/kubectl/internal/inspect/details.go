@@ -17,24 +17,24 @@ const lastTurns = 5
 
 func (v view) printDetails(api cluster.API, lock cluster.Lock) {
 	out, s, situation, assessment := v.out, v.Survey, v.Situation(lock), v.Assess(lock)
-	text.Linef(out, "%s: %s", lock.Metadata.Name, headline(s, lock))
+	text.PrintLinef(out, "%s: %s", lock.Metadata.Name, headline(s, lock))
 	if cause := v.CauseOfLock(lock); assessment.Why != "" && (cause == nil || cause.Subject == findings.Locks) {
 		v.shown[cause] = true
-		text.Linef(out, "%s %s", v.mark(lock), assessment.Why)
+		text.PrintLinef(out, "%s %s", v.mark(lock), assessment.Why)
 		if assessment.Next != "" {
-			text.Linef(out, "   %s", assessment.Next)
+			text.PrintLinef(out, "   %s", assessment.Next)
 		}
 	}
 	v.printRest()
 	fmt.Fprintln(out)
-	text.Table(out, "  ", facts(situation, assessment))
+	text.PrintTable(out, "  ", facts(situation, assessment))
 	if lock.IsMultiCluster() {
 		fmt.Fprintln(out)
 		printClusters(out, lock)
 	}
 	if len(assessment.Pods) > 0 {
 		fmt.Fprintln(out)
-		text.Table(out, "  ", v.podRows(situation, assessment))
+		text.PrintTable(out, "  ", v.podRows(situation, assessment))
 	}
 	if lock.IsMutex() {
 		return
@@ -42,14 +42,14 @@ func (v view) printDetails(api cluster.API, lock cluster.Lock) {
 	turns, err := turnsOf(api, lock)
 	if err != nil {
 		fmt.Fprintln(out)
-		text.Linef(out, "  Earlier terms are missing: %v", err)
+		text.PrintLinef(out, "  Earlier terms are missing: %v", err)
 	} else if len(turns) > 0 && lock.IsSharded() {
 		moves := rules.Moves(turns)
 		fmt.Fprintln(out)
-		text.Table(out, "  ", moveRows(moves[max(0, len(moves)-lastTurns):], s.Now))
+		text.PrintTable(out, "  ", moveRows(moves[max(0, len(moves)-lastTurns):], s.Now))
 	} else if len(turns) > 0 {
 		fmt.Fprintln(out)
-		text.Table(out, "  ", turnRows(lock, turns[max(0, len(turns)-lastTurns):], s.Now))
+		text.PrintTable(out, "  ", turnRows(lock, turns[max(0, len(turns)-lastTurns):], s.Now))
 	}
 }
 

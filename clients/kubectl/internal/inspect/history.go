@@ -60,29 +60,29 @@ func (c *history) run(_ context.Context, typed string) error {
 	s.Warn(out)
 	if len(turns) == 0 && lock.Status.Transitions == 0 {
 		if isHolderUnknown(lock) {
-			text.Linef(out, "%s: no pod has reported that it holds it; see kubectl holdfast status %v", lock.Metadata.Name, lock)
+			text.PrintLinef(out, "%s: no pod has reported that it holds it; see kubectl holdfast status %v", lock.Metadata.Name, lock)
 		} else {
-			text.Linef(out, "%s: no pod has held it yet", lock.Metadata.Name)
+			text.PrintLinef(out, "%s: no pod has held it yet", lock.Metadata.Name)
 		}
 		return nil
 	}
 	if c.shard != nil {
-		text.Linef(out, "%s: the history has %s of shard %s", lock.Metadata.Name, rules.Count(len(turns), "turn"), *c.shard)
+		text.PrintLinef(out, "%s: the history has %s of shard %s", lock.Metadata.Name, rules.Count(len(turns), "turn"), *c.shard)
 	} else if lock.IsMultiCluster() { // The status counts only the turns of this cluster.
-		text.Linef(out, "%s: %s, as cluster %s saw them", lock.Metadata.Name, rules.Count(len(turns), "turn"), lock.Status.Cluster)
+		text.PrintLinef(out, "%s: %s, as cluster %s saw them", lock.Metadata.Name, rules.Count(len(turns), "turn"), lock.Status.Cluster)
 	} else {
-		text.Linef(out, "%s: %d of %s", lock.Metadata.Name, len(turns), rules.Count(max(len(turns), lock.Status.Transitions), "turn"))
+		text.PrintLinef(out, "%s: %d of %s", lock.Metadata.Name, len(turns), rules.Count(max(len(turns), lock.Status.Transitions), "turn"))
 	}
 	if len(turns) > 0 && lock.IsSharded() && c.shard == nil {
 		fmt.Fprintln(out)
-		text.Table(out, "  ", moveRows(rules.Moves(turns), s.Now))
+		text.PrintTable(out, "  ", moveRows(rules.Moves(turns), s.Now))
 	} else if len(turns) > 0 {
 		fmt.Fprintln(out)
-		text.Table(out, "  ", turnRows(lock, turns, s.Now))
+		text.PrintTable(out, "  ", turnRows(lock, turns, s.Now))
 	}
 	if !rules.HasHistory(lock) {
 		fmt.Fprintln(out)
-		text.Linef(out, "The lock's status has no history, so this comes from Events. They usually last an hour, and have no reasons.")
+		text.PrintLinef(out, "The lock's status has no history, so this comes from Events. They usually last an hour, and have no reasons.")
 	}
 	return nil
 }

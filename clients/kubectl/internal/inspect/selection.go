@@ -100,12 +100,12 @@ func noPod(report *findings.Report, name string) error {
 		names = append(names, pod.Workload().Name, pod.Metadata.Name)
 	}
 	hint := ""
-	if nearest := text.Nearest(name, names); nearest != "" {
+	if nearest := text.ClosestMatch(name, names); nearest != "" {
 		hint = "; did you mean " + nearest + "?"
 	}
 	for _, f := range report.Findings {
 		if f.Severity == findings.Unknown && f.Subject == findings.Workloads {
-			hint = cmp.Or(hint, "; whether Kubernetes refused its pods is unknown: "+text.Line(f.Message))
+			hint = cmp.Or(hint, "; whether Kubernetes refused its pods is unknown: "+text.SanitizeLine(f.Message))
 		}
 	}
 	return fmt.Errorf("there is no pod of %q in %s%s", name, report.Where(), hint)

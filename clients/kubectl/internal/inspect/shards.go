@@ -51,7 +51,7 @@ func shardFacts(situation rules.Situation, assessment rules.Assessment) (rows []
 		}
 	}
 	if len(spare) > 0 {
-		rows = append(rows, []string{"without a shard", text.Some(spare)})
+		rows = append(rows, []string{"without a shard", text.AbbreviateList(spare)})
 	}
 	for _, pod := range owners(situation.Lock) {
 		if !slices.ContainsFunc(assessment.Pods, func(v rules.Verdict) bool { return v.Pod == pod && v.State == rules.Holds }) {

@@ -148,7 +148,7 @@ func (v view) printOverview(all []entry, output *cli.Output) {
 		}
 	}
 	if output.NoHeaders {
-		text.Table(v.out, "", rows[1:])
+		text.PrintTable(v.out, "", rows[1:])
 		return
 	}
 	summary := v.summary()
@@ -157,10 +157,10 @@ func (v view) printOverview(all []entry, output *cli.Output) {
 	} else if sick > 1 {
 		summary = fmt.Sprintf("%d need you", sick)
 	}
-	text.Linef(v.out, "%s in %s: %s", rules.Count(len(all), "lock"), v.Where(), summary)
+	text.PrintLinef(v.out, "%s in %s: %s", rules.Count(len(all), "lock"), v.Where(), summary)
 	if len(all) > 0 {
 		fmt.Fprintln(v.out)
-		text.Table(v.out, "", rows)
+		text.PrintTable(v.out, "", rows)
 	}
 	v.printRest()
 	if sick > 0 {

@@ -44,7 +44,7 @@ func (v view) rows(f *findings.Finding) [][]string {
 		}
 		names = append(names, name)
 	}
-	rows := [][]string{{f.Severity.Mark(), f.Subject, strings.TrimPrefix(text.Some(names)+": "+f.Message, ": ")}}
+	rows := [][]string{{f.Severity.Mark(), f.Subject, strings.TrimPrefix(text.AbbreviateList(names)+": "+f.Message, ": ")}}
 	if f.Next != "" {
 		rows = append(rows, []string{"", "", "  " + f.Next})
 	}
@@ -68,7 +68,7 @@ func (v view) printRest() {
 	}
 	if len(rows) > 0 {
 		fmt.Fprintln(v.out)
-		text.Table(v.out, "", rows)
+		text.PrintTable(v.out, "", rows)
 	}
 }
 

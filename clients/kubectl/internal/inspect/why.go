@@ -77,7 +77,7 @@ func (c why) run(_ context.Context, operands []string) error {
 	case !c.output.IsText():
 		return c.output.Print(map[string]any{"findings": report.Findings})
 	case isAboutAll:
-		text.Linef(c.Out, "%s in %s: %s", rules.Count(len(report.Locks), "lock"), report.Where(), v.summary())
+		text.PrintLinef(c.Out, "%s in %s: %s", rules.Count(len(report.Locks), "lock"), report.Where(), v.summary())
 	default:
 		v.explain(chosen)
 	}
@@ -87,29 +87,29 @@ func (c why) run(_ context.Context, operands []string) error {
 
 func (v view) explain(chosen selection) {
 	if len(chosen.pods) == 0 && len(chosen.refusals) > 0 {
-		text.Linef(v.out, "It has no pods.")
+		text.PrintLinef(v.out, "It has no pods.")
 	} else if len(chosen.pods) == 0 {
-		text.Linef(v.out, "No pod names the lock in its annotation %s.", cluster.LocksAnnotation)
+		text.PrintLinef(v.out, "No pod names the lock in its annotation %s.", cluster.LocksAnnotation)
 	}
 	for _, pod := range chosen.pods {
-		text.Linef(v.out, "%s", v.Name(pod.Metadata))
+		text.PrintLinef(v.out, "%s", v.Name(pod.Metadata))
 		if len(pod.LockNames()) == 0 && !pod.HasSidecar() {
-			text.Linef(v.out, `  -- it names no lock; its template needs the label holdfast.dev/inject: "true" and the annotation holdfast.dev/locks`)
+			text.PrintLinef(v.out, `  -- it names no lock; its template needs the label holdfast.dev/inject: "true" and the annotation holdfast.dev/locks`)
 		}
 		for _, name := range survey.LocksOf(pod) {
 			mark, why, next := v.explainLock(pod, name)
-			if text.Linef(v.out, "  %s %s: %s", mark, name, why); next != "" {
-				text.Linef(v.out, "     %s", next)
+			if text.PrintLinef(v.out, "  %s %s: %s", mark, name, why); next != "" {
+				text.PrintLinef(v.out, "     %s", next)
 			}
 		}
 	}
 	for _, lock := range chosen.locks {
 		if lock.IsSharded() && v.CauseOfLock(lock) == nil {
-			text.Linef(v.out, "lock %s", v.Name(lock.Metadata))
-			text.Linef(v.out, "  %s %s", v.mark(lock), cmp.Or(v.Assess(lock).Why, shardsHeadline(lock)))
+			text.PrintLinef(v.out, "lock %s", v.Name(lock.Metadata))
+			text.PrintLinef(v.out, "  %s %s", v.mark(lock), cmp.Or(v.Assess(lock).Why, shardsHeadline(lock)))
 		} else if lock.Condition("Preferred").Status == cluster.True {
-			text.Linef(v.out, "lock %s", v.Name(lock.Metadata))
-			text.Linef(v.out, "  ok %s", rules.Preferred(lock))
+			text.PrintLinef(v.out, "lock %s", v.Name(lock.Metadata))
+			text.PrintLinef(v.out, "  ok %s", rules.Preferred(lock))
 		}
 	}
 }

@@ -85,16 +85,16 @@ func (c reader) list(ctx context.Context, typed string) error {
 	}
 	out := c.Out
 	for _, line := range silent {
-		text.Linef(out, "!! %s", line)
+		text.PrintLinef(out, "!! %s", line)
 	}
 	if len(silent) > 0 {
 		fmt.Fprintln(out)
 	}
-	text.Linef(out, "%s: %s held; %d of %s answered", lock.Metadata.Name, rules.Count(len(leases), "key"), len(pods)-len(silent), rules.Count(len(pods), "pod"))
+	text.PrintLinef(out, "%s: %s held; %d of %s answered", lock.Metadata.Name, rules.Count(len(leases), "key"), len(pods)-len(silent), rules.Count(len(pods), "pod"))
 	printLeases(c.Raw, leases, c.Clock.Now())
 	if lock.IsMultiCluster() {
 		fmt.Fprintln(out)
-		text.Linef(out, "These are the keys of cluster %s. For a key in any cluster, see kubectl holdfast key %v KEY", lock.Status.Cluster, lock)
+		text.PrintLinef(out, "These are the keys of cluster %s. For a key in any cluster, see kubectl holdfast key %v KEY", lock.Status.Cluster, lock)
 	}
 	return err
 }
@@ -118,5 +118,5 @@ func printLeases(out io.Writer, leases []lease, now time.Time) {
 			rules.Span(time.Duration(each.ValidForMs) * time.Millisecond), strconv.FormatInt(each.FencingToken, 10)})
 	}
 	fmt.Fprintln(out)
-	text.Table(out, "  ", rows)
+	text.PrintTable(out, "  ", rows)
 }

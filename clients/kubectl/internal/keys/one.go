@@ -78,9 +78,9 @@ func (c reader) one(ctx context.Context, arguments []string) error {
 		case cluster.IsRBACDenied(err):
 			return missingRight(lock)
 		case errors.As(err, &refused) && refused.status == http.StatusBadRequest:
-			return errors.New(text.Line(refused.Detail))
+			return errors.New(text.SanitizeLine(refused.Detail))
 		case err != nil:
-			failures = append(failures, text.Line(pod.Metadata.Name+": "+err.Error()))
+			failures = append(failures, text.SanitizeLine(pod.Metadata.Name+": "+err.Error()))
 			continue
 		}
 		if !c.output.IsText() {
@@ -89,10 +89,10 @@ func (c reader) one(ctx context.Context, arguments []string) error {
 			}
 			return c.output.Print(map[string]any{"lock": lock.String(), "key": key, "slots": state.Slots})
 		} else if len(state.Slots) == 0 {
-			text.Linef(c.Raw, "%s: %s", show(key), state.describe(lock, c.Clock.Now()))
+			text.PrintLinef(c.Raw, "%s: %s", show(key), state.describe(lock, c.Clock.Now()))
 		}
 		for i, each := range state.Slots {
-			text.Linef(c.Raw, "%s, slot %d: %s", show(key), i, each.describe(lock, c.Clock.Now()))
+			text.PrintLinef(c.Raw, "%s, slot %d: %s", show(key), i, each.describe(lock, c.Clock.Now()))
 		}
 		return nil
 	}

@@ -115,13 +115,13 @@ func (c *handOver) run(ctx context.Context, typed, wanted string) error {
 	case len(holders) == 0 && isElsewhere:
 		return heldElsewhere(lock, elsewhere)
 	case len(holders) == 0 && lock.Condition("Degraded").Reason == cluster.PodNotReporting:
-		return fmt.Errorf("no pod reports that it holds %s. %s", name, text.Line(lock.Condition("Degraded").Message))
+		return fmt.Errorf("no pod reports that it holds %s. %s", name, text.SanitizeLine(lock.Condition("Degraded").Message))
 	case len(holders) == 0 && lock.IsRemoteStateUnknown():
 		return fmt.Errorf("no pod of this cluster holds %s; see kubectl holdfast status %v", name, lock)
 	case len(holders) == 0:
 		return fmt.Errorf("nobody holds %s; see kubectl holdfast status %v", name, lock)
 	case slices.Contains(names(holders), wanted):
-		text.Linef(out, "%s holds %s already.", wanted, name)
+		text.PrintLinef(out, "%s holds %s already.", wanted, name)
 		return nil
 	}
 	holder, err := c.holder(lock, holders)
@@ -145,9 +145,9 @@ func (c *handOver) run(ctx context.Context, typed, wanted string) error {
 		return fmt.Errorf("%s cannot be asked to hand over: %w", holder.Metadata.Name, err)
 	}
 	defer removeRequest(out, api, holder, name)
-	text.Linef(out, "%s hands %s over to %s. The holder keeps the lock until the validity that its application was given ends.", holder.Metadata.Name, name, next)
+	text.PrintLinef(out, "%s hands %s over to %s. The holder keeps the lock until the validity that its application was given ends.", holder.Metadata.Name, name, next)
 	if warning := warning(order, chosen, append(able, holder)); warning != "" {
-		text.Linef(out, "!! %s", warning)
+		text.PrintLinef(out, "!! %s", warning)
 	}
 	var taker tenure
 	err = c.until(ctx, c.Clock, func() (err error) {
@@ -159,7 +159,7 @@ func (c *handOver) run(ctx context.Context, typed, wanted string) error {
 	} else if err != nil {
 		return fmt.Errorf("%w\nThe hand-over may still happen. See kubectl holdfast status %v", err, lock)
 	}
-	text.Linef(out, "%s holds %s with token %s, after %s.", text.Line(taker.pod), name, taker.token, rules.Ago(began, c.Clock.Now()))
+	text.PrintLinef(out, "%s holds %s with token %s, after %s.", text.SanitizeLine(taker.pod), name, taker.token, rules.Ago(began, c.Clock.Now()))
 	c.awaitStatus(ctx, api, lock, holder)
 	if took := taker.pod; took != next && (wanted != "" || took == holder.Metadata.Name) {
 		return fmt.Errorf("%s did not acquire the lock in time; run the command again, or see kubectl holdfast why pod/%[1]s -n %s", next, lock.Metadata.Namespace)
@@ -186,9 +186,9 @@ func (c *handOver) holder(lock cluster.Lock, holders []cluster.Pod) (cluster.Pod
 	case index >= 0:
 		return holders[index], nil
 	case c.from != "":
-		return cluster.Pod{}, fmt.Errorf("%s does not hold %s; write --from with one of: %s", c.from, lock.Metadata.Name, text.Some(names(holders)))
+		return cluster.Pod{}, fmt.Errorf("%s does not hold %s; write --from with one of: %s", c.from, lock.Metadata.Name, text.AbbreviateList(names(holders)))
 	case len(holders) > 1:
-		return cluster.Pod{}, fmt.Errorf("%d pods hold %s; write --from with one of: %s", len(holders), lock.Metadata.Name, text.Some(names(holders)))
+		return cluster.Pod{}, fmt.Errorf("%d pods hold %s; write --from with one of: %s", len(holders), lock.Metadata.Name, text.AbbreviateList(names(holders)))
 	}
 	return holders[0], nil
 }
@@ -236,12 +236,12 @@ func unreported(api cluster.API, lock cluster.Lock, holder cluster.Pod, pods ...
 		return nil
 	}
 	return final{fmt.Errorf("the term of %s is over, but no pod reports that it has acquired %s. %s",
-		holder.Metadata.Name, lock.Metadata.Name, text.Line(now.Condition("Degraded").Message))}
+		holder.Metadata.Name, lock.Metadata.Name, text.SanitizeLine(now.Condition("Degraded").Message))}
 }
 
 func removeRequest(out io.Writer, api cluster.API, holder cluster.Pod, lock string) {
 	if err := api.RemoveHandOverRequest(holder, lock); err != nil && !errors.Is(err, cluster.ErrPodGone) {
-		text.Linef(out, "!! The request could not be removed. Run kubectl -n %s annotate pod %s resign.holdfast.dev/%s-",
+		text.PrintLinef(out, "!! The request could not be removed. Run kubectl -n %s annotate pod %s resign.holdfast.dev/%s-",
 			holder.Metadata.Namespace, holder.Metadata.Name, lock)
 	}
 }

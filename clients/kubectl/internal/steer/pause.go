@@ -57,10 +57,10 @@ func (c *suspension) pause(ctx context.Context, typed string) error {
 		return fmt.Errorf("%s is NOT paused: the cluster's definition of locks has no spec.suspend; upgrade Holdfast with its CRDs", lock.Metadata.Name)
 	}
 	if lock.IsMultiCluster() {
-		text.Linef(out, "Clusters share %s, so this pauses it in all of them. Resume it in this one, %s.", lock.Metadata.Name, lock.Status.Cluster)
+		text.PrintLinef(out, "Clusters share %s, so this pauses it in all of them. Resume it in this one, %s.", lock.Metadata.Name, lock.Status.Cluster)
 	}
 	if holders := holderNames(stored); holders != "" {
-		text.Linef(out, "Waiting for %s to release %s.", holders, lock.Metadata.Name)
+		text.PrintLinef(out, "Waiting for %s to release %s.", holders, lock.Metadata.Name)
 	}
 	err = c.until(ctx, c.Clock, c.proof(api, lock))
 	if errors.Is(err, final{errOlderOperator}) && !lock.Spec.Suspend {
@@ -72,7 +72,7 @@ func (c *suspension) pause(ctx context.Context, typed string) error {
 	if err != nil {
 		return fmt.Errorf("%s is NOT paused: %w\nRun the command again to wait longer. To withdraw the request, run kubectl holdfast resume %v", lock.Metadata.Name, err, lock)
 	}
-	text.Linef(out, "%s is paused: no pod holds it or can take it. To end that, run kubectl holdfast resume %v", lock.Metadata.Name, lock)
+	text.PrintLinef(out, "%s is paused: no pod holds it or can take it. To end that, run kubectl holdfast resume %v", lock.Metadata.Name, lock)
 	return nil
 }
 
@@ -88,7 +88,7 @@ func (c *suspension) proof(api cluster.API, lock cluster.Lock) func() error {
 		case !now.Spec.Suspend:
 			return final{errors.New("somebody has removed spec.suspend; if a tool applies the lock from Git, set it there")}
 		case suspended.ObservedGeneration >= generation:
-			return stillHeld(text.Line(suspended.Message), now)
+			return stillHeld(text.SanitizeLine(suspended.Message), now)
 		case now.Condition("Ready").ObservedGeneration < generation:
 			return stillHeld("the operator has not seen the request; see kubectl holdfast check -n "+lock.Metadata.Namespace, now)
 		case silentSince.IsZero():
@@ -134,16 +134,16 @@ func (c *suspension) resume(ctx context.Context, typed string) error {
 		} else if lock.IsRemoteStateUnknown() {
 			return fmt.Errorf("this cluster does not pause %s, and too few Redis nodes answer to say whether another cluster does; see kubectl holdfast status %v", name, lock)
 		}
-		text.Linef(out, "%s is not paused.", name)
+		text.PrintLinef(out, "%s is not paused.", name)
 		return nil
 	}
 	if _, err := c.setSuspend(s, lock, false); err != nil {
 		return err
 	}
 	if lock.IsMultiCluster() {
-		text.Linef(out, "Waiting for a pod of any cluster to acquire %s.", name)
+		text.PrintLinef(out, "Waiting for a pod of any cluster to acquire %s.", name)
 	} else {
-		text.Linef(out, "Waiting for a pod to acquire %s.", name)
+		text.PrintLinef(out, "Waiting for a pod to acquire %s.", name)
 	}
 	began := c.Clock.Now()
 	var now cluster.Lock
@@ -160,7 +160,7 @@ func (c *suspension) resume(ctx context.Context, typed string) error {
 		case len(now.Holders()) > 0:
 			return nil
 		case now.Condition("Suspended").Type != "":
-			return errors.New("the operator has not ended the pause: " + text.Line(now.Condition("Suspended").Message))
+			return errors.New("the operator has not ended the pause: " + text.SanitizeLine(now.Condition("Suspended").Message))
 		case now.IsRemoteStateUnknown():
 			return errors.New("the operator does not read a quorum of the Redis nodes")
 		case now.Status.Candidates > 0 || len(now.RemoteClustersWithCandidates()) > 0:
@@ -172,9 +172,9 @@ func (c *suspension) resume(ctx context.Context, typed string) error {
 	case err != nil:
 		return fmt.Errorf("%w\nSee kubectl holdfast status %v", err, lock)
 	case len(now.Holders()) == 0:
-		text.Linef(out, "%s is resumed. No pod campaigns for it now.", name)
+		text.PrintLinef(out, "%s is resumed. No pod campaigns for it now.", name)
 	default:
-		text.Linef(out, "%s is resumed, and held by %s after %s.", name, holderNames(now), rules.Ago(began, c.Clock.Now()))
+		text.PrintLinef(out, "%s is resumed, and held by %s after %s.", name, holderNames(now), rules.Ago(began, c.Clock.Now()))
 	}
 	return nil
 }
@@ -209,5 +209,5 @@ func holderNames(lock cluster.Lock) string {
 			pods = append(pods, turn.Pod)
 		}
 	}
-	return text.Some(pods)
+	return text.AbbreviateList(pods)
 }

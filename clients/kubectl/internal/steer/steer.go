@@ -59,7 +59,7 @@ func (p patience) until(ctx context.Context, clock survey.Clock, look func() err
 
 // warnOfManifest says that a tool may undo the command, because its manifest sets the same field.
 func warnOfManifest(out io.Writer, tool, field, effect string) {
-	text.Linef(out, "!! The manifest that %s applies sets %s, so its next apply may %s. Change or remove that in the manifest.", text.Line(tool), field, effect)
+	text.PrintLinef(out, "!! The manifest that %s applies sets %s, so its next apply may %s. Change or remove that in the manifest.", text.SanitizeLine(tool), field, effect)
 }
 
 // consent is the option --accept, with the word that upgrade has for the same harm.
@@ -77,7 +77,7 @@ func (c *consent) declare(flags *pflag.FlagSet) {
 // allowsLoss refuses to take a lock from an application that may never ask whether it still has it.
 func (c consent) allowsLoss(out io.Writer, holder cluster.Pod) error {
 	if rules.FailsJobAfterLoss(holder) {
-		text.Linef(out, "!! %s has holdfast.dev/on-lost: Stop, so it fails when it hands over, and its Job counts that.", holder.Metadata.Name)
+		text.PrintLinef(out, "!! %s has holdfast.dev/on-lost: Stop, so it fails when it hands over, and its Job counts that.", holder.Metadata.Name)
 	}
 	if !rules.RunsOnAfterLoss(holder) || c.isUnguardedAccepted {
 		return nil

@@ -21,7 +21,7 @@ func successor(s *survey.Survey, order rules.Succession, holder cluster.Pod, abl
 	case slices.Contains(names(able), wanted):
 		return all[index], nil
 	case index >= 0:
-		return cluster.Pod{}, fmt.Errorf("%s cannot take %s over: %s", wanted, lock.Metadata.Name, text.Line(rules.Judge(lock, all[index], s.Now).Why))
+		return cluster.Pod{}, fmt.Errorf("%s cannot take %s over: %s", wanted, lock.Metadata.Name, text.SanitizeLine(rules.Judge(lock, all[index], s.Now).Why))
 	case isOther:
 		return cluster.Pod{}, fmt.Errorf("%s is no pod of this cluster; run %s", wanted, toCluster(lock, other))
 	case len(able) == 0 && len(lock.RemoteClustersWithCandidates()) > 0:
@@ -29,7 +29,7 @@ func successor(s *survey.Survey, order rules.Succession, holder cluster.Pod, abl
 	case len(able) == 0:
 		return cluster.Pod{}, fmt.Errorf("no other pod can take %s over; see kubectl holdfast status %v", lock.Metadata.Name, lock)
 	case wanted != "":
-		return cluster.Pod{}, fmt.Errorf("%s has no pod %q%s", lock.Metadata.Name, wanted, text.Hint(wanted, names(able)))
+		return cluster.Pod{}, fmt.Errorf("%s has no pod %q%s", lock.Metadata.Name, wanted, text.SuggestionSuffix(wanted, names(able)))
 	}
 	// Among equals, it takes a pod that outlives the holder's machine.
 	return slices.MinFunc(able, func(a, b cluster.Pod) int {

@@ -21,7 +21,7 @@ const requestTime = "2006-01-02T15:04:05.000Z"
 func (c *handOver) moveToCluster(ctx context.Context, api cluster.API, s *survey.Survey, lock cluster.Lock, out io.Writer) error {
 	name, began := lock.Metadata.Name, c.Clock.Now()
 	if holders := lock.Holders(); lock.IsMultiCluster() && len(holders) > 0 && holders[0].Cluster == c.toCluster {
-		text.Linef(out, "%s holds %s in cluster %s already.", holders[0].Pod, name, c.toCluster)
+		text.PrintLinef(out, "%s holds %s in cluster %s already.", holders[0].Pod, name, c.toCluster)
 		return nil
 	}
 	local := holdersAmong(s.Situation(lock).Pods, lock)
@@ -46,7 +46,7 @@ func (c *handOver) moveToCluster(ctx context.Context, api cluster.API, s *survey
 		}
 		defer removeRequest(out, api, local[0], name)
 	}
-	text.Linef(out, "%s hands %s over to cluster %s. The holder keeps the lock until the validity that its application was given ends.", holderNames(lock), name, c.toCluster)
+	text.PrintLinef(out, "%s hands %s over to cluster %s. The holder keeps the lock until the validity that its application was given ends.", holderNames(lock), name, c.toCluster)
 	var now cluster.Lock
 	err := c.until(ctx, c.Clock, func() (err error) {
 		if now, err = reread(api, lock); err != nil {
@@ -60,9 +60,9 @@ func (c *handOver) moveToCluster(ctx context.Context, api cluster.API, s *survey
 	case err != nil:
 		return fmt.Errorf("%w\nThe hand-over may still happen. %s", err, withdraw)
 	case len(holders) > 0 && holders[0].Cluster == c.toCluster:
-		text.Linef(out, "%s holds %s in cluster %s with token %d, after %s.", holders[0].Pod, name, c.toCluster, holders[0].FencingToken, rules.Ago(began, c.Clock.Now()))
+		text.PrintLinef(out, "%s holds %s in cluster %s with token %d, after %s.", holders[0].Pod, name, c.toCluster, holders[0].FencingToken, rules.Ago(began, c.Clock.Now()))
 	default: // The nodes show a new holder of this cluster before its pod does.
-		text.Linef(out, "%s came to cluster %s, after %s.", name, c.toCluster, rules.Ago(began, c.Clock.Now()))
+		text.PrintLinef(out, "%s came to cluster %s, after %s.", name, c.toCluster, rules.Ago(began, c.Clock.Now()))
 	}
 	return nil
 }
@@ -76,7 +76,7 @@ func (c *handOver) allowsMove(lock cluster.Lock, local []cluster.Pod) error {
 	case len(clusters) == 0:
 		return fmt.Errorf("the operator does not read a quorum of the Redis nodes of %s; see kubectl holdfast status %v", name, lock)
 	case index < 0:
-		return fmt.Errorf("%s has no cluster %q%s", name, c.toCluster, text.Line(text.Hint(c.toCluster, clusters)))
+		return fmt.Errorf("%s has no cluster %q%s", name, c.toCluster, text.SanitizeLine(text.SuggestionSuffix(c.toCluster, clusters)))
 	case len(lock.Holders()) == 0:
 		return fmt.Errorf("nobody holds %s; see kubectl holdfast status %v", name, lock)
 	case lock.Status.Clusters[index].Candidates == 0:
@@ -84,7 +84,7 @@ func (c *handOver) allowsMove(lock cluster.Lock, local []cluster.Pod) error {
 	case len(local) > 0:
 		return c.allowsLoss(c.Out, local[0])
 	case c.isUnguardedAccepted:
-		return fmt.Errorf("--accept unguarded needs the holder's pod; run the command with the --context of cluster %s", text.Line(lock.Holders()[0].Cluster))
+		return fmt.Errorf("--accept unguarded needs the holder's pod; run the command with the --context of cluster %s", text.SanitizeLine(lock.Holders()[0].Cluster))
 	}
 	return nil
 }
@@ -99,16 +99,16 @@ func missingForMove(lock cluster.Lock, request string) error {
 	case lock.Status.HandOver.Request != request:
 		return errors.New("the operator has not seen the request; see kubectl holdfast check -n " + lock.Metadata.Namespace)
 	case slices.Contains([]cluster.Reason{cluster.HandOverFailed, cluster.UnknownCluster, cluster.NotAcrossClusters}, done.Reason):
-		return final{errors.New(text.Line(done.Message))}
+		return final{errors.New(text.SanitizeLine(done.Message))}
 	default:
-		return errors.New(text.Line(done.Message))
+		return errors.New(text.SanitizeLine(done.Message))
 	}
 }
 
 // heldElsewhere says what to run in a cluster without the holder.
 func heldElsewhere(lock cluster.Lock, holder cluster.Term) error {
 	return fmt.Errorf("%s holds %s in cluster %s, and this is cluster %s\nTo move it here, run %s\nTo move it within %[3]s, run the command with the --context of that cluster",
-		text.Line(holder.Pod), lock.Metadata.Name, text.Line(holder.Cluster), text.Line(lock.Status.Cluster), toCluster(lock, lock.Status.Cluster))
+		text.SanitizeLine(holder.Pod), lock.Metadata.Name, text.SanitizeLine(holder.Cluster), text.SanitizeLine(lock.Status.Cluster), toCluster(lock, lock.Status.Cluster))
 }
 
 // namedElsewhere returns the other cluster that a person has named in place of a pod, or as in pod.cluster.
@@ -118,13 +118,13 @@ func namedElsewhere(lock cluster.Lock, wanted string) (string, bool) {
 }
 
 func toCluster(lock cluster.Lock, name string) string {
-	return fmt.Sprintf("kubectl holdfast hand-over %v --to-cluster %s", lock, text.Line(name))
+	return fmt.Sprintf("kubectl holdfast hand-over %v --to-cluster %s", lock, text.SanitizeLine(name))
 }
 
 // pausedElsewhere is nil unless another cluster pauses the lock.
 func pausedElsewhere(lock cluster.Lock) error {
 	if by := lock.RemoteClustersPausing(); len(by) > 0 {
-		return fmt.Errorf("%s is paused by %s; with its context, run kubectl holdfast --context CONTEXT resume %v", lock.Metadata.Name, text.Line(rules.Clusters(by)), lock)
+		return fmt.Errorf("%s is paused by %s; with its context, run kubectl holdfast --context CONTEXT resume %v", lock.Metadata.Name, text.SanitizeLine(rules.Clusters(by)), lock)
 	}
 	return nil
 }

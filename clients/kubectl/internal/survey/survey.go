@@ -168,13 +168,13 @@ func (s *Survey) Find(name string) (cluster.Lock, error) {
 	}
 	switch {
 	case len(matches) > 1:
-		return found, fmt.Errorf("several namespaces have a lock %q; write one of %s", name, text.Some(matches))
+		return found, fmt.Errorf("several namespaces have a lock %q; write one of %s", name, text.AbbreviateList(matches))
 	case s.LacksNamespace:
 		return found, fmt.Errorf("%s does not exist; see kubectl holdfast status -A", s.Where())
 	case len(names) == 0 && !s.Scope.All:
 		return found, fmt.Errorf("%s has no locks; see kubectl holdfast status -A", s.Where())
 	case len(matches) == 0:
-		return found, fmt.Errorf("there is no lock %q in %s%s", name, s.Where(), text.Hint(name, names))
+		return found, fmt.Errorf("there is no lock %q in %s%s", name, s.Where(), text.SuggestionSuffix(name, names))
 	}
 	return found, nil
 }
@@ -240,7 +240,7 @@ func (s *Survey) Warnings() []string {
 // Warn prints the warnings, before all else.
 func (s *Survey) Warn(out io.Writer) {
 	for _, warning := range s.Warnings() {
-		text.Linef(out, "!! %s", warning)
+		text.PrintLinef(out, "!! %s", warning)
 		fmt.Fprintln(out)
 	}
 }

@@ -11,9 +11,9 @@ import (
 	"unicode/utf8"
 )
 
-// Line puts a text from the cluster on one line, so that it cannot pose as a line of the plugin. It also removes the
+// SanitizeLine puts a text from the cluster on one line, so that it cannot pose as a line of the plugin. It also removes the
 // characters that turn the direction of writing.
-func Line(text string) string {
+func SanitizeLine(text string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
 		case unicode.IsSpace(r):
@@ -25,79 +25,79 @@ func Line(text string) string {
 	}, text)
 }
 
-// Linef prints one line.
-func Linef(out io.Writer, format string, arguments ...any) {
-	fmt.Fprintln(out, strings.TrimRight(Line(fmt.Sprintf(format, arguments...)), " "))
+// PrintLinef prints one line.
+func PrintLinef(out io.Writer, format string, arguments ...any) {
+	fmt.Fprintln(out, strings.TrimRight(SanitizeLine(fmt.Sprintf(format, arguments...)), " "))
 }
 
-// Table prints columns that are as wide as their content. A column whose cells are all empty takes no room.
-func Table(out io.Writer, indent string, rows [][]string) {
+// PrintTable prints columns that are as wide as their content. A column whose cells are all empty takes no room.
+func PrintTable(out io.Writer, indent string, rows [][]string) {
 	var widths []int
 	for _, row := range rows {
 		for i, cell := range row {
 			if i == len(widths) {
 				widths = append(widths, 0)
 			}
-			widths[i] = max(widths[i], width(cell))
+			widths[i] = max(widths[i], cellWidth(cell))
 		}
 	}
 	for _, row := range rows {
 		line := indent
 		for i, cell := range row {
 			if widths[i] > 0 {
-				line += cell + strings.Repeat(" ", widths[i]-width(cell)+2)
+				line += cell + strings.Repeat(" ", widths[i]-cellWidth(cell)+2)
 			}
 		}
-		Linef(out, "%s", line)
+		PrintLinef(out, "%s", line)
 	}
 }
 
-func width(cell string) int { return utf8.RuneCountInString(Line(cell)) }
+func cellWidth(cell string) int { return utf8.RuneCountInString(SanitizeLine(cell)) }
 
-// JSON prints a value for programs.
-func JSON(out io.Writer, value any) error {
+// PrintJSON prints a value for programs.
+func PrintJSON(out io.Writer, value any) error {
 	encoder := json.NewEncoder(out)
 	encoder.SetIndent("", "  ")
 	return encoder.Encode(value)
 }
 
-// Some lists the first names, and counts the others.
-func Some(names []string) string {
-	const most = 8
-	if len(names) <= most {
+// AbbreviateList lists the first names, and counts the others.
+func AbbreviateList(names []string) string {
+	const maxNames = 8
+	if len(names) <= maxNames {
 		return strings.Join(names, ", ")
 	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames], ", "), len(names)-maxNames)
 }
 
-// Nearest returns the name that a person has probably meant, or "".
-func Nearest(typed string, names []string) string {
+// ClosestMatch returns the name that a person has probably meant, or "".
+func ClosestMatch(typed string, names []string) string {
 	typed = strings.ToLower(typed)
-	best, least := "", max(1, len(typed)/3)+1
+	best, minDistance := "", max(1, len(typed)/3)+1
 	for _, name := range names {
-		if d := distance(typed, name); d < least {
-			best, least = name, d
+		if d := editDistance(typed, name); d < minDistance {
+			best, minDistance = name, d
 		}
 	}
-	begun := slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(name, typed) })
-	if best == "" && len(typed) >= 3 && begun >= 0 {
-		return names[begun]
+	prefixMatch := slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(name, typed) })
+	if best == "" && len(typed) >= 3 && prefixMatch >= 0 {
+		return names[prefixMatch]
 	}
 	return best
 }
 
-// Hint ends the message about a name that does not exist.
-func Hint(typed string, names []string) string {
-	if nearest := Nearest(typed, names); nearest != "" {
+// SuggestionSuffix ends the message about a name that does not exist.
+func SuggestionSuffix(typed string, names []string) string {
+	if nearest := ClosestMatch(typed, names); nearest != "" {
 		return "; did you mean " + nearest + "?"
 	} else if len(names) > 0 {
-		return "; there are: " + Some(names)
+		return "; there are: " + AbbreviateList(names)
 	}
 	return ""
 }
 
-// distance counts the letters that are missing, surplus, wrong, or swapped with their neighbour.
-func distance(a, b string) int {
+// editDistance counts the letters that are missing, surplus, wrong, or swapped with their neighbour.
+func editDistance(a, b string) int {
 	d := make([][]int, len(a)+1)
 	for i := range d {
 		d[i] = make([]int, len(b)+1)

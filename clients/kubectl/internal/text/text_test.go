@@ -13,18 +13,18 @@ func TestOneSlipOfTheFingerFindsTheName(t *testing.T) {
 		name := names[random.Intn(len(names))]
 		i := random.Intn(len(name) - 1)
 		typed := name[:i] + []string{name[i+1:], "x" + name[i:], "x" + name[i+1:], name[i+1:i+2] + name[i:i+1] + name[i+2:]}[random.Intn(4)]
-		if got := Nearest(typed, names); got != name {
+		if got := ClosestMatch(typed, names); got != name {
 			t.Errorf("seed %d: %q gives %q, want %q", seed, typed, got, name)
 		}
 	}
-	if got := Nearest("orders", names); got != "" {
+	if got := ClosestMatch("orders", names); got != "" {
 		t.Errorf("orders gives %q", got)
 	}
 }
 
 func TestTableHasOneLineForEachRowWhateverTheCellsHave(t *testing.T) {
 	var out strings.Builder
-	Table(&out, "", [][]string{{"", "ä\u202e", "x\r\ny"}, {"", "abc", ""}})
+	PrintTable(&out, "", [][]string{{"", "ä\u202e", "x\r\ny"}, {"", "abc", ""}})
 	if want := "ä    x  y\nabc\n"; out.String() != want {
 		t.Errorf("got %q, want %q", out.String(), want)
 	}
