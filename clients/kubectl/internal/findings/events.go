@@ -46,7 +46,7 @@ func readWarnings(api cluster.API, scope cluster.Scope) (warnings []warning, _ e
 func (r *Report) checkWarnings(warnings []warning, err error) {
 	r.isUnread(Workloads, "the Events of "+r.Where(), err)
 	for _, w := range warnings {
-		about, dated := w.InvolvedObject, rules.Ago(w.LastTimestamp, r.Now)+" ago: "+w.Message
+		about, dated := w.InvolvedObject, rules.FormatElapsed(w.LastTimestamp, r.Now)+" ago: "+w.Message
 		lock := r.locks[about.Namespace+"/"+about.Name]
 		pod := w.BlockingPod()
 		_, holds := lock.TermOf(pod)
@@ -91,7 +91,7 @@ func (r *Report) checkRefusal(w warning, dated string) {
 	}
 	for _, name := range pod.LockNames() {
 		lock, exists := r.Lock(pod, name)
-		if f.locks[lock.String()] = exists; exists && r.Assess(lock).Why == rules.Unused {
+		if f.locks[lock.String()] = exists; exists && r.Assess(lock).Why == rules.UnusedMessage {
 			r.blame(lock, f)
 		}
 	}

@@ -68,7 +68,7 @@ func (r *Report) checkReplicas(i installation) (mayRun bool) {
 	}
 	for _, operator := range i.operators {
 		wanted, ready, kubectl := operator.Spec.Replicas, operator.Status.ReadyReplicas, "kubectl -n "+operator.Metadata.Namespace
-		count := fmt.Sprintf("%d of %s ready", ready, rules.Count(wanted, "replica"))
+		count := fmt.Sprintf("%d of %s ready", ready, rules.FormatCount(wanted, "replica"))
 		switch mayRun = mayRun || ready > 0; {
 		case wanted == 0:
 			r.add(Fault, "operator", "it is scaled to zero"+effect, kubectl+" scale deployment "+operator.Metadata.Name+" --replicas=2")
@@ -89,7 +89,7 @@ func (r *Report) checkLeader() {
 	}
 	for _, lease := range r.Leases {
 		if r.IsAway(lease) {
-			r.add(Fault, "operator", "no replica has led for "+rules.Ago(lease.Spec.RenewTime, r.Now)+", so the status of locks is old",
+			r.add(Fault, "operator", "no replica has led for "+rules.FormatElapsed(lease.Spec.RenewTime, r.Now)+", so the status of locks is old",
 				"kubectl -n "+lease.Metadata.Namespace+" logs"+ofOperator)
 		} else {
 			pod, _, _ := strings.Cut(lease.Spec.HolderIdentity, "_")

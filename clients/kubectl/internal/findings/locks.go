@@ -9,9 +9,9 @@ import (
 )
 
 func (r *Report) checkLocks() {
-	counts := map[rules.Group]int{}
+	counts := map[rules.HealthGroup]int{}
 	for _, lock := range r.Locks {
-		if r.checkLock(lock); r.CauseOfLock(lock) == nil || r.Assess(lock).Group == rules.Fine {
+		if r.checkLock(lock); r.CauseOfLock(lock) == nil || r.Assess(lock).Group == rules.Healthy {
 			counts[r.Assess(lock).Group]++
 		}
 	}
@@ -22,7 +22,7 @@ func (r *Report) checkLocks() {
 	case len(r.Locks) == 0:
 		r.add(Remark, Locks, "there are none in "+r.Where(), "")
 	case len(counts) > 0 && r.PodsErr == nil:
-		r.add(OK, Locks, fmt.Sprintf("%d in use, %d idle", counts[rules.Fine], counts[rules.Idle]), "")
+		r.add(OK, Locks, fmt.Sprintf("%d in use, %d idle", counts[rules.Healthy], counts[rules.Idle]), "")
 	}
 }
 
@@ -31,9 +31,9 @@ func (r *Report) checkLock(lock cluster.Lock) {
 	describe := "kubectl -n " + lock.Metadata.Namespace + " describe dlock " + lock.Metadata.Name
 	switch {
 	case r.CauseOfLock(lock) != nil:
-	case set != nil && assessment.Next == rules.DescribeNodeSet(*set) && r.ofSet[set.String()] != nil:
+	case set != nil && assessment.Next == rules.DescribeNodeSetCommand(*set) && r.ofSet[set.String()] != nil:
 		r.ofLock[name] = r.ofSet[set.String()]
-	case assessment.Group == rules.NeedsYou:
+	case assessment.Group == rules.NeedsAttention:
 		r.addAboutLock(Fault, lock, assessment.Why, assessment.Next)
 	case lock.IsPaused() || len(lock.RemoteClustersPausing()) > 0:
 		r.addAboutLock(Remark, lock, assessment.Why, assessment.Next)
@@ -41,7 +41,7 @@ func (r *Report) checkLock(lock cluster.Lock) {
 	case assessment.HasCaveat:
 		r.addAboutLock(Remark, lock, assessment.Why, assessment.Next)
 	}
-	if why := rules.NoStandby(lock); why != "" {
+	if why := rules.NoStandbyMessage(lock); why != "" {
 		severity := Remark // No cluster has a candidate between the runs of a Job.
 		if slices.ContainsFunc(lock.Status.Clusters, func(share cluster.ClusterStatus) bool { return share.Candidates > 0 }) {
 			severity = Fault
@@ -49,9 +49,9 @@ func (r *Report) checkLock(lock cluster.Lock) {
 		r.addAboutLock(severity, lock, why, "With the context of that cluster, run kubectl holdfast --context CONTEXT status "+name)
 	}
 	if preferred := lock.Condition("Preferred"); len(lock.Spec.Prefer) > 0 && preferred.Status == cluster.False && preferred.Reason != cluster.NoHolder {
-		r.addAboutLock(Remark, lock, rules.Preferred(lock), "")
+		r.addAboutLock(Remark, lock, rules.FormatPreferredCondition(lock), "")
 	}
-	if why, next := rules.LongQuarantine(lock, set); why != "" {
+	if why, next := rules.ExplainLongQuarantine(lock, set); why != "" {
 		r.addAboutLock(Remark, lock, why, next)
 	}
 	if move := lock.Condition("HandedOver"); move.Status == cluster.False {
@@ -63,7 +63,7 @@ func (r *Report) checkLock(lock cluster.Lock) {
 func (r *Report) addAboutLock(severity Severity, lock cluster.Lock, message, next string) {
 	f := r.addOnce(severity, cause{Locks, lock.Metadata.Namespace, next, message}, next).about("distributedlock", lock.Metadata)
 	f.locks[lock.String()] = true
-	if assessment := r.Assess(lock); severity == Fault && assessment.Group != rules.NeedsYou {
+	if assessment := r.Assess(lock); severity == Fault && assessment.Group != rules.NeedsAttention {
 		r.blame(lock, f)
 	} else if assessment.Why == message {
 		r.ofLock[lock.String()] = f
@@ -73,6 +73,6 @@ func (r *Report) addAboutLock(severity Severity, lock cluster.Lock, message, nex
 // blame records a fault of a lock that the rules do not see.
 func (r *Report) blame(lock cluster.Lock, f *Finding) {
 	assessment := r.Assess(lock)
-	assessment.Group, assessment.Why, assessment.Next = rules.NeedsYou, f.Message, f.Next
+	assessment.Group, assessment.Why, assessment.Next = rules.NeedsAttention, f.Message, f.Next
 	r.assessments[lock.String()], r.ofLock[lock.String()] = assessment, f
 }

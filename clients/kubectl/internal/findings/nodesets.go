@@ -81,7 +81,7 @@ func missingVotes(set cluster.NodeSet) (why string) {
 	if local := set.Condition("LocalNodeReady"); local.Status == cluster.False {
 		say(local.Message)
 	}
-	say(rules.Disagreement(&set))
+	say(rules.ClusterDisagreement(&set))
 	for _, node := range set.Status.Nodes {
 		if node.State != cluster.Voting && (node.Reason == "" || !strings.Contains(why, node.Reason)) {
 			say(strings.TrimSuffix(cmp.Or(node.Address, node.Name)+" is "+string(node.State)+": "+node.Reason, ": "))
@@ -95,7 +95,7 @@ func (r *Report) addAboutSet(severity Severity, set cluster.NodeSet, message str
 		refused.Reason == cluster.ObjectRefused && strings.Contains(message, refused.Message) {
 		message += "; this set comes from the chart's clusterNodeSet, so correct those values, or the quota or policy that refuses them"
 	}
-	f := r.add(severity, "nodes", message, rules.DescribeNodeSet(set)).about("redisnodeset", set.Metadata)
+	f := r.add(severity, "nodes", message, rules.DescribeNodeSetCommand(set)).about("redisnodeset", set.Metadata)
 	for name, lock := range r.locks {
 		if set.Serves(lock) {
 			f.locks[name] = true

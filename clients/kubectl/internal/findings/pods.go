@@ -40,8 +40,8 @@ func (r *Report) checkPod(pod cluster.Pod, name string) *Finding {
 	} else if !exists {
 		return r.addAboutPod(Fault, pod, "it names the lock "+name+", which does not exist", "Apply the lock, or correct the annotation "+cluster.LocksAnnotation)
 	}
-	verdict := rules.Judge(lock, pod, r.Now)
-	if verdict.State == rules.Off && !isOff {
+	verdict := rules.DiagnosePod(lock, pod, r.Now)
+	if verdict.State == rules.PodDisabled && !isOff {
 		return r.addAboutPod(Remark, pod, verdict.Why, "")
 	} else if !verdict.NeedsPerson {
 		return nil
@@ -53,8 +53,8 @@ func (r *Report) checkPod(pod cluster.Pod, name string) *Finding {
 		}
 	}
 	message := verdict.Why
-	if verdict.State == rules.Holds {
-		message = "of " + name + ", it " + rules.Holding(lock, verdict)
+	if verdict.State == rules.PodHolding {
+		message = "of " + name + ", it " + rules.DescribeHolding(lock, verdict)
 	}
 	f := r.addAboutPod(Fault, pod, message, verdict.Next)
 	if r.CauseOfLock(lock) == nil && strings.Contains(r.Assess(lock).Why, verdict.Why) {

@@ -28,7 +28,7 @@ type endpoint struct {
 func (r *Report) CheckPorts(api cluster.API, locks []cluster.Lock) {
 	var endpoints []endpoint
 	for _, lock := range locks {
-		if lock.Spec.Exposure.Service != nil && r.Assess(lock).Group == rules.Fine {
+		if lock.Spec.Exposure.Service != nil && r.Assess(lock).Group == rules.Healthy {
 			endpoints = append(endpoints, r.unprobedEndpoints(lock)...)
 		}
 	}
@@ -53,7 +53,7 @@ func (r *Report) CheckPorts(api cluster.API, locks []cluster.Lock) {
 func (r *Report) unprobedEndpoints(lock cluster.Lock) (endpoints []endpoint) {
 	for _, pod := range r.Situation(lock).Pods {
 		turn, holds := lock.TermOf(pod.Metadata.Name)
-		if !holds || !pod.IsConditionTrue("Ready") || pod.IsTerminatingOrFinished() || r.Now.Sub(turn.Since) < rules.TimeToListen(lock) {
+		if !holds || !pod.IsConditionTrue("Ready") || pod.IsTerminatingOrFinished() || r.Now.Sub(turn.Since) < rules.ListenGracePeriod(lock) {
 			continue
 		}
 		for _, port := range lock.Spec.Exposure.Service.Ports {

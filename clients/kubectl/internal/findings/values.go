@@ -90,7 +90,7 @@ func (r *Report) replicaObstacle(pod cluster.Pod) string {
 		}
 	}
 	if created := pod.Metadata.CreationTimestamp; r.Now.Sub(created) > operatorStartupGracePeriod {
-		return "is not ready after " + rules.Ago(created, r.Now)
+		return "is not ready after " + rules.FormatElapsed(created, r.Now)
 	}
 	return ""
 }

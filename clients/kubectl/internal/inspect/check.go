@@ -56,7 +56,7 @@ Exit codes: 0 nothing that was checked needs you; 1 something does.`,
 			return err
 		}
 		if faults := report.Count(findings.Fault); faults > 0 {
-			return errors.New(rules.Count(faults, "fault") + "; the lines with !! say what to do")
+			return errors.New(rules.FormatCount(faults, "fault") + "; the lines with !! say what to do")
 		}
 		return nil
 	})

@@ -20,7 +20,7 @@ func printClusters(out io.Writer, lock cluster.Lock) {
 func clusterRows(lock cluster.Lock) [][]string {
 	rows := [][]string{{"CLUSTER", "CANDIDATES", "STATE"}}
 	for _, share := range lock.Status.Clusters {
-		rows = append(rows, []string{clusterName(lock, share.Name), strconv.Itoa(share.Candidates), rules.Role(lock, share)})
+		rows = append(rows, []string{clusterName(lock, share.Name), strconv.Itoa(share.Candidates), rules.ClusterRole(lock, share)})
 	}
 	return rows
 }

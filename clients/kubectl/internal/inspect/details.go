@@ -44,7 +44,7 @@ func (v view) printDetails(api cluster.API, lock cluster.Lock) {
 		fmt.Fprintln(out)
 		text.PrintLinef(out, "  Earlier terms are missing: %v", err)
 	} else if len(turns) > 0 && lock.IsSharded() {
-		moves := rules.Moves(turns)
+		moves := rules.GroupShardMoves(turns)
 		fmt.Fprintln(out)
 		text.PrintTable(out, "  ", moveRows(moves[max(0, len(moves)-lastTurns):], s.Now))
 	} else if len(turns) > 0 {
@@ -72,7 +72,7 @@ func headline(s *survey.Survey, lock cluster.Lock) string {
 	}
 }
 
-func facts(situation rules.Situation, assessment rules.Assessment) [][]string {
+func facts(situation rules.LockSnapshot, assessment rules.Assessment) [][]string {
 	lock := situation.Lock
 	nodes := "the cluster's Redis"
 	if lock.Spec.NodeSet != "" {
@@ -93,11 +93,11 @@ func facts(situation rules.Situation, assessment rules.Assessment) [][]string {
 	switch {
 	case lock.IsMutex():
 	case lock.IsMultiCluster():
-		rows = append(rows, []string{"acquired", rules.Count(lock.Status.Transitions, "time") + " in this cluster"})
+		rows = append(rows, []string{"acquired", rules.FormatCount(lock.Status.Transitions, "time") + " in this cluster"})
 	default:
-		rows = append(rows, []string{"acquired", rules.Count(lock.Status.Transitions, "time")})
+		rows = append(rows, []string{"acquired", rules.FormatCount(lock.Status.Transitions, "time")})
 	}
-	if preferred := rules.Preferred(lock); preferred != "" && lock.Condition("Preferred").Status != cluster.False {
+	if preferred := rules.FormatPreferredCondition(lock); preferred != "" && lock.Condition("Preferred").Status != cluster.False {
 		rows = append(rows, []string{"preferred", preferred})
 	}
 	if lock.IsSharded() {
@@ -106,7 +106,7 @@ func facts(situation rules.Situation, assessment rules.Assessment) [][]string {
 	return rows
 }
 
-func (v view) podRows(situation rules.Situation, assessment rules.Assessment) [][]string {
+func (v view) podRows(situation rules.LockSnapshot, assessment rules.Assessment) [][]string {
 	pods := map[string]cluster.Pod{}
 	for _, pod := range situation.Pods {
 		pods[pod.Metadata.Name] = pod
@@ -115,7 +115,7 @@ func (v view) podRows(situation rules.Situation, assessment rules.Assessment) []
 	for _, verdict := range assessment.Pods {
 		mark, rank, why := "", "", verdict.Why
 		if verdict.Rank != nil {
-			rows[0][3], rank = "RANK", rules.RankText(situation.Lock, *verdict.Rank)
+			rows[0][3], rank = "RANK", rules.FormatRank(situation.Lock, *verdict.Rank)
 		}
 		if verdict.NeedsPerson {
 			mark = "!!"
@@ -123,7 +123,7 @@ func (v view) podRows(situation rules.Situation, assessment rules.Assessment) []
 		if v.CauseOfPod(pods[verdict.Pod], situation.Lock.Metadata.Name) != nil {
 			why = "see above"
 		}
-		if turn, holds := situation.Lock.TermOf(verdict.Pod); holds && turn.Slot != nil && !situation.Lock.IsSharded() && verdict.State == rules.Holds {
+		if turn, holds := situation.Lock.TermOf(verdict.Pod); holds && turn.Slot != nil && !situation.Lock.IsSharded() && verdict.State == rules.PodHolding {
 			why = fmt.Sprintf("slot %d with token %d, %s", *turn.Slot, turn.FencingToken, why)
 		}
 		rows = append(rows, []string{mark, verdict.Pod, pods[verdict.Pod].Spec.NodeName, rank, string(verdict.State), why})

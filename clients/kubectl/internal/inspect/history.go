@@ -55,7 +55,7 @@ func (c *history) run(_ context.Context, typed string) error {
 	if err != nil {
 		return err
 	} else if !c.output.IsText() {
-		return c.output.Print(map[string]any{"lock": lock.String(), "turns": turns, "fromEvents": !rules.HasHistory(lock), "warnings": s.Warnings()})
+		return c.output.Print(map[string]any{"lock": lock.String(), "turns": turns, "fromEvents": !rules.HasCurrentHistory(lock), "warnings": s.Warnings()})
 	}
 	s.Warn(out)
 	if len(turns) == 0 && lock.Status.Transitions == 0 {
@@ -67,38 +67,38 @@ func (c *history) run(_ context.Context, typed string) error {
 		return nil
 	}
 	if c.shard != nil {
-		text.PrintLinef(out, "%s: the history has %s of shard %s", lock.Metadata.Name, rules.Count(len(turns), "turn"), *c.shard)
+		text.PrintLinef(out, "%s: the history has %s of shard %s", lock.Metadata.Name, rules.FormatCount(len(turns), "turn"), *c.shard)
 	} else if lock.IsMultiCluster() { // The status counts only the turns of this cluster.
-		text.PrintLinef(out, "%s: %s, as cluster %s saw them", lock.Metadata.Name, rules.Count(len(turns), "turn"), lock.Status.Cluster)
+		text.PrintLinef(out, "%s: %s, as cluster %s saw them", lock.Metadata.Name, rules.FormatCount(len(turns), "turn"), lock.Status.Cluster)
 	} else {
-		text.PrintLinef(out, "%s: %d of %s", lock.Metadata.Name, len(turns), rules.Count(max(len(turns), lock.Status.Transitions), "turn"))
+		text.PrintLinef(out, "%s: %d of %s", lock.Metadata.Name, len(turns), rules.FormatCount(max(len(turns), lock.Status.Transitions), "turn"))
 	}
 	if len(turns) > 0 && lock.IsSharded() && c.shard == nil {
 		fmt.Fprintln(out)
-		text.PrintTable(out, "  ", moveRows(rules.Moves(turns), s.Now))
+		text.PrintTable(out, "  ", moveRows(rules.GroupShardMoves(turns), s.Now))
 	} else if len(turns) > 0 {
 		fmt.Fprintln(out)
 		text.PrintTable(out, "  ", turnRows(lock, turns, s.Now))
 	}
-	if !rules.HasHistory(lock) {
+	if !rules.HasCurrentHistory(lock) {
 		fmt.Fprintln(out)
 		text.PrintLinef(out, "The lock's status has no history, so this comes from Events. They usually last an hour, and have no reasons.")
 	}
 	return nil
 }
 
-func turnsOf(api cluster.API, lock cluster.Lock) ([]rules.Turn, error) {
-	if rules.HasHistory(lock) || lock.Status.Transitions == 0 {
-		return rules.Turns(lock, nil), nil
+func turnsOf(api cluster.API, lock cluster.Lock) ([]rules.TermWithGap, error) {
+	if rules.HasCurrentHistory(lock) || lock.Status.Transitions == 0 {
+		return rules.TermHistory(lock, nil), nil
 	}
 	events, err := api.EventsOf(lock)
 	if cluster.IsRBACDenied(err) {
 		return nil, errors.New("the lock's status has no history, and you may not list Events; ask for the role view")
 	}
-	return rules.Turns(lock, events), err
+	return rules.TermHistory(lock, events), err
 }
 
-func turnRows(lock cluster.Lock, turns []rules.Turn, now time.Time) [][]string {
+func turnRows(lock cluster.Lock, turns []rules.TermWithGap, now time.Time) [][]string {
 	rows := [][]string{{"FROM (" + now.Format("MST") + ")", "", "HOLDER", "", "HELD IT", "NOBODY BEFORE", "TOKEN", "ENDED"}}
 	if lock.IsMultiCluster() {
 		rows[0][3] = "CLUSTER"
@@ -116,13 +116,13 @@ func turnRows(lock cluster.Lock, turns []rules.Turn, now time.Time) [][]string {
 }
 
 // course writes the start, the length and the end of a turn.
-func course(turn rules.Turn, now time.Time) (from, held, ended string) {
+func course(turn rules.TermWithGap, now time.Time) (from, held, ended string) {
 	held, ended = "until now", string(turn.Ended)
 	if !turn.Since.IsZero() {
 		from = turn.Since.In(now.Location()).Format("Jan _2 15:04:05")
 	}
 	if turn.Until != nil {
-		held = rules.Ago(turn.Since, *turn.Until)
+		held = rules.FormatElapsed(turn.Since, *turn.Until)
 	}
 	if turn.Message != "" {
 		ended += ": " + turn.Message
@@ -130,14 +130,14 @@ func course(turn rules.Turn, now time.Time) (from, held, ended string) {
 	return from, held, ended
 }
 
-func gap(turn rules.Turn) string {
+func gap(turn rules.TermWithGap) string {
 	switch {
 	case turn.GapSeconds == nil:
 		return "?"
 	case turn.AfterPause:
-		return rules.Span(time.Duration(*turn.GapSeconds)*time.Second) + ", paused"
+		return rules.FormatDuration(time.Duration(*turn.GapSeconds)*time.Second) + ", paused"
 	case *turn.GapSeconds < 2: // Both times have whole seconds.
 		return "under 2 s"
 	}
-	return rules.Span(time.Duration(*turn.GapSeconds) * time.Second)
+	return rules.FormatDuration(time.Duration(*turn.GapSeconds) * time.Second)
 }

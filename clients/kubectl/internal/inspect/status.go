@@ -106,8 +106,8 @@ func preferredOf(lock cluster.Lock) *preferred {
 }
 
 var (
-	groups = []rules.Group{rules.NeedsYou, rules.Fine, rules.Idle}
-	marks  = map[rules.Group]string{rules.NeedsYou: "!!", rules.Fine: "ok", rules.Idle: "--"}
+	groups = []rules.HealthGroup{rules.NeedsAttention, rules.Healthy, rules.Idle}
+	marks  = map[rules.HealthGroup]string{rules.NeedsAttention: "!!", rules.Healthy: "ok", rules.Idle: "--"}
 )
 
 // entries keeps the API server's order within a group, which is by namespace and name.
@@ -143,7 +143,7 @@ func (v view) printOverview(all []entry, output *cli.Output) {
 			why = "see " + cause.Subject + " below"
 		}
 		rows = append(rows, []string{v.mark(each.lock), v.Name(each.lock.Metadata), by, holdersCluster(each.lock), since, standby, mode, set, why})
-		if each.Group == rules.NeedsYou {
+		if each.Group == rules.NeedsAttention {
 			sick++
 		}
 	}
@@ -157,7 +157,7 @@ func (v view) printOverview(all []entry, output *cli.Output) {
 	} else if sick > 1 {
 		summary = fmt.Sprintf("%d need you", sick)
 	}
-	text.PrintLinef(v.out, "%s in %s: %s", rules.Count(len(all), "lock"), v.Where(), summary)
+	text.PrintLinef(v.out, "%s in %s: %s", rules.FormatCount(len(all), "lock"), v.Where(), summary)
 	if len(all) > 0 {
 		fmt.Fprintln(v.out)
 		text.PrintTable(v.out, "", rows)
@@ -172,9 +172,9 @@ func (v view) printOverview(all []entry, output *cli.Output) {
 
 func (v view) mark(lock cluster.Lock) string {
 	group := v.Assess(lock).Group
-	if v.PodsErr != nil && group != rules.NeedsYou && !lock.IsPaused() {
+	if v.PodsErr != nil && group != rules.NeedsAttention && !lock.IsPaused() {
 		return findings.Unknown.Mark()
-	} else if group == rules.Fine && v.Assess(lock).HasCaveat {
+	} else if group == rules.Healthy && v.Assess(lock).HasCaveat {
 		return findings.Remark.Mark()
 	}
 	return marks[group]
@@ -192,15 +192,15 @@ func heldBy(s *survey.Survey, lock cluster.Lock) (by, since string) {
 	case len(holders) == 0 && held.Type == "":
 		return "nobody", ""
 	case len(holders) == 0:
-		return "nobody", rules.Ago(lock.FreeSince(), s.Now)
+		return "nobody", rules.FormatElapsed(lock.FreeSince(), s.Now)
 	case len(holders) == 1 && !lock.IsSharded() && lock.Spec.Holders <= 1:
-		return holders[0].Pod, rules.Ago(holders[0].Since, s.Now)
+		return holders[0].Pod, rules.FormatElapsed(holders[0].Since, s.Now)
 	}
 	newest := slices.MaxFunc(holders, func(a, b cluster.Term) int { return a.Since.Compare(b.Since) })
 	if lock.IsSharded() {
-		return spread(lock), rules.Ago(newest.Since, s.Now)
+		return spread(lock), rules.FormatElapsed(newest.Since, s.Now)
 	}
-	return fmt.Sprintf("%d of %d slots", len(holders), lock.Spec.Holders), rules.Ago(newest.Since, s.Now)
+	return fmt.Sprintf("%d of %d slots", len(holders), lock.Spec.Holders), rules.FormatElapsed(newest.Since, s.Now)
 }
 
 // isHolderUnknown reports whether a pod that cannot report may hold the lock.

@@ -81,7 +81,7 @@ func (v view) hasCaveat() bool {
 // summary says "all fine" only if everything was read, and no lock has a caveat.
 func (v view) summary() string {
 	if faults := v.Count(findings.Fault); faults > 0 {
-		return rules.Count(faults, "fault")
+		return rules.FormatCount(faults, "fault")
 	} else if v.Count(findings.Unknown) > 0 {
 		return "no fault is visible"
 	} else if v.hasCaveat() {

@@ -77,7 +77,7 @@ func (c why) run(_ context.Context, operands []string) error {
 	case !c.output.IsText():
 		return c.output.Print(map[string]any{"findings": report.Findings})
 	case isAboutAll:
-		text.PrintLinef(c.Out, "%s in %s: %s", rules.Count(len(report.Locks), "lock"), report.Where(), v.summary())
+		text.PrintLinef(c.Out, "%s in %s: %s", rules.FormatCount(len(report.Locks), "lock"), report.Where(), v.summary())
 	default:
 		v.explain(chosen)
 	}
@@ -109,14 +109,14 @@ func (v view) explain(chosen selection) {
 			text.PrintLinef(v.out, "  %s %s", v.mark(lock), cmp.Or(v.Assess(lock).Why, shardsHeadline(lock)))
 		} else if lock.Condition("Preferred").Status == cluster.True {
 			text.PrintLinef(v.out, "lock %s", v.Name(lock.Metadata))
-			text.PrintLinef(v.out, "  ok %s", rules.Preferred(lock))
+			text.PrintLinef(v.out, "  ok %s", rules.FormatPreferredCondition(lock))
 		}
 	}
 }
 
 func (v view) explainLock(pod cluster.Pod, name string) (mark, why, next string) {
 	lock, exists := v.Lock(pod, name)
-	verdict, cause := rules.Judge(lock, pod, v.Now), v.CauseOfPod(pod, name)
+	verdict, cause := rules.DiagnosePod(lock, pod, v.Now), v.CauseOfPod(pod, name)
 	switch mark, why = "--", verdict.Why; {
 	case cause != nil && v.shown[cause]:
 		return cause.Severity.Mark(), "see above", ""
@@ -127,12 +127,12 @@ func (v view) explainLock(pod cluster.Pod, name string) (mark, why, next string)
 	case cause != nil:
 		mark, v.shown[cause] = cause.Severity.Mark(), true
 	case verdict.HasCaveat:
-	case verdict.State == rules.Holds || verdict.State == rules.Ready || verdict.State == rules.Waits:
+	case verdict.State == rules.PodHolding || verdict.State == rules.PodStandby || verdict.State == rules.PodWaiting:
 		mark = "ok"
 	}
 	switch holders := lock.Holders(); {
-	case verdict.State == rules.Holds:
-		why = rules.Holding(lock, verdict)
+	case verdict.State == rules.PodHolding:
+		why = rules.DescribeHolding(lock, verdict)
 	case lock.IsSharded(): // A line about the lock follows.
 	case len(holders) == 1:
 		why += "; " + holders[0].Pod + " holds it" + inCluster(lock)
@@ -140,7 +140,7 @@ func (v view) explainLock(pod cluster.Pod, name string) (mark, why, next string)
 		why += fmt.Sprintf("; %d pods hold it", len(holders))
 	}
 	if verdict.Rank != nil {
-		why += "; this pod has rank " + rules.RankText(lock, *verdict.Rank)
+		why += "; this pod has rank " + rules.FormatRank(lock, *verdict.Rank)
 	}
 	return mark, why, verdict.Next
 }

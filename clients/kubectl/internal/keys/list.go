@@ -78,7 +78,7 @@ func (c reader) list(ctx context.Context, typed string) error {
 	}
 	slices.SortStableFunc(leases, func(a, b lease) int { return cmp.Compare(a.Key, b.Key) })
 	if len(silent) > 0 {
-		err = fmt.Errorf("the keys of %s are missing", rules.Count(len(silent), "pod"))
+		err = fmt.Errorf("the keys of %s are missing", rules.FormatCount(len(silent), "pod"))
 	}
 	if !c.output.IsText() {
 		return errors.Join(c.output.Print(map[string]any{"lock": lock.String(), "keys": leases, "warnings": silent}), err)
@@ -90,7 +90,7 @@ func (c reader) list(ctx context.Context, typed string) error {
 	if len(silent) > 0 {
 		fmt.Fprintln(out)
 	}
-	text.PrintLinef(out, "%s: %s held; %d of %s answered", lock.Metadata.Name, rules.Count(len(leases), "key"), len(pods)-len(silent), rules.Count(len(pods), "pod"))
+	text.PrintLinef(out, "%s: %s held; %d of %s answered", lock.Metadata.Name, rules.FormatCount(len(leases), "key"), len(pods)-len(silent), rules.FormatCount(len(pods), "pod"))
 	printLeases(c.Raw, leases, c.Clock.Now())
 	if lock.IsMultiCluster() {
 		fmt.Fprintln(out)
@@ -114,8 +114,8 @@ func printLeases(out io.Writer, leases []lease, now time.Time) {
 	}
 	rows := [][]string{{"KEY", "HELD BY", "FOR", "VALID FOR", "TOKEN"}}
 	for _, each := range leases {
-		rows = append(rows, []string{show(each.Key), each.Pod, rules.Ago(each.Since, now),
-			rules.Span(time.Duration(each.ValidForMs) * time.Millisecond), strconv.FormatInt(each.FencingToken, 10)})
+		rows = append(rows, []string{show(each.Key), each.Pod, rules.FormatElapsed(each.Since, now),
+			rules.FormatDuration(time.Duration(each.ValidForMs) * time.Millisecond), strconv.FormatInt(each.FencingToken, 10)})
 	}
 	fmt.Fprintln(out)
 	text.PrintTable(out, "  ", rows)

@@ -102,7 +102,7 @@ func (c reader) one(ctx context.Context, arguments []string) error {
 func (s slot) describe(lock cluster.Lock, now time.Time) string {
 	switch {
 	case !s.Held && s.KeptForMs > 0:
-		return "nobody holds it, and nobody can for " + rules.Span(time.Duration(s.KeptForMs)*time.Millisecond) + ", because it was released with keepFor"
+		return "nobody holds it, and nobody can for " + rules.FormatDuration(time.Duration(s.KeptForMs)*time.Millisecond) + ", because it was released with keepFor"
 	case !s.Held:
 		return "nobody holds it"
 	case s.Holder == nil:
@@ -114,7 +114,7 @@ func (s slot) describe(lock cluster.Lock, now time.Time) string {
 	} else if name != "" {
 		sentence = s.Holder.Pod + "." + name + " holds it in cluster " + name
 	}
-	sentence += ", for " + rules.Ago(s.Holder.Since, now)
+	sentence += ", for " + rules.FormatElapsed(s.Holder.Since, now)
 	if s.FencingToken > 0 {
 		sentence += fmt.Sprintf(", with token %d", s.FencingToken)
 	}

@@ -21,23 +21,23 @@ type examples struct {
 	}
 	Locks []struct {
 		Name string
-		Situation
+		LockSnapshot
 		Want Assessment
 	}
 	Moves []struct {
 		Name  string
-		Turns []Turn
-		Want  []Move
+		Turns []TermWithGap
+		Want  []ShardMove
 	}
 	Turns []struct {
 		Name   string
 		Lock   cluster.Lock
 		Events []cluster.ObjectEvent
-		Want   []Turn
+		Want   []TermWithGap
 	}
 }
 
-func read(t *testing.T, path string) []byte {
+func readFile(t *testing.T, path string) []byte {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -46,13 +46,13 @@ func read(t *testing.T, path string) []byte {
 }
 
 func readExamples(t *testing.T) (all examples) {
-	if err := json.Unmarshal(read(t, "../../testdata/examples.json"), &all); err != nil {
+	if err := json.Unmarshal(readFile(t, "../../testdata/examples.json"), &all); err != nil {
 		t.Fatal(err)
 	}
 	return all
 }
 
-func assertSame(t *testing.T, name string, got, want any) {
+func assertEqual(t *testing.T, name string, got, want any) {
 	t.Helper()
 	if !reflect.DeepEqual(got, want) {
 		gotText, _ := json.Marshal(got)
@@ -67,16 +67,16 @@ func TestExamples(t *testing.T) {
 		t.Fatal("a kind of examples is missing")
 	}
 	for _, example := range all.Spans {
-		assertSame(t, example.Text, Span(time.Duration(example.Seconds)*time.Second), example.Text)
+		assertEqual(t, example.Text, FormatDuration(time.Duration(example.Seconds)*time.Second), example.Text)
 	}
 	for _, example := range all.Locks {
-		assertSame(t, example.Name, Assess(example.Situation, all.Now), example.Want)
+		assertEqual(t, example.Name, Assess(example.LockSnapshot, all.Now), example.Want)
 	}
 	for _, example := range all.Turns {
-		assertSame(t, example.Name, Turns(example.Lock, example.Events), example.Want)
+		assertEqual(t, example.Name, TermHistory(example.Lock, example.Events), example.Want)
 	}
 	for _, example := range all.Moves {
-		assertSame(t, example.Name, Moves(example.Turns), example.Want)
+		assertEqual(t, example.Name, GroupShardMoves(example.Turns), example.Want)
 	}
 }
 
@@ -87,7 +87,7 @@ func TestEachReasonOfAPodHasAnExample(t *testing.T) {
 			shown = append(shown, string(pod.LockCondition(example.Lock.Metadata.Name).Reason))
 		}
 	}
-	source := read(t, "../../../../contract/src/main/java/dev/holdfast/contract/ConditionReasons.java")
+	source := readFile(t, "../../../../contract/src/main/java/dev/holdfast/contract/ConditionReasons.java")
 	reasons := regexp.MustCompile(`String \w+ = "(\w+)"`).FindAllSubmatch(source, -1)
 	if len(reasons) < 5 {
 		t.Fatalf("ConditionReasons.java seems to have only %d reasons", len(reasons))
@@ -108,20 +108,20 @@ func TestAnyPodsGiveOneAnswerThatHidesNoFault(t *testing.T) {
 	}
 	for seed := range int64(3000) {
 		random := rand.New(rand.NewSource(seed))
-		situation := all.Locks[random.Intn(len(all.Locks))].Situation
-		situation.Pods, situation.PodsUnknown = nil, false
+		snapshot := all.Locks[random.Intn(len(all.Locks))].LockSnapshot
+		snapshot.Pods, snapshot.PodsUnknown = nil, false
 		for i := range random.Intn(5) {
 			pod := pods[random.Intn(len(pods))]
 			pod.Metadata.Name = "pay-" + string(rune('a'+i))
-			situation.Pods = append(situation.Pods, pod)
+			snapshot.Pods = append(snapshot.Pods, pod)
 		}
-		got := Assess(situation, all.Now)
-		slices.Reverse(situation.Pods)
-		if !reflect.DeepEqual(got, Assess(situation, all.Now)) {
+		got := Assess(snapshot, all.Now)
+		slices.Reverse(snapshot.Pods)
+		if !reflect.DeepEqual(got, Assess(snapshot, all.Now)) {
 			t.Errorf("seed %d: the order of the pods matters", seed)
 		}
-		hasSickHolder := slices.ContainsFunc(got.Pods, func(v Verdict) bool { return v.State == Holds && v.NeedsPerson })
-		if got.Group != Fine && got.Why == "" || got.Group == Fine && hasSickHolder && !situation.Lock.IsMutex() {
+		hasSickHolder := slices.ContainsFunc(got.Pods, func(v PodVerdict) bool { return v.State == PodHolding && v.NeedsPerson })
+		if got.Group != Healthy && got.Why == "" || got.Group == Healthy && hasSickHolder && !snapshot.Lock.IsMutex() {
 			t.Errorf("seed %d: %+v", seed, got)
 		}
 	}
@@ -131,8 +131,8 @@ func TestEventsInAnyOrderGiveTheSameTurns(t *testing.T) {
 	for _, example := range readExamples(t).Turns {
 		for seed := range int64(20) {
 			events := example.Events
-			rand.New(rand.NewSource(seed)).Shuffle(len(events), func(i, j int) { events[i], events[j] = events[j], events[i] })
-			assertSame(t, example.Name, Turns(example.Lock, events), example.Want)
+			rand.New(rand.NewSource(seed)).Shuffle(len(events), func(i, d int) { events[i], events[d] = events[d], events[i] })
+			assertEqual(t, example.Name, TermHistory(example.Lock, events), example.Want)
 		}
 	}
 }

@@ -9,22 +9,22 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
-// Group says whether a lock needs a person.
-type Group string
+// HealthGroup says whether a lock needs a person.
+type HealthGroup string
 
 // The groups, in the order in which lists show them.
 const (
-	NeedsYou Group = "needs-you"
-	Fine     Group = "fine"
+	NeedsAttention HealthGroup = "needs-you"
+	Healthy        HealthGroup = "fine"
 	// Idle means that nobody holds the lock, and that this is no fault.
-	Idle Group = "idle"
+	Idle HealthGroup = "idle"
 )
 
-// Unused is the reason of a lock without living pods.
-const Unused = "no pod uses it now"
+// UnusedMessage is the reason of a lock without living pods.
+const UnusedMessage = "no pod uses it now"
 
-// Situation is what is known about a lock.
-type Situation struct {
+// LockSnapshot is what is known about a lock.
+type LockSnapshot struct {
 	Lock cluster.Lock
 	// Pods are those of its namespace that name the lock.
 	Pods []cluster.Pod
@@ -36,7 +36,7 @@ type Situation struct {
 
 // Assessment is the state of a lock, and the reason.
 type Assessment struct {
-	Group Group `json:"group"`
+	Group HealthGroup `json:"group"`
 	// Why is empty if there is nothing to say.
 	Why string `json:"why,omitempty"`
 	// Next is the command that helps, if there is one.
@@ -46,132 +46,132 @@ type Assessment struct {
 	// Standby counts the pods that can take over, or acquire keys, in all clusters.
 	Standby int `json:"standby"`
 	// Pods are sorted by state, then by name.
-	Pods []Verdict `json:"pods"`
+	Pods []PodVerdict `json:"pods"`
 	// Shards is nil in other modes.
-	Shards *ShardMap `json:"shards,omitempty"`
+	Shards *ShardSummary `json:"shards,omitempty"`
 }
 
-type assessed struct {
-	Situation
+type lockAssessor struct {
+	LockSnapshot
 	now time.Time
-	// living has the verdicts of all pods that are neither Off nor Ended.
-	living []Verdict
+	// activePods has the verdicts of all pods that are neither Off nor Ended.
+	activePods []PodVerdict
 }
 
 // Assess says whether a lock needs a person.
-func Assess(situation Situation, now time.Time) Assessment {
-	verdicts := []Verdict{}
-	for _, pod := range situation.Pods {
-		verdicts = append(verdicts, Judge(situation.Lock, pod, now))
+func Assess(snapshot LockSnapshot, now time.Time) Assessment {
+	verdicts := []PodVerdict{}
+	for _, pod := range snapshot.Pods {
+		verdicts = append(verdicts, DiagnosePod(snapshot.Lock, pod, now))
 	}
-	slices.SortFunc(verdicts, func(a, b Verdict) int {
-		return cmp.Or(slices.Index(order, a.State)-slices.Index(order, b.State), cmp.Compare(a.Pod, b.Pod))
+	slices.SortFunc(verdicts, func(a, b PodVerdict) int {
+		return cmp.Or(slices.Index(podStateOrder, a.State)-slices.Index(podStateOrder, b.State), cmp.Compare(a.Pod, b.Pod))
 	})
-	living := filter(verdicts, func(v Verdict) bool { return v.State != Off && v.State != Ended })
-	a := assessed{situation, now, living}
-	result := a.assessment()
+	active := filterVerdicts(verdicts, func(v PodVerdict) bool { return v.State != PodDisabled && v.State != PodEnded })
+	a := lockAssessor{snapshot, now, active}
+	result := a.assess()
 	isPaused := a.Lock.IsPaused() || len(a.Lock.RemoteClustersPausing()) > 0
-	if degraded := a.Lock.Condition("Degraded"); degraded.Status == cluster.True && result.Group != NeedsYou && !isPaused {
-		result = Assessment{Group: NeedsYou, Why: degraded.Message, Next: a.describe()}
+	if degraded := a.Lock.Condition("Degraded"); degraded.Status == cluster.True && result.Group != NeedsAttention && !isPaused {
+		result = Assessment{Group: NeedsAttention, Why: degraded.Message, Next: a.describeLockCommand()}
 	}
-	result.Pods, result.Shards = verdicts, a.shardMap()
-	result.Standby = len(filter(verdicts, isStandby)) + standbyElsewhere(situation.Lock)
+	result.Pods, result.Shards = verdicts, a.shardSummary()
+	result.Standby = len(filterVerdicts(verdicts, isStandby)) + countRemoteStandbys(snapshot.Lock)
 	return result
 }
 
-func (a assessed) assessment() Assessment {
+func (a lockAssessor) assess() Assessment {
 	ready, suspended, degraded := a.Lock.Condition("Ready"), a.Lock.Condition("Suspended"), a.Lock.Condition("Degraded")
-	isNew := a.now.Sub(a.Lock.Metadata.CreationTimestamp) < timeToStart
+	isNew := a.now.Sub(a.Lock.Metadata.CreationTimestamp) < startupGracePeriod
 	switch {
 	case a.Lock.IsPaused() && len(a.Lock.RemoteClustersPausing()) > 0:
-		return Assessment{Group: Idle, Why: "paused for " + Ago(suspended.LastTransitionTime, a.now) + ", and also by " + Clusters(a.Lock.RemoteClustersPausing()),
-			Next: a.plugin("resume " + a.Lock.Metadata.Name)}
+		return Assessment{Group: Idle, Why: "paused for " + FormatElapsed(suspended.LastTransitionTime, a.now) + ", and also by " + FormatClusters(a.Lock.RemoteClustersPausing()),
+			Next: a.pluginCommand("resume " + a.Lock.Metadata.Name)}
 	case a.Lock.IsPaused():
-		return Assessment{Group: Idle, Why: "paused for " + Ago(suspended.LastTransitionTime, a.now), Next: a.plugin("resume " + a.Lock.Metadata.Name)}
+		return Assessment{Group: Idle, Why: "paused for " + FormatElapsed(suspended.LastTransitionTime, a.now), Next: a.pluginCommand("resume " + a.Lock.Metadata.Name)}
 	case a.Lock.Spec.Suspend && suspended.Status == cluster.False:
-		return Assessment{Group: NeedsYou, Why: with("not paused yet", suspended.Message), Next: a.describe()}
+		return Assessment{Group: NeedsAttention, Why: appendDetail("not paused yet", suspended.Message), Next: a.describeLockCommand()}
 	case a.Lock.Spec.Suspend:
-		return Assessment{Group: NeedsYou, Why: "not paused yet: the operator has not confirmed it", Next: a.plugin("check")}
+		return Assessment{Group: NeedsAttention, Why: "not paused yet: the operator has not confirmed it", Next: a.pluginCommand("check")}
 	case ready.Type == "" && isNew:
 		return Assessment{Group: Idle, Why: "the operator has not seen it yet"}
 	case ready.Type == "":
-		return Assessment{Group: NeedsYou, Why: "the operator has not seen it", Next: a.plugin("check")}
+		return Assessment{Group: NeedsAttention, Why: "the operator has not seen it", Next: a.pluginCommand("check")}
 	case ready.Reason == cluster.ShardCountChanging && a.Lock.Spec.Shards != a.Lock.ShardCount():
-		return a.anotherNumber()
+		return a.assessShardCountChange()
 	case ready.Status != cluster.True:
-		return a.notReady(ready, isNew)
+		return a.assessNotReady(ready, isNew)
 	case degraded.Reason == cluster.RunsWithoutLock || degraded.Reason == cluster.PodNotReporting:
-		return Assessment{Group: NeedsYou, Why: degraded.Message, Next: a.describe()}
+		return Assessment{Group: NeedsAttention, Why: degraded.Message, Next: a.describeLockCommand()}
 	case a.Lock.IsSharded():
-		return a.shards()
+		return a.assessShards()
 	case len(a.Lock.RemoteClustersPausing()) > 0:
-		return a.pausedElsewhere()
+		return a.assessPausedRemotely()
 	case a.Lock.IsRemoteStateUnknown() && !a.Lock.IsMutex():
-		return a.blind()
+		return a.assessRemoteStateUnknown()
 	case a.PodsUnknown && len(a.Lock.Holders()) > 0:
-		return Assessment{Group: Fine, Why: "its pods are unknown"}
+		return Assessment{Group: Healthy, Why: "its pods are unknown"}
 	case a.PodsUnknown:
 		return Assessment{Group: Idle, Why: "its pods are unknown"}
 	case a.Lock.IsMutex():
-		return a.mutex()
-	case len(a.Lock.Holders()) > 0 || len(a.in(Holds)) > 0:
-		return a.held()
+		return a.assessMutex()
+	case len(a.Lock.Holders()) > 0 || len(a.podsInState(PodHolding)) > 0:
+		return a.assessHeld()
 	}
-	return a.free()
+	return a.assessUnheld()
 }
 
-func (a assessed) mutex() Assessment {
-	if len(a.in(Ready)) > 0 || len(a.living) == 0 && len(a.Lock.RemoteClustersWithCandidates()) > 0 {
-		return a.fine()
+func (a lockAssessor) assessMutex() Assessment {
+	if len(a.podsInState(PodStandby)) > 0 || len(a.activePods) == 0 && len(a.Lock.RemoteClustersWithCandidates()) > 0 {
+		return a.assessHealthy()
 	}
-	return a.withoutCandidate()
+	return a.assessWithoutCandidate()
 }
 
-// holderFault is about the first holder that fails or is gone.
-func (a assessed) holderFault() (fault Assessment, exists bool) {
-	for _, holder := range a.in(Holds) {
+// findHolderFault is about the first holder that fails or is gone.
+func (a lockAssessor) findHolderFault() (fault Assessment, exists bool) {
+	for _, holder := range a.podsInState(PodHolding) {
 		if holder.NeedsPerson {
-			return Assessment{Group: NeedsYou, Why: holder.Pod + " " + Holding(a.Lock, holder), Next: holder.Next}, true
+			return Assessment{Group: NeedsAttention, Why: holder.Pod + " " + DescribeHolding(a.Lock, holder), Next: holder.Next}, true
 		}
 	}
-	_, isElsewhere := a.Lock.RemoteHolder()
-	for _, turn := range a.Lock.Holders() {
-		if !isElsewhere && !slices.ContainsFunc(a.Pods, func(pod cluster.Pod) bool { return pod.Metadata.Name == turn.Pod }) {
-			return Assessment{Group: NeedsYou, Why: "its status names " + turn.Pod + ", but that pod is gone", Next: a.plugin("check")}, true
+	_, isRemote := a.Lock.RemoteHolder()
+	for _, term := range a.Lock.Holders() {
+		if !isRemote && !slices.ContainsFunc(a.Pods, func(pod cluster.Pod) bool { return pod.Metadata.Name == term.Pod }) {
+			return Assessment{Group: NeedsAttention, Why: "its status names " + term.Pod + ", but that pod is gone", Next: a.pluginCommand("check")}, true
 		}
 	}
 	return Assessment{}, false
 }
 
-func (a assessed) held() Assessment {
-	if fault, exists := a.holderFault(); exists {
+func (a lockAssessor) assessHeld() Assessment {
+	if fault, exists := a.findHolderFault(); exists {
 		return fault
 	}
-	result, holders := a.withHolder(), a.in(Holds)
-	if result.Group != Fine || len(holders) == 0 {
+	result, holders := a.assessStandbys(), a.podsInState(PodHolding)
+	if result.Group != Healthy || len(holders) == 0 {
 		return result
 	}
 	if !allHaveCaveats(holders) {
-		if why := a.caveatOfStandbys(holders); result.Why == "" && why != "" {
-			return Assessment{Group: Fine, Why: why, HasCaveat: true}
+		if why := a.standbyCaveat(holders); result.Why == "" && why != "" {
+			return Assessment{Group: Healthy, Why: why, HasCaveat: true}
 		}
 		return result
 	}
-	why := holders[0].Pod + " " + Holding(a.Lock, holders[0])
-	mayHaveAsked := func(pod cluster.Pod) bool {
+	why := holders[0].Pod + " " + DescribeHolding(a.Lock, holders[0])
+	mayHavePolled := func(pod cluster.Pod) bool {
 		return pod.HoldsOrCampaigns(a.Lock.Metadata.Name) && !pod.HasNeverPolled(a.Lock.Metadata.Name)
 	}
-	if a.Lock.ExpectsPolling() && !slices.ContainsFunc(a.Pods, mayHaveAsked) {
+	if a.Lock.ExpectsPolling() && !slices.ContainsFunc(a.Pods, mayHavePolled) {
 		why = "no pod has asked for it yet"
 	}
-	return Assessment{Group: Fine, Why: why, HasCaveat: true}
+	return Assessment{Group: Healthy, Why: why, HasCaveat: true}
 }
 
-// caveatOfStandbys is empty unless the standbys suggest that no holder works, or that a failover would not help.
-func (a assessed) caveatOfStandbys(holders []Verdict) string {
-	name, standbys := a.Lock.Metadata.Name, filter(a.living, isStandby)
+// standbyCaveat is empty unless the standbys suggest that no holder works, or that a failover would not help.
+func (a lockAssessor) standbyCaveat(holders []PodVerdict) string {
+	name, standbys := a.Lock.Metadata.Name, filterVerdicts(a.activePods, isStandby)
 	mayWork := func(pod cluster.Pod) bool {
-		return !pod.HasNeverPolled(name) && slices.ContainsFunc(holders, func(v Verdict) bool { return v.Pod == pod.Metadata.Name })
+		return !pod.HasNeverPolled(name) && slices.ContainsFunc(holders, func(v PodVerdict) bool { return v.Pod == pod.Metadata.Name })
 	}
 	if i := slices.IndexFunc(a.Pods, func(pod cluster.Pod) bool { return pod.IsPolling(name) }); i >= 0 && !slices.ContainsFunc(a.Pods, mayWork) {
 		return holders[0].Pod + " holds it, but has never asked for it, while a worker waits in " + a.Pods[i].Metadata.Name
@@ -182,145 +182,145 @@ func (a assessed) caveatOfStandbys(holders []Verdict) string {
 	return ""
 }
 
-func allHaveCaveats(verdicts []Verdict) bool {
-	return len(verdicts) > 0 && !slices.ContainsFunc(verdicts, func(v Verdict) bool { return !v.HasCaveat })
+func allHaveCaveats(verdicts []PodVerdict) bool {
+	return len(verdicts) > 0 && !slices.ContainsFunc(verdicts, func(v PodVerdict) bool { return !v.HasCaveat })
 }
 
-func (a assessed) withHolder() Assessment {
-	_, isElsewhere := a.Lock.RemoteHolder()
-	broken, free := a.in(Cannot), a.Lock.Spec.Holders-len(a.in(Holds))
+func (a lockAssessor) assessStandbys() Assessment {
+	_, isRemote := a.Lock.RemoteHolder()
+	broken, free := a.podsInState(PodBroken), a.Lock.Spec.Holders-len(a.podsInState(PodHolding))
 	switch {
-	case len(broken) == 0 || slices.ContainsFunc(a.living, isStandby):
-		return a.fine()
+	case len(broken) == 0 || slices.ContainsFunc(a.activePods, isStandby):
+		return a.assessHealthy()
 	case a.Lock.Spec.Holders > 1 && free > 0:
-		why, next := a.commonest(broken)
-		return Assessment{Group: NeedsYou, Why: Count(free, "slot") + " without a holder; " + why, Next: next}
-	case isElsewhere:
-		return Assessment{Group: Fine, Why: "no pod of this cluster can take over: " + broken[0].Why, Next: broken[0].Next}
+		why, next := a.mostCommonReason(broken)
+		return Assessment{Group: NeedsAttention, Why: FormatCount(free, "slot") + " without a holder; " + why, Next: next}
+	case isRemote:
+		return Assessment{Group: Healthy, Why: "no pod of this cluster can take over: " + broken[0].Why, Next: broken[0].Next}
 	case a.Lock.IsMultiCluster():
-		return Assessment{Group: Fine, Why: "no other pod of this cluster can take over: " + broken[0].Why, Next: broken[0].Next}
+		return Assessment{Group: Healthy, Why: "no other pod of this cluster can take over: " + broken[0].Why, Next: broken[0].Next}
 	}
-	return Assessment{Group: Fine, Why: "no other pod can take over: " + broken[0].Why, Next: broken[0].Next}
+	return Assessment{Group: Healthy, Why: "no other pod can take over: " + broken[0].Why, Next: broken[0].Next}
 }
 
-// fine mentions a cluster or a node that is missing, because the next failure may stop the lock.
-func (a assessed) fine() Assessment {
-	if why := NoStandby(a.Lock); why != "" {
-		return Assessment{Group: Fine, Why: why, Next: a.describe()}
+// assessHealthy mentions a cluster or a node that is missing, because the next failure may stop the lock.
+func (a lockAssessor) assessHealthy() Assessment {
+	if why := NoStandbyMessage(a.Lock); why != "" {
+		return Assessment{Group: Healthy, Why: why, Next: a.describeLockCommand()}
 	}
-	if why := Disagreement(a.NodeSet); why != "" {
-		return Assessment{Group: Fine, Why: why, Next: DescribeNodeSet(*a.NodeSet)}
+	if why := ClusterDisagreement(a.NodeSet); why != "" {
+		return Assessment{Group: Healthy, Why: why, Next: DescribeNodeSetCommand(*a.NodeSet)}
 	}
 	if a.NodeSet != nil {
 		if all := a.NodeSet.Condition("AllNodesVoting"); all.Status == cluster.False {
-			return Assessment{Group: Fine, Why: all.Message, Next: DescribeNodeSet(*a.NodeSet)}
+			return Assessment{Group: Healthy, Why: all.Message, Next: DescribeNodeSetCommand(*a.NodeSet)}
 		}
 	}
 	if len(a.Lock.Spec.Prefer) > 0 && a.Lock.Condition("Preferred").Status == cluster.False {
-		return Assessment{Group: Fine, Why: Preferred(a.Lock)}
+		return Assessment{Group: Healthy, Why: FormatPreferredCondition(a.Lock)}
 	}
-	return Assessment{Group: Fine}
+	return Assessment{Group: Healthy}
 }
 
-// patience is how long a take-over may last. The lease of a holder that has vanished must expire first.
-func (a assessed) patience() time.Duration {
+// failoverTimeout is how long a take-over may last. The lease of a holder that has vanished must expire first.
+func (a lockAssessor) failoverTimeout() time.Duration {
 	delay, _ := time.ParseDuration(a.Lock.Spec.LockDelay)
-	return a.Lock.LeaseDuration() + delay + timeToShow
+	return a.Lock.LeaseDuration() + delay + statusUpdateGracePeriod
 }
 
-func (a assessed) free() Assessment {
-	patience := a.patience()
-	isLong := a.now.Sub(a.Lock.FreeSince()) >= patience
+func (a lockAssessor) assessUnheld() Assessment {
+	timeout := a.failoverTimeout()
+	isLongUnheld := a.now.Sub(a.Lock.FreeSince()) >= timeout
 	switch {
-	case slices.ContainsFunc(a.living, isStandby):
+	case slices.ContainsFunc(a.activePods, isStandby):
 	case len(a.Lock.RemoteClustersWithCandidates()) > 0:
-		return a.wantedElsewhere(isLong)
+		return a.assessOnlyRemoteCandidates(isLongUnheld)
 	default:
-		return a.withoutCandidate()
+		return a.assessWithoutCandidate()
 	}
 	isOverdue := func(pod cluster.Pod) bool {
-		return Judge(a.Lock, pod, a.now).CanTakeOver && a.now.Sub(pod.LockCondition(a.Lock.Metadata.Name).LastTransitionTime) >= patience
+		return DiagnosePod(a.Lock, pod, a.now).CanTakeOver && a.now.Sub(pod.LockCondition(a.Lock.Metadata.Name).LastTransitionTime) >= timeout
 	}
-	if !isLong || !slices.ContainsFunc(a.Pods, isOverdue) {
+	if !isLongUnheld || !slices.ContainsFunc(a.Pods, isOverdue) {
 		if delay, _ := time.ParseDuration(a.Lock.Spec.LockDelay); delay > 0 && len(a.Lock.Status.History) > 0 {
-			return Assessment{Group: Idle, Why: "a pod is about to acquire it, but may have to wait for the lockDelay of " + Span(delay), HasCaveat: true}
+			return Assessment{Group: Idle, Why: "a pod is about to acquire it, but may have to wait for the lockDelay of " + FormatDuration(delay), HasCaveat: true}
 		}
 		return Assessment{Group: Idle, Why: "a pod is about to acquire it"}
 	}
-	if !slices.ContainsFunc(a.living, func(v Verdict) bool { return isStandby(v) && !a.hasResigned(v.Pod) }) {
+	if !slices.ContainsFunc(a.activePods, func(v PodVerdict) bool { return isStandby(v) && !a.hasResigned(v.Pod) }) {
 		return Assessment{Group: Idle, Why: "each pod has resigned, and may be waiting for the end of its standDown", HasCaveat: true}
 	}
-	first := filter(a.living, isStandby)[0].Pod
-	return Assessment{Group: NeedsYou, Why: "pods campaign, but none acquires it",
+	first := filterVerdicts(a.activePods, isStandby)[0].Pod
+	return Assessment{Group: NeedsAttention, Why: "pods campaign, but none acquires it",
 		Next: "kubectl -n " + a.Lock.Metadata.Namespace + " logs " + first + " -c " + cluster.SidecarName}
 }
 
 // hasResigned reads the history, because a pod does not report its standDown. Any other release has a message there.
-func (a assessed) hasResigned(pod string) bool {
-	const longestStandDown = 24 * time.Hour
+func (a lockAssessor) hasResigned(pod string) bool {
+	const maxStandDown = 24 * time.Hour
 	var last cluster.Term
-	for _, turn := range a.Lock.Status.History {
-		if turn.Pod == pod && turn.FencingToken > last.FencingToken {
-			last = turn
+	for _, term := range a.Lock.Status.History {
+		if term.Pod == pod && term.FencingToken > last.FencingToken {
+			last = term
 		}
 	}
-	return last.Ended == cluster.EndedReleased && last.Message == "" && last.Until != nil && a.now.Sub(*last.Until) < longestStandDown
+	return last.Ended == cluster.EndedReleased && last.Message == "" && last.Until != nil && a.now.Sub(*last.Until) < maxStandDown
 }
 
-// withoutCandidate knows that the lock of a Job has no pods for most of the day.
-func (a assessed) withoutCandidate() Assessment {
-	if len(a.living) == 0 {
-		return Assessment{Group: Idle, Why: Unused}
+// assessWithoutCandidate knows that the lock of a Job has no pods for most of the day.
+func (a lockAssessor) assessWithoutCandidate() Assessment {
+	if len(a.activePods) == 0 {
+		return Assessment{Group: Idle, Why: UnusedMessage}
 	}
-	if faulty := slices.Concat(a.in(Cannot), a.in(Paused)); len(faulty) > 0 {
-		why, next := a.commonest(faulty)
-		return Assessment{Group: NeedsYou, Why: why, Next: next}
+	if faulty := slices.Concat(a.podsInState(PodBroken), a.podsInState(PodPaused)); len(faulty) > 0 {
+		why, next := a.mostCommonReason(faulty)
+		return Assessment{Group: NeedsAttention, Why: why, Next: next}
 	}
-	why, _ := a.commonest(a.living)
+	why, _ := a.mostCommonReason(a.activePods)
 	return Assessment{Group: Idle, Why: why}
 }
 
-// commonest returns the reason that most of these pods have. Among equals, the first one wins.
-func (a assessed) commonest(verdicts []Verdict) (why, next string) {
+// mostCommonReason returns the reason that most of these pods have. Among equals, the first one wins.
+func (a lockAssessor) mostCommonReason(verdicts []PodVerdict) (why, next string) {
 	counts := map[string]int{}
 	for _, verdict := range verdicts {
 		counts[verdict.Why]++
 	}
-	most := slices.MaxFunc(verdicts, func(x, y Verdict) int { return counts[x.Why] - counts[y.Why] })
-	if len(a.living) == 1 {
+	most := slices.MaxFunc(verdicts, func(x, y PodVerdict) int { return counts[x.Why] - counts[y.Why] })
+	if len(a.activePods) == 1 {
 		return most.Why, most.Next
 	}
-	return fmt.Sprintf("%d of %d pods: %s", counts[most.Why], len(a.living), most.Why), most.Next
+	return fmt.Sprintf("%d of %d pods: %s", counts[most.Why], len(a.activePods), most.Why), most.Next
 }
 
-func (a assessed) in(state State) []Verdict {
-	return filter(a.living, func(v Verdict) bool { return v.State == state })
+func (a lockAssessor) podsInState(state PodState) []PodVerdict {
+	return filterVerdicts(a.activePods, func(v PodVerdict) bool { return v.State == state })
 }
 
-func (a assessed) describe() string {
+func (a lockAssessor) describeLockCommand() string {
 	return "kubectl -n " + a.Lock.Metadata.Namespace + " describe dlock " + a.Lock.Metadata.Name
 }
 
-func (a assessed) plugin(arguments string) string {
+func (a lockAssessor) pluginCommand(arguments string) string {
 	return "kubectl holdfast " + arguments + " -n " + a.Lock.Metadata.Namespace
 }
 
-// DescribeNodeSet returns the command that shows the nodes of a set.
-func DescribeNodeSet(set cluster.NodeSet) string {
+// DescribeNodeSetCommand returns the command that shows the nodes of a set.
+func DescribeNodeSetCommand(set cluster.NodeSet) string {
 	return "kubectl -n " + set.Metadata.Namespace + " describe rns " + set.Metadata.Name
 }
 
-func isStandby(verdict Verdict) bool { return verdict.CanTakeOver || verdict.State == Ready }
+func isStandby(verdict PodVerdict) bool { return verdict.CanTakeOver || verdict.State == PodStandby }
 
-func filter(verdicts []Verdict, keep func(Verdict) bool) []Verdict {
-	return slices.DeleteFunc(slices.Clone(verdicts), func(v Verdict) bool { return !keep(v) })
+func filterVerdicts(verdicts []PodVerdict, keep func(PodVerdict) bool) []PodVerdict {
+	return slices.DeleteFunc(slices.Clone(verdicts), func(v PodVerdict) bool { return !keep(v) })
 }
 
-// TimeToListen is how long a new holder may need to open its ports, because some applications start only in their term.
-func TimeToListen(lock cluster.Lock) time.Duration {
+// ListenGracePeriod is how long a new holder may need to open its ports, because some applications start only in their term.
+func ListenGracePeriod(lock cluster.Lock) time.Duration {
 	if lock.Spec.AppHealth == nil {
-		return timeToStart
+		return startupGracePeriod
 	}
 	timeout, _ := time.ParseDuration(lock.Spec.AppHealth.StartupTimeout)
-	return max(timeToStart, timeout)
+	return max(startupGracePeriod, timeout)
 }

@@ -8,49 +8,49 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
-// State is what a pod does about one lock.
-type State string
+// PodState is what a pod does about one lock.
+type PodState string
 
 // The states, in the order in which lists show them.
 const (
-	Holds State = "holds"
-	// Ready means that the pod can take over, acquire keys, or take shards.
-	Ready State = "ready"
-	// Waits means that its containers wait for this lock, or that it waits for an earlier lock or for other Redis nodes.
-	Waits  State = "waits"
-	Paused State = "paused"
-	// Starts means that the pod is not ready, which is normal at its age.
-	Starts State = "starts"
-	Cannot State = "cannot"
-	// Off means that the pod takes no locks, on purpose.
-	Off   State = "off"
-	Ended State = "ended"
+	PodHolding PodState = "holds"
+	// PodStandby means that the pod can take over, acquire keys, or take shards.
+	PodStandby PodState = "ready"
+	// PodWaiting means that its containers wait for this lock, or that it waits for an earlier lock or for other Redis nodes.
+	PodWaiting PodState = "waits"
+	PodPaused  PodState = "paused"
+	// PodStarting means that the pod is not ready, which is normal at its age.
+	PodStarting PodState = "starts"
+	PodBroken   PodState = "cannot"
+	// PodDisabled means that the pod takes no locks, on purpose.
+	PodDisabled PodState = "off"
+	PodEnded    PodState = "ended"
 )
 
-var order = []State{Holds, Ready, Waits, Paused, Starts, Cannot, Off, Ended}
+var podStateOrder = []PodState{PodHolding, PodStandby, PodWaiting, PodPaused, PodStarting, PodBroken, PodDisabled, PodEnded}
 
 const (
-	// timeToStart is how long a new pod, sidecar or lock may need without a fault.
-	timeToStart = time.Minute
-	// timeToReport is how long a running sidecar may need for its first report. It usually needs two seconds.
-	timeToReport = 20 * time.Second
-	// timeToShow is how long the operator may need to show a new holder.
-	timeToShow = 10 * time.Second
-	// portInUse is an exit code of the sidecar.
-	portInUse = 3
+	// startupGracePeriod is how long a new pod, sidecar or lock may need without a fault.
+	startupGracePeriod = time.Minute
+	// firstReportGracePeriod is how long a running sidecar may need for its first report. It usually needs two seconds.
+	firstReportGracePeriod = 20 * time.Second
+	// statusUpdateGracePeriod is how long the operator may need to show a new holder.
+	statusUpdateGracePeriod = 10 * time.Second
+	// exitCodePortInUse is an exit code of the sidecar.
+	exitCodePortInUse = 3
 )
 
 const (
-	noWorker = "all its workers have ended or are silent"
-	moreCPU  = "set the annotation holdfast.dev/sidecar-cpu-request to 100m or more, and raise any CPU limit"
-	noCPU    = "its sidecar lacks CPU; " + moreCPU
+	noWorkerMessage = "all its workers have ended or are silent"
+	raiseCPUAdvice  = "set the annotation holdfast.dev/sidecar-cpu-request to 100m or more, and raise any CPU limit"
+	lacksCPUMessage = "its sidecar lacks CPU; " + raiseCPUAdvice
 )
 
-// Verdict is the state of a pod, and the reason.
-type Verdict struct {
-	Pod   string `json:"pod"`
-	State State  `json:"state"`
-	Why   string `json:"why"`
+// PodVerdict is the state of a pod, and the reason.
+type PodVerdict struct {
+	Pod   string   `json:"pod"`
+	State PodState `json:"state"`
+	Why   string   `json:"why"`
 	// Next is the command that helps, if there is one.
 	Next        string `json:"next,omitempty"`
 	NeedsPerson bool   `json:"needsPerson,omitempty"`
@@ -64,177 +64,177 @@ type Verdict struct {
 	Rank *int `json:"rank,omitempty"`
 }
 
-// judged is a pod that names a lock.
-type judged struct {
+// podDiagnoser is a pod that names a lock.
+type podDiagnoser struct {
 	lock cluster.Lock
 	pod  cluster.Pod
 	now  time.Time
 }
 
-// Judge says why a pod does or does not hold a lock that it names.
-func Judge(lock cluster.Lock, pod cluster.Pod, now time.Time) Verdict {
-	verdict := judged{lock, pod, now}.verdict()
+// DiagnosePod says why a pod does or does not hold a lock that it names.
+func DiagnosePod(lock cluster.Lock, pod cluster.Pod, now time.Time) PodVerdict {
+	verdict := podDiagnoser{lock, pod, now}.diagnose()
 	verdict.Pod = pod.Metadata.Name
 	if lock.IsSharded() {
 		verdict.Shards = lock.ShardsOf(verdict.Pod)
 	}
 	if len(lock.Spec.Prefer) > 0 {
-		rank := Rank(lock, pod)
+		rank := PreferenceRank(lock, pod)
 		verdict.Rank = &rank
 	}
 	return verdict
 }
 
-func (j judged) verdict() Verdict {
-	pod := j.pod
+func (d podDiagnoser) diagnose() PodVerdict {
+	pod := d.pod
 	if pod.Status.Phase == cluster.PodSucceeded || pod.Status.Phase == cluster.PodFailed {
-		return Verdict{State: Ended, Why: "the pod has ended"}
+		return PodVerdict{State: PodEnded, Why: "the pod has ended"}
 	}
 	// A sidecar may acquire a lock before the kubelet shows that it runs.
-	if turn, isShown := j.lock.TermOf(pod.Metadata.Name); isShown && pod.IsConditionTrue(j.conditionType()) {
-		return j.holds(turn.Since)
+	if term, isShown := d.lock.TermOf(pod.Metadata.Name); isShown && pod.IsConditionTrue(d.conditionType()) {
+		return d.diagnoseHolder(term.Since)
 	}
 	if pod.Metadata.DeletionTimestamp != nil {
-		return Verdict{State: Ended, Why: "the pod is being deleted"}
+		return PodVerdict{State: PodEnded, Why: "the pod is being deleted"}
 	}
-	if verdict, isLeftOut := j.leftOut(); isLeftOut {
+	if verdict, isNotInjected := d.diagnoseInjection(); isNotInjected {
 		return verdict
 	}
 	switch sidecar := pod.SidecarStatus().State; {
 	case pod.Spec.NodeName == "":
-		return j.notYet(with("the pod has no Kubernetes node", pod.Condition("PodScheduled").Message), j.describe())
-	case j.pod.IsOnUnreachableNode():
-		return cannot(j.lostMachine())
+		return d.startingOrBroken(appendDetail("the pod has no Kubernetes node", pod.Condition("PodScheduled").Message), d.describePodCommand())
+	case d.pod.IsOnUnreachableNode():
+		return brokenVerdict(d.describeUnreachableNode())
 	case sidecar.CannotStart():
-		return cannot(j.failure(pod.SidecarStatus(), "its sidecar"))
+		return brokenVerdict(d.describeStartFailure(pod.SidecarStatus(), "its sidecar"))
 	case sidecar.Terminated != nil:
-		return cannot(fmt.Sprintf("its sidecar has ended with code %d", sidecar.Terminated.ExitCode), j.logs(cluster.SidecarName))
+		return brokenVerdict(fmt.Sprintf("its sidecar has ended with code %d", sidecar.Terminated.ExitCode), d.logsCommand(cluster.SidecarName))
 	case sidecar.Running == nil:
-		return j.notYet("its sidecar has not started", j.describe())
-	case j.lock.IsMutex() && j.lock.Condition("Ready").Reason == cluster.NodeSetReplaced:
-		return j.unlessStuck(Verdict{State: Waits, Why: "the lock's Redis nodes were replaced, so it may get no keys"})
-	case j.lock.IsMutex():
-		return j.unlessStuck(Verdict{State: Ready, Why: "acquires keys on demand"})
+		return d.startingOrBroken("its sidecar has not started", d.describePodCommand())
+	case d.lock.IsMutex() && d.lock.Condition("Ready").Reason == cluster.NodeSetReplaced:
+		return d.unlessContainerFails(PodVerdict{State: PodWaiting, Why: "the lock's Redis nodes were replaced, so it may get no keys"})
+	case d.lock.IsMutex():
+		return d.unlessContainerFails(PodVerdict{State: PodStandby, Why: "acquires keys on demand"})
 	}
-	return j.reported()
+	return d.diagnoseFromCondition()
 }
 
-// leftOut is about pods that lack the label or the sidecar.
-func (j judged) leftOut() (Verdict, bool) {
-	label := j.pod.Metadata.Labels[cluster.InjectLabel]
-	switch hasSidecar := j.pod.HasSidecar(); {
+// diagnoseInjection is about pods that lack the label or the sidecar.
+func (d podDiagnoser) diagnoseInjection() (PodVerdict, bool) {
+	label := d.pod.Metadata.Labels[cluster.InjectLabel]
+	switch hasSidecar := d.pod.HasSidecar(); {
 	case label == "true" && hasSidecar:
-		return Verdict{}, false
+		return PodVerdict{}, false
 	case label == "true":
-		return cannot("the pod has no sidecar, because the webhook did not add one", j.kubectl("delete pod "+j.pod.Metadata.Name)), true
-	case hasSidecar && j.pod.LockCondition(j.lock.Metadata.Name).Type != "":
+		return brokenVerdict("the pod has no sidecar, because the webhook did not add one", d.kubectlCommand("delete pod "+d.pod.Metadata.Name)), true
+	case hasSidecar && d.pod.LockCondition(d.lock.Metadata.Name).Type != "":
 		// A sidecar reads the label only at its start.
-		return cannot("the pod has lost its label, so the operator does not see whether it holds the lock",
-			j.kubectl("label --overwrite pod "+j.pod.Metadata.Name+" "+cluster.InjectLabel+"=true")), true
+		return brokenVerdict("the pod has lost its label, so the operator does not see whether it holds the lock",
+			d.kubectlCommand("label --overwrite pod "+d.pod.Metadata.Name+" "+cluster.InjectLabel+"=true")), true
 	case hasSidecar:
-		return Verdict{State: Off, Why: "it takes no lock, because it is a copy without the label holdfast.dev/inject"}, true
+		return PodVerdict{State: PodDisabled, Why: "it takes no lock, because it is a copy without the label holdfast.dev/inject"}, true
 	case label == "false":
-		return Verdict{State: Off, Why: "it takes no lock, because its label holdfast.dev/inject is false"}, true
+		return PodVerdict{State: PodDisabled, Why: "it takes no lock, because its label holdfast.dev/inject is false"}, true
 	}
-	return cannot(`the pod has no sidecar, because its template lacks the label holdfast.dev/inject: "true"`, ""), true
+	return brokenVerdict(`the pod has no sidecar, because its template lacks the label holdfast.dev/inject: "true"`, ""), true
 }
 
-// reported reads the condition that a running sidecar has written.
-func (j judged) reported() Verdict {
-	report, logs := j.pod.LockCondition(j.lock.Metadata.Name), j.logs(cluster.SidecarName)
+// diagnoseFromCondition reads the condition that a running sidecar has written.
+func (d podDiagnoser) diagnoseFromCondition() PodVerdict {
+	report, logs := d.pod.LockCondition(d.lock.Metadata.Name), d.logsCommand(cluster.SidecarName)
 	cause, text := report.NotHeldCause()
 	switch {
-	case j.lock.RedisContradictsPod(j.pod.Metadata.Name):
+	case d.lock.RedisContradictsPod(d.pod.Metadata.Name):
 		// The lock's Service may lead to this pod, so deleting it could end the traffic.
-		return cannot("Redis contradicts its last report, and it may hold the lock; check whether it reaches the API server before you restart it", logs)
-	case report.Type == "" && j.now.Sub(j.pod.SidecarStatus().State.Running.StartedAt) < timeToReport:
-		return Verdict{State: Starts, Why: "its sidecar has not reported yet"}
+		return brokenVerdict("Redis contradicts its last report, and it may hold the lock; check whether it reaches the API server before you restart it", logs)
+	case report.Type == "" && d.now.Sub(d.pod.SidecarStatus().State.Running.StartedAt) < firstReportGracePeriod:
+		return PodVerdict{State: PodStarting, Why: "its sidecar has not reported yet"}
 	case report.Type == "":
-		return cannot("its sidecar does not report, and may not reach the API server; if it lacks CPU, "+moreCPU, logs)
-	case report.Reason == cluster.Superseded || j.lock.HasNewerRemoteHolder(j.pod.FencingToken(j.lock.Metadata.Name)):
-		return cannot("another pod has taken the lock, and its sidecar has not reported since", logs)
-	case report.Status == cluster.True && j.now.Sub(report.LastTransitionTime) < timeToShow:
-		return j.holds(report.LastTransitionTime)
+		return brokenVerdict("its sidecar does not report, and may not reach the API server; if it lacks CPU, "+raiseCPUAdvice, logs)
+	case report.Reason == cluster.Superseded || d.lock.HasNewerRemoteHolder(d.pod.FencingToken(d.lock.Metadata.Name)):
+		return brokenVerdict("another pod has taken the lock, and its sidecar has not reported since", logs)
+	case report.Status == cluster.True && d.now.Sub(report.LastTransitionTime) < statusUpdateGracePeriod:
+		return d.diagnoseHolder(report.LastTransitionTime)
 	case report.Status == cluster.True:
-		why := with("by its own report, which the lock's status does not show", report.Message)
-		if j.lock.IsSharded() {
+		why := appendDetail("by its own report, which the lock's status does not show", report.Message)
+		if d.lock.IsSharded() {
 			why = "shards " + why
 		}
-		return Verdict{State: Holds, Why: why, NeedsPerson: true, Next: "kubectl holdfast check -n " + j.pod.Metadata.Namespace}
-	case j.pod.LacksCPU(j.lock.Metadata.Name):
-		return j.unlessStuck(cannot(noCPU, logs))
-	case j.lock.IsSharded() && (report.Reason == cluster.Campaigning || report.Reason == cluster.NotHeld && cause != cluster.Stopping):
-		return j.withoutShard(report)
-	case (j.lock.Spec.Suspend || len(j.lock.RemoteClustersPausing()) > 0) && (report.Reason == cluster.Suspended || report.Reason == cluster.Campaigning):
+		return PodVerdict{State: PodHolding, Why: why, NeedsPerson: true, Next: "kubectl holdfast check -n " + d.pod.Metadata.Namespace}
+	case d.pod.LacksCPU(d.lock.Metadata.Name):
+		return d.unlessContainerFails(brokenVerdict(lacksCPUMessage, logs))
+	case d.lock.IsSharded() && (report.Reason == cluster.Campaigning || report.Reason == cluster.NotHeld && cause != cluster.Stopping):
+		return d.diagnoseWithoutShard(report)
+	case (d.lock.Spec.Suspend || len(d.lock.RemoteClustersPausing()) > 0) && (report.Reason == cluster.Suspended || report.Reason == cluster.Campaigning):
 		// An older sidecar campaigns during a pause, and the nodes refuse it.
-		return j.unlessStuck(Verdict{State: Paused, Why: "the lock is paused"})
-	case report.Reason == cluster.Suspended && j.lock.IsRemoteStateUnknown():
-		return Verdict{State: Paused, Why: "another cluster may pause the lock"}
+		return d.unlessContainerFails(PodVerdict{State: PodPaused, Why: "the lock is paused"})
+	case report.Reason == cluster.Suspended && d.lock.IsRemoteStateUnknown():
+		return PodVerdict{State: PodPaused, Why: "another cluster may pause the lock"}
 	case report.Reason == cluster.Suspended:
-		return Verdict{State: Paused, Why: "its sidecar has not seen the end of the pause yet", Next: logs}
-	case j.pod.LacksWorker(j.lock.Metadata.Name):
-		return j.unlessStuck(cannot(noWorker, j.kubectl("logs "+j.pod.Metadata.Name)))
-	case report.Reason == cluster.Campaigning && j.pod.StartsWhenHeld() && !j.pod.ApplicationHasStarted():
-		return j.unlessStuck(Verdict{State: Waits, Why: "its containers start when it holds the lock", CanTakeOver: true})
+		return PodVerdict{State: PodPaused, Why: "its sidecar has not seen the end of the pause yet", Next: logs}
+	case d.pod.LacksWorker(d.lock.Metadata.Name):
+		return d.unlessContainerFails(brokenVerdict(noWorkerMessage, d.kubectlCommand("logs "+d.pod.Metadata.Name)))
+	case report.Reason == cluster.Campaigning && d.pod.StartsWhenHeld() && !d.pod.ApplicationHasStarted():
+		return d.unlessContainerFails(PodVerdict{State: PodWaiting, Why: "its containers start when it holds the lock", CanTakeOver: true})
 	case report.Reason == cluster.Campaigning:
-		return j.unlessStuck(j.withCaveat(Verdict{State: Ready, Why: "can take over", CanTakeOver: true}))
+		return d.unlessContainerFails(d.withCaveat(PodVerdict{State: PodStandby, Why: "can take over", CanTakeOver: true}))
 	case report.Reason == cluster.NoQuorum:
-		return j.notYet(report.Message, logs)
+		return d.startingOrBroken(report.Message, logs)
 	case cause == cluster.Stopping:
-		return Verdict{State: Ended, Why: "its sidecar stops"}
+		return PodVerdict{State: PodEnded, Why: "its sidecar stops"}
 	case cause == cluster.AwaitingEarlierLock:
-		return Verdict{State: Waits, Why: "it waits for an earlier lock of its list"}
+		return PodVerdict{State: PodWaiting, Why: "it waits for an earlier lock of its list"}
 	case cause == cluster.Unhealthy:
-		return j.unhealthy()
+		return d.diagnoseUnhealthy()
 	}
-	return j.notYet(with(string(report.Reason), text), logs)
+	return d.startingOrBroken(appendDetail(string(report.Reason), text), logs)
 }
 
-func (j judged) holds(since time.Time) Verdict {
-	held := Verdict{State: Holds, Why: "for " + Ago(since, j.now)}
-	if j.lock.IsSharded() {
-		held.Why = Shards(j.lock.ShardsOf(j.pod.Metadata.Name))
+func (d podDiagnoser) diagnoseHolder(since time.Time) PodVerdict {
+	held := PodVerdict{State: PodHolding, Why: "for " + FormatElapsed(since, d.now)}
+	if d.lock.IsSharded() {
+		held.Why = FormatShards(d.lock.ShardsOf(d.pod.Metadata.Name))
 	}
-	fault, next := j.stuck()
-	if fault == "" && j.pod.LacksCPU(j.lock.Metadata.Name) {
-		fault, next = noCPU, j.logs(cluster.SidecarName)
+	fault, next := d.findFailingContainer()
+	if fault == "" && d.pod.LacksCPU(d.lock.Metadata.Name) {
+		fault, next = lacksCPUMessage, d.logsCommand(cluster.SidecarName)
 	}
-	lacksWorker := j.pod.LacksWorker(j.lock.Metadata.Name)
+	lacksWorker := d.pod.LacksWorker(d.lock.Metadata.Name)
 	if fault == "" && lacksWorker {
-		fault, next = noWorker+", and no other pod takes over; read its log, then delete the pod", j.kubectl("logs "+j.pod.Metadata.Name)
+		fault, next = noWorkerMessage+", and no other pod takes over; read its log, then delete the pod", d.kubectlCommand("logs "+d.pod.Metadata.Name)
 	}
-	reported := j.lock.FaultOfHolder(j.pod.Metadata.Name)
+	reported := d.lock.FaultOfHolder(d.pod.Metadata.Name)
 	if fault == "" && reported != "" {
-		fault, next = reported, j.describe()
+		fault, next = reported, d.describePodCommand()
 	}
 	// The time of a deletion is the end of the grace period.
-	switch end := j.pod.Metadata.DeletionTimestamp; {
-	case j.pod.IsOnUnreachableNode():
-		fault, next = j.lostMachine()
-	case end != nil && j.now.Sub(*end) >= timeToStart:
-		fault, next = "the pod should have ended "+Ago(*end, j.now)+" ago", j.describe()
+	switch end := d.pod.Metadata.DeletionTimestamp; {
+	case d.pod.IsOnUnreachableNode():
+		fault, next = d.describeUnreachableNode()
+	case end != nil && d.now.Sub(*end) >= startupGracePeriod:
+		fault, next = "the pod should have ended "+FormatElapsed(*end, d.now)+" ago", d.describePodCommand()
 	case end != nil && !lacksWorker && reported == "":
-		return Verdict{State: Holds, Why: held.Why + ", until the deleted pod has ended"}
+		return PodVerdict{State: PodHolding, Why: held.Why + ", until the deleted pod has ended"}
 	}
 	if fault == "" {
-		return j.withCaveat(held)
+		return d.withCaveat(held)
 	}
-	return Verdict{State: Holds, Why: held.Why + ", but " + fault, Next: next, NeedsPerson: true}
+	return PodVerdict{State: PodHolding, Why: held.Why + ", but " + fault, Next: next, NeedsPerson: true}
 }
 
 // withCaveat only repeats what the pod shows. The operator decides when that becomes a fault of the lock.
-func (j judged) withCaveat(verdict Verdict) Verdict {
-	switch name := j.lock.Metadata.Name; {
-	case j.pod.IsFailing(name):
+func (d podDiagnoser) withCaveat(verdict PodVerdict) PodVerdict {
+	switch name := d.lock.Metadata.Name; {
+	case d.pod.IsFailing(name):
 		verdict.Why += ", but it is failing: its containers do not run"
-	case j.lock.ExpectsPolling() && j.pod.HasNeverPolled(name):
+	case d.lock.ExpectsPolling() && d.pod.HasNeverPolled(name):
 		verdict.Why += ", but it is idle: its application has never asked for the lock"
 	// A Service of the user's may select the holder's label.
-	case (j.lock.IsExposed() || verdict.State == Holds) && j.pod.Condition("ContainersReady").Status == cluster.False:
+	case (d.lock.IsExposed() || verdict.State == PodHolding) && d.pod.Condition("ContainersReady").Status == cluster.False:
 		verdict.Why += ", but its containers are not ready"
-	case j.lock.IsExposed() && verdict.State == Holds && j.pod.Condition("Ready").Status == cluster.False:
+	case d.lock.IsExposed() && verdict.State == PodHolding && d.pod.Condition("Ready").Status == cluster.False:
 		verdict.Why += ", but it is not Ready"
-	case j.lock.Condition("Degraded").Reason == cluster.ReadinessGateMissing && !j.pod.HasReadinessGate(name):
+	case d.lock.Condition("Degraded").Reason == cluster.ReadinessGateMissing && !d.pod.HasReadinessGate(name):
 		verdict.Why += ", but it lacks the readiness gate"
 	default:
 		return verdict
@@ -243,77 +243,79 @@ func (j judged) withCaveat(verdict Verdict) Verdict {
 	return verdict
 }
 
-func (j judged) unhealthy() Verdict {
-	if fault, next := j.stuck(); fault != "" {
-		return cannot(fault, next)
+func (d podDiagnoser) diagnoseUnhealthy() PodVerdict {
+	if fault, next := d.findFailingContainer(); fault != "" {
+		return brokenVerdict(fault, next)
 	}
-	if health := j.lock.Spec.AppHealth; health != nil {
-		return j.notYet(fmt.Sprintf("its application does not answer GET :%d%s", health.HTTPGet.Port, health.HTTPGet.Path),
-			j.kubectl("logs "+j.pod.Metadata.Name))
+	if health := d.lock.Spec.AppHealth; health != nil {
+		return d.startingOrBroken(fmt.Sprintf("its application does not answer GET :%d%s", health.HTTPGet.Port, health.HTTPGet.Path),
+			d.kubectlCommand("logs "+d.pod.Metadata.Name))
 	}
-	return j.notYet("its application does not run", j.describe())
+	return d.startingOrBroken("its application does not run", d.describePodCommand())
 }
 
-// unlessStuck knows that a failing pod still campaigns. It would do no work with the lock.
-func (j judged) unlessStuck(verdict Verdict) Verdict {
-	if fault, next := j.stuck(); fault != "" {
-		return cannot(fault, next)
+// unlessContainerFails knows that a failing pod still campaigns. It would do no work with the lock.
+func (d podDiagnoser) unlessContainerFails(verdict PodVerdict) PodVerdict {
+	if fault, next := d.findFailingContainer(); fault != "" {
+		return brokenVerdict(fault, next)
 	}
 	return verdict
 }
 
-// stuck describes the first container of the application that fails. It is empty if none does.
-func (j judged) stuck() (fault, next string) {
-	for _, container := range slices.Concat(j.pod.Status.InitContainerStatuses, j.pod.Status.ContainerStatuses) {
+// findFailingContainer describes the first container of the application that fails. It is empty if none does.
+func (d podDiagnoser) findFailingContainer() (fault, next string) {
+	for _, container := range slices.Concat(d.pod.Status.InitContainerStatuses, d.pod.Status.ContainerStatuses) {
 		switch ended := container.State.Terminated; {
 		case container.Name == cluster.SidecarName, container.State.IsBlockedBySidecar():
 		case container.State.CannotStart():
-			return j.failure(container, "its container "+container.Name)
+			return d.describeStartFailure(container, "its container "+container.Name)
 		case ended != nil && ended.ExitCode != 0:
-			return fmt.Sprintf("its container %s has ended with code %d", container.Name, ended.ExitCode), j.logs(container.Name)
+			return fmt.Sprintf("its container %s has ended with code %d", container.Name, ended.ExitCode), d.logsCommand(container.Name)
 		}
 	}
 	return "", ""
 }
 
-// failure describes a container that cannot start.
-func (j judged) failure(container cluster.ContainerStatus, subject string) (fault, next string) {
+// describeStartFailure describes a container that cannot start.
+func (d podDiagnoser) describeStartFailure(container cluster.ContainerStatus, subject string) (fault, next string) {
 	switch container.State.Waiting.Reason {
 	case cluster.ErrImagePull, cluster.ImagePullBackOff, cluster.ErrImageNeverPull, cluster.InvalidImageName:
-		return "the image " + container.Image + " cannot be pulled", j.describe()
+		return "the image " + container.Image + " cannot be pulled", d.describePodCommand()
 	case cluster.CrashLoopBackOff:
-		if last := container.LastState.Terminated; container.Name == cluster.SidecarName && last != nil && last.ExitCode == portInUse {
-			return "a port of its sidecar is in use", j.logs(container.Name) + " --previous"
+		if last := container.LastState.Terminated; container.Name == cluster.SidecarName && last != nil && last.ExitCode == exitCodePortInUse {
+			return "a port of its sidecar is in use", d.logsCommand(container.Name) + " --previous"
 		}
-		return subject + " keeps ending", j.logs(container.Name) + " --previous"
+		return subject + " keeps ending", d.logsCommand(container.Name) + " --previous"
 	}
-	return subject + " cannot start: " + container.State.String(), j.describe()
+	return subject + " cannot start: " + container.State.String(), d.describePodCommand()
 }
 
-func (j judged) lostMachine() (fault, next string) {
-	return "its Kubernetes node " + j.pod.Spec.NodeName + " does not answer", "kubectl describe node " + j.pod.Spec.NodeName
+func (d podDiagnoser) describeUnreachableNode() (fault, next string) {
+	return "its Kubernetes node " + d.pod.Spec.NodeName + " does not answer", "kubectl describe node " + d.pod.Spec.NodeName
 }
 
-// notYet is a fault only in a pod that has had the time to start.
-func (j judged) notYet(why, next string) Verdict {
-	if j.now.Sub(j.pod.Metadata.CreationTimestamp) < timeToStart {
-		return Verdict{State: Starts, Why: why}
+// startingOrBroken is a fault only in a pod that has had the time to start.
+func (d podDiagnoser) startingOrBroken(why, next string) PodVerdict {
+	if d.now.Sub(d.pod.Metadata.CreationTimestamp) < startupGracePeriod {
+		return PodVerdict{State: PodStarting, Why: why}
 	}
-	return cannot(why, next)
+	return brokenVerdict(why, next)
 }
 
-func cannot(why, next string) Verdict {
-	return Verdict{State: Cannot, Why: why, Next: next, NeedsPerson: true}
+func brokenVerdict(why, next string) PodVerdict {
+	return PodVerdict{State: PodBroken, Why: why, Next: next, NeedsPerson: true}
 }
 
-func (j judged) conditionType() string { return "holdfast.dev/" + j.lock.Metadata.Name }
+func (d podDiagnoser) conditionType() string { return "holdfast.dev/" + d.lock.Metadata.Name }
 
-func (j judged) describe() string { return j.kubectl("describe pod " + j.pod.Metadata.Name) }
-
-func (j judged) logs(container string) string {
-	return j.kubectl("logs " + j.pod.Metadata.Name + " -c " + container)
+func (d podDiagnoser) describePodCommand() string {
+	return d.kubectlCommand("describe pod " + d.pod.Metadata.Name)
 }
 
-func (j judged) kubectl(arguments string) string {
-	return "kubectl -n " + j.pod.Metadata.Namespace + " " + arguments
+func (d podDiagnoser) logsCommand(container string) string {
+	return d.kubectlCommand("logs " + d.pod.Metadata.Name + " -c " + container)
+}
+
+func (d podDiagnoser) kubectlCommand(arguments string) string {
+	return "kubectl -n " + d.pod.Metadata.Namespace + " " + arguments
 }

@@ -8,9 +8,9 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
-// Rank is Preference.rank of the contract: the first entry of prefer whose labels the pod has all, from 0 for the best.
+// PreferenceRank is Preference.rank of the contract: the first entry of prefer whose labels the pod has all, from 0 for the best.
 // Pods that match none come last, so without entries all pods have rank 0.
-func Rank(lock cluster.Lock, pod cluster.Pod) int {
+func PreferenceRank(lock cluster.Lock, pod cluster.Pod) int {
 	rank := slices.IndexFunc(lock.Spec.Prefer, func(entry map[string]string) bool {
 		for key, wanted := range entry {
 			if value, has := pod.Metadata.Labels[key]; !has || value != wanted {
@@ -25,8 +25,8 @@ func Rank(lock cluster.Lock, pod cluster.Pod) int {
 	return rank
 }
 
-// RankText writes a rank with the labels that give it.
-func RankText(lock cluster.Lock, rank int) string {
+// FormatRank writes a rank with the labels that give it.
+func FormatRank(lock cluster.Lock, rank int) string {
 	if rank >= len(lock.Spec.Prefer) {
 		return fmt.Sprintf("%d (no entry matches)", rank)
 	}
@@ -38,14 +38,14 @@ func RankText(lock cluster.Lock, rank int) string {
 	return fmt.Sprintf("%d (%s)", rank, strings.Join(labels, ","))
 }
 
-// Preferred writes the condition of that name. It is empty for a lock without prefer.
-func Preferred(lock cluster.Lock) string {
+// FormatPreferredCondition writes the condition of that name. It is empty for a lock without prefer.
+func FormatPreferredCondition(lock cluster.Lock) string {
 	switch preferred := lock.Condition("Preferred"); {
 	case len(lock.Spec.Prefer) == 0:
 		return ""
 	case preferred.Type == "":
 		return "the operator has not said whether the best pod holds it"
 	default:
-		return with(string(preferred.Reason), preferred.Message)
+		return appendDetail(string(preferred.Reason), preferred.Message)
 	}
 }

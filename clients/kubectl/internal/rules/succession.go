@@ -17,13 +17,13 @@ type Succession struct {
 	Cordoned, Outdated []string
 }
 
-// CanWork reports whether a pod would acquire the lock, and work with it.
-func (s Succession) CanWork(pod cluster.Pod) bool {
-	return pod.IsCampaigning(s.Lock.Metadata.Name) && s.IsFit(pod)
+// CanTakeOver reports whether a pod would acquire the lock, and work with it.
+func (s Succession) CanTakeOver(pod cluster.Pod) bool {
+	return pod.IsCampaigning(s.Lock.Metadata.Name) && s.IsFitToHold(pod)
 }
 
-// IsFit is the part of CanWork that also applies to a holder.
-func (s Succession) IsFit(pod cluster.Pod) bool {
+// IsFitToHold is the part of CanWork that also applies to a holder.
+func (s Succession) IsFitToHold(pod cluster.Pod) bool {
 	return pod.HasSidecar() && !pod.IsTerminatingOrFinished() && !pod.IsOnUnreachableNode() && !pod.LacksWorker(s.Lock.Metadata.Name) &&
 		!s.WouldYield(pod) && (pod.IsConditionTrue("ContainersReady") && !pod.IsFailing(s.Lock.Metadata.Name) || pod.StartsWhenHeld())
 }
@@ -38,14 +38,14 @@ func (s Succession) WouldYield(pod cluster.Pod) bool {
 // Compare is negative if a is the better holder, and 0 if the operator has no reason to prefer either.
 func (s Succession) Compare(a, b cluster.Pod) int {
 	return cmp.Or(
-		TrueFirst(s.IsFit(a), s.IsFit(b)),
-		TrueFirst(!s.isCordoned(a), !s.isCordoned(b)),
-		TrueFirst(!s.isOutdated(a), !s.isOutdated(b)),
-		Rank(s.Lock, a)-Rank(s.Lock, b))
+		CompareTrueFirst(s.IsFitToHold(a), s.IsFitToHold(b)),
+		CompareTrueFirst(!s.isCordoned(a), !s.isCordoned(b)),
+		CompareTrueFirst(!s.isOutdated(a), !s.isOutdated(b)),
+		PreferenceRank(s.Lock, a)-PreferenceRank(s.Lock, b))
 }
 
-// TrueFirst orders two values.
-func TrueFirst(a, b bool) int {
+// CompareTrueFirst orders two values.
+func CompareTrueFirst(a, b bool) int {
 	switch {
 	case a == b:
 		return 0
@@ -63,43 +63,43 @@ func (s Succession) isOutdated(pod cluster.Pod) bool {
 	return slices.Contains(s.Outdated, pod.Metadata.Name)
 }
 
-// Cause is why the operator moves a lock.
-type Cause string
+// HandOverCause is why the operator moves a lock.
+type HandOverCause string
 
 // The constants of the operator's HandoverCause.
 const (
-	Unready    Cause = "UNREADY"
-	Cordon     Cause = "CORDON"
-	Rollout    Cause = "ROLLOUT"
-	Preference Cause = "PREFERENCE"
+	CauseUnready    HandOverCause = "UNREADY"
+	CauseCordon     HandOverCause = "CORDON"
+	CauseRollout    HandOverCause = "ROLLOUT"
+	CausePreference HandOverCause = "PREFERENCE"
 )
 
-// Causes lists all causes, the most urgent first.
-var Causes = []Cause{Unready, Cordon, Rollout, Preference}
+// HandOverCauses lists all causes, the most urgent first.
+var HandOverCauses = []HandOverCause{CauseUnready, CauseCordon, CauseRollout, CausePreference}
 
-// NextMove says to which standby the operator will move the lock from a holder, and why. The cause is empty if the lock stays.
-func (s Succession) NextMove(holder cluster.Pod, standbys []cluster.Pod) (cluster.Pod, Cause) {
-	for _, cause := range Causes {
-		better := slices.DeleteFunc(slices.Clone(standbys), func(pod cluster.Pod) bool { return !s.IsFit(pod) || !s.isBetter(pod, holder, cause) })
-		if len(better) > 0 && (cause == Rollout || !RunsOnAfterLoss(holder) && !FailsJobAfterLoss(holder)) {
+// PredictHandOver says to which standby the operator will move the lock from a holder, and why. The cause is empty if the lock stays.
+func (s Succession) PredictHandOver(holder cluster.Pod, standbys []cluster.Pod) (cluster.Pod, HandOverCause) {
+	for _, cause := range HandOverCauses {
+		better := slices.DeleteFunc(slices.Clone(standbys), func(pod cluster.Pod) bool { return !s.IsFitToHold(pod) || !s.isBetter(pod, holder, cause) })
+		if len(better) > 0 && (cause == CauseRollout || !KeepsRunningAfterLockLoss(holder) && !FailsJobOnLockLoss(holder)) {
 			return slices.MinFunc(better, s.Compare), cause
 		}
 	}
 	return cluster.Pod{}, ""
 }
 
-func (s Succession) isBetter(pod, holder cluster.Pod, cause Cause) bool {
+func (s Succession) isBetter(pod, holder cluster.Pod, cause HandOverCause) bool {
 	switch cause {
-	case Unready:
+	case CauseUnready:
 		return s.Lock.IsExposed() && !s.Lock.Spec.KeepIdleHolder && holder.Condition("ContainersReady").Status == cluster.False &&
 			!s.runsOnlyAsHolder(holder) && !s.runsOnlyAsHolder(pod)
-	case Cordon:
+	case CauseCordon:
 		return s.isCordoned(holder) && !s.isCordoned(pod)
-	case Rollout:
+	case CauseRollout:
 		return (s.Lock.IsExposed() || pod.UsesHoldfastRun(s.Lock.Metadata.Name)) && s.isOutdated(holder) && !s.isOutdated(pod) &&
 			pod.Workload() == holder.Workload() && (s.isCordoned(holder) || !s.isCordoned(pod))
-	case Preference:
-		return Rank(s.Lock, pod) < Rank(s.Lock, holder) && !s.isOutdated(pod) && !s.isCordoned(pod)
+	case CausePreference:
+		return PreferenceRank(s.Lock, pod) < PreferenceRank(s.Lock, holder) && !s.isOutdated(pod) && !s.isCordoned(pod)
 	}
 	return false
 }
@@ -109,14 +109,16 @@ func (s Succession) runsOnlyAsHolder(pod cluster.Pod) bool {
 	return pod.StartsWhenHeld() || pod.UsesHoldfastRun(s.Lock.Metadata.Name)
 }
 
-// RunsOnAfterLoss reports whether the pod's application would go on working without the lock.
-func RunsOnAfterLoss(pod cluster.Pod) bool {
-	return pod.HasSidecar() && pod.StartsWhenHeld() && !stopsOnLoss(pod)
+// KeepsRunningAfterLockLoss reports whether the pod's application would go on working without the lock.
+func KeepsRunningAfterLockLoss(pod cluster.Pod) bool {
+	return pod.HasSidecar() && pod.StartsWhenHeld() && !stopsOnLockLoss(pod)
 }
 
-// FailsJobAfterLoss reports whether the loss of the lock would count as a failure of the pod's Job.
-func FailsJobAfterLoss(pod cluster.Pod) bool { return stopsOnLoss(pod) && pod.Workload().Kind == "Job" }
+// FailsJobOnLockLoss reports whether the loss of the lock would count as a failure of the pod's Job.
+func FailsJobOnLockLoss(pod cluster.Pod) bool {
+	return stopsOnLockLoss(pod) && pod.Workload().Kind == "Job"
+}
 
-func stopsOnLoss(pod cluster.Pod) bool {
+func stopsOnLockLoss(pod cluster.Pod) bool {
 	return pod.Metadata.Annotations["holdfast.dev/on-lost"] == "Stop"
 }

@@ -24,10 +24,10 @@ func TestSuccessionFollowsTheTable(t *testing.T) {
 			Harmful    bool
 		}
 	}
-	if err := json.Unmarshal(read(t, "../../testdata/succession.json"), &table); err != nil || len(table.Cases) == 0 {
+	if err := json.Unmarshal(readFile(t, "../../testdata/succession.json"), &table); err != nil || len(table.Cases) == 0 {
 		t.Fatal("no cases", err)
 	}
-	untested := slices.Clone(Causes)
+	untested := slices.Clone(HandOverCauses)
 	for _, each := range table.Cases {
 		each.Metadata.Name = "pay"
 		s := Succession{Lock: each.Lock}
@@ -40,20 +40,20 @@ func TestSuccessionFollowsTheTable(t *testing.T) {
 			if strings.Contains(fmt.Sprint(each.Pods), "new") && !slices.Contains(traits, "new") {
 				s.Outdated = append(s.Outdated, name)
 			}
-			if pod := podWith(t, name, traits); name != "holder" && s.CanWork(pod) {
+			if pod := podWithTraits(t, name, traits); name != "holder" && s.CanTakeOver(pod) {
 				able = append(able, pod)
 			}
 		}
-		holder := podWith(t, "holder", each.Pods["holder"])
-		next, cause := s.NextMove(holder, able)
+		holder := podWithTraits(t, "holder", each.Pods["holder"])
+		next, cause := s.PredictHandOver(holder, able)
 		successors := []string{}
 		for _, pod := range slices.SortedStableFunc(slices.Values(able), s.Compare) {
 			successors = append(successors, pod.Metadata.Name)
 		}
-		assertSame(t, each.Name, successors, each.Successors)
-		assertSame(t, each.Name, strings.TrimSpace(next.Metadata.Name+" "+string(cause)), each.Move)
-		assertSame(t, each.Name, RunsOnAfterLoss(holder) || FailsJobAfterLoss(holder), each.Harmful)
-		untested = slices.DeleteFunc(untested, func(other Cause) bool { return other == cause })
+		assertEqual(t, each.Name, successors, each.Successors)
+		assertEqual(t, each.Name, strings.TrimSpace(next.Metadata.Name+" "+string(cause)), each.Move)
+		assertEqual(t, each.Name, KeepsRunningAfterLockLoss(holder) || FailsJobOnLockLoss(holder), each.Harmful)
+		untested = slices.DeleteFunc(untested, func(other HandOverCause) bool { return other == cause })
 	}
 	if len(untested) > 0 {
 		t.Errorf("no case in testdata/succession.json moves the lock for %v; add one, with a rule and a warning for hand-over", untested)
@@ -61,27 +61,27 @@ func TestSuccessionFollowsTheTable(t *testing.T) {
 }
 
 func TestThePluginKnowsTheOperatorsCausesInTheirOrder(t *testing.T) {
-	source := read(t, "../../../../operator/src/main/java/dev/holdfast/operator/lock/handover/HandoverCause.java")
-	var declared []Cause
+	source := readFile(t, "../../../../operator/src/main/java/dev/holdfast/operator/lock/handover/HandoverCause.java")
+	var declared []HandOverCause
 	for _, constant := range regexp.MustCompile(`(?m)^    ([A-Z][A-Z0-9_]*)[(,;]`).FindAllSubmatch(source, -1) {
-		declared = append(declared, Cause(constant[1]))
+		declared = append(declared, HandOverCause(constant[1]))
 	}
-	assertSame(t, "Causes must list the constants of HandoverCause", Causes, declared)
+	assertEqual(t, "Causes must list the constants of HandoverCause", HandOverCauses, declared)
 }
 
 func TestNoSuccessorIsFailingOrWouldYield(t *testing.T) {
 	var s Succession
 	s.Lock.Metadata.Name = "pay"
-	idle := podWith(t, "a", []string{"never asked"})
-	assertSame(t, "failing", s.CanWork(podWith(t, "b", []string{"failing"})), false)
-	assertSame(t, "no pod asks", s.CanWork(idle), true)
-	s.Pods = []cluster.Pod{idle, podWith(t, "c", []string{"asking"})}
-	assertSame(t, "another pod asks", s.CanWork(idle), false)
+	idle := podWithTraits(t, "a", []string{"never asked"})
+	assertEqual(t, "failing", s.CanTakeOver(podWithTraits(t, "b", []string{"failing"})), false)
+	assertEqual(t, "no pod asks", s.CanTakeOver(idle), true)
+	s.Pods = []cluster.Pod{idle, podWithTraits(t, "c", []string{"asking"})}
+	assertEqual(t, "another pod asks", s.CanTakeOver(idle), false)
 	s.Lock.Spec.KeepIdleHolder = true
-	assertSame(t, "keepIdleHolder", s.CanWork(idle), true)
+	assertEqual(t, "keepIdleHolder", s.CanTakeOver(idle), true)
 }
 
-func podWith(t *testing.T, name string, traits []string) (pod cluster.Pod) {
+func podWithTraits(t *testing.T, name string, traits []string) (pod cluster.Pod) {
 	pod.Metadata = cluster.Metadata{Name: name, OwnerReferences: []cluster.OwnerReference{{Kind: "StatefulSet", Name: "web", Controller: true}}}
 	pod.Spec.NodeName, pod.Spec.InitContainers = name, []cluster.Container{{Name: cluster.SidecarName}}
 	pod.Status.InitContainerStatuses = []cluster.ContainerStatus{{Name: cluster.SidecarName, State: cluster.ContainerState{Running: &cluster.ContainerRunning{}}}}

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Span writes a duration with one unit, rounded down.
-func Span(d time.Duration) string {
+// FormatDuration writes a duration with one unit, rounded down.
+func FormatDuration(d time.Duration) string {
 	switch seconds := max(0, int64(d/time.Second)); {
 	case seconds < 100:
 		return fmt.Sprintf("%d s", seconds)
@@ -23,24 +23,24 @@ func Span(d time.Duration) string {
 	}
 }
 
-// Ago is the Span since a time. The API server does not require the time of a condition.
-func Ago(then, now time.Time) string {
+// FormatElapsed is the Span since a time. The API server does not require the time of a condition.
+func FormatElapsed(then, now time.Time) string {
 	if then.IsZero() {
 		return "an unknown time"
 	}
-	return Span(now.Sub(then))
+	return FormatDuration(now.Sub(then))
 }
 
-// Count writes a number with a noun whose plural ends in s.
-func Count(n int, noun string) string {
+// FormatCount writes a number with a noun whose plural ends in s.
+func FormatCount(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun
 	}
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
-// with appends a detail that may be empty.
-func with(sentence, detail string) string {
+// appendDetail appends a detail that may be empty.
+func appendDetail(sentence, detail string) string {
 	if detail == "" {
 		return sentence
 	}

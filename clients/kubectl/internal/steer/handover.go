@@ -47,7 +47,7 @@ takes one on another Kubernetes node. You need the right to patch pods.`,
 		return nil
 	})
 	cobra.CheckErr(command.RegisterFlagCompletionFunc("from", session.Complete(func(operands []string, _ cli.Name) []string {
-		return c.podsIn(operands, func(pod rules.Verdict) bool { return pod.State == rules.Holds })
+		return c.podsIn(operands, func(pod rules.PodVerdict) bool { return pod.State == rules.PodHolding })
 	})))
 	command.Args = cobra.MatchAll(selector.OrNames(true), cli.Operands(0, 2))
 	command.RunE = session.Connected(func(ctx context.Context, operands []string) error {
@@ -74,11 +74,11 @@ func (c *handOver) complete(operands []string, word cli.Name) []string {
 	if len(operands) == 0 {
 		return c.LockNames(operands, word)
 	}
-	return c.podsIn(operands, func(pod rules.Verdict) bool { return pod.CanTakeOver && len(operands) == 1 })
+	return c.podsIn(operands, func(pod rules.PodVerdict) bool { return pod.CanTakeOver && len(operands) == 1 })
 }
 
 // podsIn returns some pods of the lock that the first operand names.
-func (c *handOver) podsIn(operands []string, keep func(rules.Verdict) bool) (pods []string) {
+func (c *handOver) podsIn(operands []string, keep func(rules.PodVerdict) bool) (pods []string) {
 	if s, lock, err := c.ReadLock(append(operands, "")[0], survey.LabelledPods); err == nil {
 		for _, verdict := range s.Assess(lock).Pods {
 			if keep(verdict) {
@@ -128,7 +128,7 @@ func (c *handOver) run(ctx context.Context, typed, wanted string) error {
 	if err != nil {
 		return err
 	}
-	able := slices.DeleteFunc(slices.Clone(pods), func(pod cluster.Pod) bool { return !rules.Judge(lock, pod, s.Now).CanTakeOver })
+	able := slices.DeleteFunc(slices.Clone(pods), func(pod cluster.Pod) bool { return !rules.DiagnosePod(lock, pod, s.Now).CanTakeOver })
 	order := rules.Succession{Lock: lock, Pods: pods, Cordoned: api.CordonedNodes(), Outdated: api.OutdatedPods(pods)}
 	chosen, err := successor(s, order, holder, able, wanted)
 	if err != nil {
@@ -159,7 +159,7 @@ func (c *handOver) run(ctx context.Context, typed, wanted string) error {
 	} else if err != nil {
 		return fmt.Errorf("%w\nThe hand-over may still happen. See kubectl holdfast status %v", err, lock)
 	}
-	text.PrintLinef(out, "%s holds %s with token %s, after %s.", text.SanitizeLine(taker.pod), name, taker.token, rules.Ago(began, c.Clock.Now()))
+	text.PrintLinef(out, "%s holds %s with token %s, after %s.", text.SanitizeLine(taker.pod), name, taker.token, rules.FormatElapsed(began, c.Clock.Now()))
 	c.awaitStatus(ctx, api, lock, holder)
 	if took := taker.pod; took != next && (wanted != "" || took == holder.Metadata.Name) {
 		return fmt.Errorf("%s did not acquire the lock in time; run the command again, or see kubectl holdfast why pod/%[1]s -n %s", next, lock.Metadata.Namespace)

@@ -174,7 +174,7 @@ func (c *suspension) resume(ctx context.Context, typed string) error {
 	case len(now.Holders()) == 0:
 		text.PrintLinef(out, "%s is resumed. No pod campaigns for it now.", name)
 	default:
-		text.PrintLinef(out, "%s is resumed, and held by %s after %s.", name, holderNames(now), rules.Ago(began, c.Clock.Now()))
+		text.PrintLinef(out, "%s is resumed, and held by %s after %s.", name, holderNames(now), rules.FormatElapsed(began, c.Clock.Now()))
 	}
 	return nil
 }

@@ -76,10 +76,10 @@ func (c *consent) declare(flags *pflag.FlagSet) {
 
 // allowsLoss refuses to take a lock from an application that may never ask whether it still has it.
 func (c consent) allowsLoss(out io.Writer, holder cluster.Pod) error {
-	if rules.FailsJobAfterLoss(holder) {
+	if rules.FailsJobOnLockLoss(holder) {
 		text.PrintLinef(out, "!! %s has holdfast.dev/on-lost: Stop, so it fails when it hands over, and its Job counts that.", holder.Metadata.Name)
 	}
-	if !rules.RunsOnAfterLoss(holder) || c.isUnguardedAccepted {
+	if !rules.KeepsRunningAfterLockLoss(holder) || c.isUnguardedAccepted {
 		return nil
 	}
 	return fmt.Errorf("%s has holdfast.dev/start: WhenHeld without holdfast.dev/on-lost: Stop, so its application would run on without the lock\n"+

@@ -21,7 +21,7 @@ func successor(s *survey.Survey, order rules.Succession, holder cluster.Pod, abl
 	case slices.Contains(names(able), wanted):
 		return all[index], nil
 	case index >= 0:
-		return cluster.Pod{}, fmt.Errorf("%s cannot take %s over: %s", wanted, lock.Metadata.Name, text.SanitizeLine(rules.Judge(lock, all[index], s.Now).Why))
+		return cluster.Pod{}, fmt.Errorf("%s cannot take %s over: %s", wanted, lock.Metadata.Name, text.SanitizeLine(rules.DiagnosePod(lock, all[index], s.Now).Why))
 	case isOther:
 		return cluster.Pod{}, fmt.Errorf("%s is no pod of this cluster; run %s", wanted, toCluster(lock, other))
 	case len(able) == 0 && len(lock.RemoteClustersWithCandidates()) > 0:
@@ -33,27 +33,27 @@ func successor(s *survey.Survey, order rules.Succession, holder cluster.Pod, abl
 	}
 	// Among equals, it takes a pod that outlives the holder's machine.
 	return slices.MinFunc(able, func(a, b cluster.Pod) int {
-		return cmp.Or(order.Compare(a, b), rules.TrueFirst(a.Spec.NodeName != holder.Spec.NodeName, b.Spec.NodeName != holder.Spec.NodeName))
+		return cmp.Or(order.Compare(a, b), rules.CompareTrueFirst(a.Spec.NodeName != holder.Spec.NodeName, b.Spec.NodeName != holder.Spec.NodeName))
 	}), nil
 }
 
 // warning says why the operator would not leave the lock with its next holder, or not give it to that pod. It is empty otherwise.
 func warning(order rules.Succession, next cluster.Pod, standbys []cluster.Pod) string {
 	name := next.Metadata.Name
-	switch better, cause := order.NextMove(next, standbys); {
+	switch better, cause := order.PredictHandOver(next, standbys); {
 	case order.WouldYield(next):
 		return name + " is idle: its application has never asked for the lock, so it hands over to a pod that waits."
-	case cause == rules.Unready:
+	case cause == rules.CauseUnready:
 		return fmt.Sprintf("The containers of %s are not ready. Unless they become ready, the operator moves the lock on, to a pod such as %s.",
 			name, better.Metadata.Name)
-	case cause == rules.Cordon:
+	case cause == rules.CauseCordon:
 		return fmt.Sprintf("%s runs on %s, and the operator hands locks over from a cordoned Kubernetes node.", name, next.Spec.NodeName)
-	case cause == rules.Rollout:
+	case cause == rules.CauseRollout:
 		return fmt.Sprintf("%s has an old revision, so the operator moves the lock on, to a pod such as %s.", name, better.Metadata.Name)
-	case cause == rules.Preference:
+	case cause == rules.CausePreference:
 		return fmt.Sprintf("%s has rank %d, so the operator moves the lock back after 5 minutes, to a pod such as %s with rank %d. To keep it there, change spec.prefer.",
-			name, rules.Rank(order.Lock, next), better.Metadata.Name, rules.Rank(order.Lock, better))
-	case !order.CanWork(next):
+			name, rules.PreferenceRank(order.Lock, next), better.Metadata.Name, rules.PreferenceRank(order.Lock, better))
+	case !order.CanTakeOver(next):
 		return "The containers of " + name + " are not ready, so the operator would not choose it."
 	}
 	return ""

@@ -60,9 +60,9 @@ func (c *handOver) moveToCluster(ctx context.Context, api cluster.API, s *survey
 	case err != nil:
 		return fmt.Errorf("%w\nThe hand-over may still happen. %s", err, withdraw)
 	case len(holders) > 0 && holders[0].Cluster == c.toCluster:
-		text.PrintLinef(out, "%s holds %s in cluster %s with token %d, after %s.", holders[0].Pod, name, c.toCluster, holders[0].FencingToken, rules.Ago(began, c.Clock.Now()))
+		text.PrintLinef(out, "%s holds %s in cluster %s with token %d, after %s.", holders[0].Pod, name, c.toCluster, holders[0].FencingToken, rules.FormatElapsed(began, c.Clock.Now()))
 	default: // The nodes show a new holder of this cluster before its pod does.
-		text.PrintLinef(out, "%s came to cluster %s, after %s.", name, c.toCluster, rules.Ago(began, c.Clock.Now()))
+		text.PrintLinef(out, "%s came to cluster %s, after %s.", name, c.toCluster, rules.FormatElapsed(began, c.Clock.Now()))
 	}
 	return nil
 }
@@ -124,7 +124,7 @@ func toCluster(lock cluster.Lock, name string) string {
 // pausedElsewhere is nil unless another cluster pauses the lock.
 func pausedElsewhere(lock cluster.Lock) error {
 	if by := lock.RemoteClustersPausing(); len(by) > 0 {
-		return fmt.Errorf("%s is paused by %s; with its context, run kubectl holdfast --context CONTEXT resume %v", lock.Metadata.Name, text.SanitizeLine(rules.Clusters(by)), lock)
+		return fmt.Errorf("%s is paused by %s; with its context, run kubectl holdfast --context CONTEXT resume %v", lock.Metadata.Name, text.SanitizeLine(rules.FormatClusters(by)), lock)
 	}
 	return nil
 }

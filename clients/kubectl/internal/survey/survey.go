@@ -196,8 +196,8 @@ func (s *Survey) Name(of cluster.Metadata) string {
 }
 
 // Situation collects what the rules need.
-func (s *Survey) Situation(lock cluster.Lock) rules.Situation {
-	situation := rules.Situation{Lock: lock, Pods: s.podsOf[lock.String()], PodsUnknown: s.PodsErr != nil}
+func (s *Survey) Situation(lock cluster.Lock) rules.LockSnapshot {
+	situation := rules.LockSnapshot{Lock: lock, Pods: s.podsOf[lock.String()], PodsUnknown: s.PodsErr != nil}
 	if i := slices.IndexFunc(s.NodeSets, func(set cluster.NodeSet) bool { return set.Serves(lock) }); i >= 0 {
 		situation.NodeSet = &s.NodeSets[i]
 	}
@@ -227,7 +227,7 @@ func (s *Survey) Warnings() []string {
 	warnings := []string{}
 	for _, lease := range s.Leases {
 		if s.IsAway(lease) {
-			warnings = append(warnings, "The operator has been away for "+rules.Ago(lease.Spec.RenewTime, s.Now)+
+			warnings = append(warnings, "The operator has been away for "+rules.FormatElapsed(lease.Spec.RenewTime, s.Now)+
 				", so this picture is old. Locks still move between running pods. See kubectl holdfast check "+s.Scope.KubectlFlag())
 		}
 	}

@@ -125,7 +125,7 @@ func (f *feed) pollNodeSets(ctx context.Context) {
 func (f *feed) pollEvents(ctx context.Context) {
 	f.mutex.Lock()
 	areNeeded := slices.ContainsFunc(slices.Collect(maps.Values(f.locks.byUID)), func(lock cluster.Lock) bool {
-		return !lock.IsMutex() && lock.Status.Transitions > 0 && !rules.HasHistory(lock)
+		return !lock.IsMutex() && lock.Status.Transitions > 0 && !rules.HasCurrentHistory(lock)
 	})
 	f.mutex.Unlock()
 	if !areNeeded {

@@ -39,19 +39,19 @@ type shownLock struct {
 	ForJobs     bool       `json:"forJobs,omitempty"`
 	Preferred   string     `json:"preferred,omitempty"`
 
-	Holders       []cluster.Term `json:"holders"`
-	HolderUnknown bool           `json:"holderUnknown,omitempty"`
-	FreeSince     time.Time      `json:"freeSince,omitzero"`
-	PausedSince   *time.Time     `json:"pausedSince,omitempty"`
-	Turns         []rules.Turn   `json:"turns"`
-	Transitions   int            `json:"transitions"`
+	Holders       []cluster.Term      `json:"holders"`
+	HolderUnknown bool                `json:"holderUnknown,omitempty"`
+	FreeSince     time.Time           `json:"freeSince,omitzero"`
+	PausedSince   *time.Time          `json:"pausedSince,omitempty"`
+	Turns         []rules.TermWithGap `json:"turns"`
+	Transitions   int                 `json:"transitions"`
 
 	Redis   redis    `json:"redis"`
 	Sharing *sharing `json:"sharing,omitempty"`
 }
 
 type shownPod struct {
-	rules.Verdict
+	rules.PodVerdict
 	Node     string `json:"node,omitempty"`
 	RankText string `json:"rankText,omitempty"`
 	HandOver string `json:"handOver,omitempty"`
@@ -85,15 +85,15 @@ type share struct {
 	HandOver string `json:"handOver,omitempty"`
 }
 
-func show(situation rules.Situation, events []cluster.ObjectEvent, now time.Time) *shownLock {
+func show(situation rules.LockSnapshot, events []cluster.ObjectEvent, now time.Time) *shownLock {
 	lock := situation.Lock
 	shown := &shownLock{
 		Namespace: lock.Metadata.Namespace, Name: lock.Metadata.Name, Created: lock.Metadata.CreationTimestamp,
 		Mode: lock.Spec.Mode, Slots: cmp.Or(lock.Spec.Holders, 1), Suspend: lock.Spec.Suspend,
 		LeaseDuration: lock.Spec.LeaseDuration, LockDelay: lock.Spec.LockDelay,
-		Assessment: rules.Assess(situation, now), Pods: []shownPod{}, PodsUnknown: situation.PodsUnknown, Preferred: rules.Preferred(lock),
+		Assessment: rules.Assess(situation, now), Pods: []shownPod{}, PodsUnknown: situation.PodsUnknown, Preferred: rules.FormatPreferredCondition(lock),
 		Holders: append([]cluster.Term{}, lock.Holders()...), FreeSince: lock.FreeSince(),
-		Turns: rules.Turns(lock, events), Transitions: lock.Status.Transitions,
+		Turns: rules.TermHistory(lock, events), Transitions: lock.Status.Transitions,
 		Redis: redis{NodeSet: lock.Spec.NodeSet, Votes: lock.Condition("NodeSetReady").Message},
 	}
 	shown.HolderUnknown = lock.IsRemoteStateUnknown() && !lock.IsPaused() || len(shown.Holders) == 0 && lock.Condition("Degraded").Reason == cluster.PodNotReporting
@@ -109,9 +109,9 @@ func show(situation rules.Situation, events []cluster.ObjectEvent, now time.Time
 		shown.ForJobs = shown.ForJobs || slices.ContainsFunc(pod.Metadata.OwnerReferences, func(owner cluster.OwnerReference) bool { return owner.Kind == "Job" })
 	}
 	for _, verdict := range shown.Assessment.Pods {
-		pod := shownPod{Verdict: verdict, Node: nodeOf[verdict.Pod], HandOver: handOverToPod(lock, verdict)}
+		pod := shownPod{PodVerdict: verdict, Node: nodeOf[verdict.Pod], HandOver: handOverToPod(lock, verdict)}
 		if verdict.Rank != nil {
-			pod.RankText = rules.RankText(lock, *verdict.Rank)
+			pod.RankText = rules.FormatRank(lock, *verdict.Rank)
 		}
 		shown.Pods = append(shown.Pods, pod)
 	}
@@ -131,9 +131,9 @@ func show(situation rules.Situation, events []cluster.ObjectEvent, now time.Time
 func newSharing(lock cluster.Lock, set *cluster.NodeSet, why string) *sharing {
 	s := &sharing{Here: lock.Status.Cluster, Clusters: []share{}, Blind: lock.IsRemoteStateUnknown(), PausedElsewhere: len(lock.RemoteClustersPausing()) > 0}
 	for _, each := range lock.Status.Clusters {
-		s.Clusters = append(s.Clusters, share{each, rules.Role(lock, each), handOverToCluster(lock, each)})
+		s.Clusters = append(s.Clusters, share{each, rules.ClusterRole(lock, each), handOverToCluster(lock, each)})
 	}
-	s.Faults = slices.DeleteFunc([]string{rules.NoStandby(lock), rules.Disagreement(set)}, func(fault string) bool { return strings.Contains(why, fault) })
+	s.Faults = slices.DeleteFunc([]string{rules.NoStandbyMessage(lock), rules.ClusterDisagreement(set)}, func(fault string) bool { return strings.Contains(why, fault) })
 	if move := lock.Condition("HandedOver"); move.Status == cluster.False {
 		s.PendingHandOver = &move.Message
 	}
@@ -144,7 +144,7 @@ func newSharing(lock cluster.Lock, set *cluster.NodeSet, why string) *sharing {
 var isShellSafe = regexp.MustCompile(`^[\w.:/-]*$`).MatchString
 
 // handOverToPod returns a command with the holder's token, so an old copy does nothing. It is empty if no hand-over would work.
-func handOverToPod(lock cluster.Lock, to rules.Verdict) string {
+func handOverToPod(lock cluster.Lock, to rules.PodVerdict) string {
 	holders, name, namespace := lock.Holders(), lock.Metadata.Name, lock.Metadata.Namespace
 	_, isElsewhere := lock.RemoteHolder()
 	if lock.IsSharded() || len(holders) != 1 || isElsewhere || !to.CanTakeOver || !isShellSafe(name+namespace+to.Pod+holders[0].Pod) {

@@ -130,7 +130,7 @@ func verdict(pod cluster.Pod) (resumes bool, err error) {
 // checkImages fails unless all checks pass. It records which images cannot resume in which kind of pod.
 func (u *upgrade) checkImages(ctx context.Context, pods []cluster.Pod) error {
 	checks := checksFor(pods, u.rules.image)
-	u.say("", "starting %s to try the image", rules.Count(len(checks), "pod"))
+	u.say("", "starting %s to try the image", rules.FormatCount(len(checks), "pod"))
 	return first(inParallel(ctx, checksAtOnce, checks, func(ctx context.Context, c check) error {
 		resumes, err := u.runCheck(ctx, c)
 		if err != nil {

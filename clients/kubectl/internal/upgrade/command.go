@@ -93,7 +93,7 @@ func (o *options) validate() error {
 type skippedPods int
 
 func (s skippedPods) Error() string {
-	return fmt.Sprintf("%s skipped; the lines with !! say what to do", rules.Count(int(s), "pod"))
+	return fmt.Sprintf("%s skipped; the lines with !! say what to do", rules.FormatCount(int(s), "pod"))
 }
 
 func (skippedPods) ExitCode() int { return 3 }

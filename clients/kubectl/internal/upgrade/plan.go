@@ -108,7 +108,7 @@ func (r planner) plan(pods []cluster.Pod, locks []cluster.Lock, isDue func(clust
 // inTurn puts broken sidecars first, so that two are never down at once, and holders last.
 func inTurn(a, b *member) int {
 	return cmp.Or(
-		rules.TrueFirst(isUnwell(a.Pod), isUnwell(b.Pod)),
+		rules.CompareTrueFirst(isUnwell(a.Pod), isUnwell(b.Pod)),
 		cmp.Compare(len(a.holds), len(b.holds)),
 		cmp.Compare(a.Metadata.Name, b.Metadata.Name))
 }
@@ -279,9 +279,9 @@ func (r planner) successorOf(holder *member, lock cluster.Lock, members []*membe
 	}
 	able := slices.DeleteFunc(slices.Clone(members), func(m *member) bool {
 		// For these causes, the operator would return the lock at once.
-		_, cause := order.NextMove(m.Pod, []cluster.Pod{holder.Pod})
-		return !m.campaigns[lock.Metadata.Name] || lock.RedisContradictsPod(m.Metadata.Name) || !order.IsFit(m.Pod) || m.StartsWhenHeld() ||
-			cause == rules.Cordon || cause == rules.Rollout
+		_, cause := order.PredictHandOver(m.Pod, []cluster.Pod{holder.Pod})
+		return !m.campaigns[lock.Metadata.Name] || lock.RedisContradictsPod(m.Metadata.Name) || !order.IsFitToHold(m.Pod) || m.StartsWhenHeld() ||
+			cause == rules.CauseCordon || cause == rules.CauseRollout
 	})
 	if len(able) == 0 || holder.StartsWhenHeld() {
 		return nil
@@ -290,8 +290,8 @@ func (r planner) successorOf(holder *member, lock cluster.Lock, members []*membe
 	return slices.MinFunc(able, func(a, b *member) int {
 		return cmp.Or(
 			order.Compare(a.Pod, b.Pod),
-			rules.TrueFirst(a.hasImage, b.hasImage),
-			rules.TrueFirst(a.Workload() == holder.Workload(), b.Workload() == holder.Workload()),
+			rules.CompareTrueFirst(a.hasImage, b.hasImage),
+			rules.CompareTrueFirst(a.Workload() == holder.Workload(), b.Workload() == holder.Workload()),
 			cmp.Compare(a.Metadata.Name, b.Metadata.Name))
 	})
 }

@@ -65,7 +65,7 @@ func (u *upgrade) run(ctx context.Context) error {
 	case len(plans) > 0:
 		defer context.AfterFunc(ctx, func() { u.say("!!", "interrupted; finishing the pods that have begun") })()
 		err = inParallel(ctx, u.parallel, plans, u.carryOut)
-		u.say("", "%s upgraded", rules.Count(u.upgraded, "pod"))
+		u.say("", "%s upgraded", rules.FormatCount(u.upgraded, "pod"))
 	}
 	switch {
 	case errors.Is(err, context.Canceled):
