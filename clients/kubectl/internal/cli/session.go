@@ -87,7 +87,7 @@ func (s *Session) kubeconfig() clientcmdapi.Config {
 }
 
 // ReadLock reads the namespace of a lock that the user has named.
-func (s *Session) ReadLock(typed string, parts ...survey.Part) (*survey.Survey, cluster.Lock, error) {
+func (s *Session) ReadLock(typed string, parts ...survey.Resource) (*survey.Survey, cluster.Lock, error) {
 	name, err := s.Locate(typed)
 	if err != nil {
 		return nil, cluster.Lock{}, err
@@ -96,7 +96,7 @@ func (s *Session) ReadLock(typed string, parts ...survey.Part) (*survey.Survey, 
 	if err != nil {
 		return nil, cluster.Lock{}, err
 	}
-	lock, err := read.Find(name.Name)
+	lock, err := read.FindLock(name.Name)
 	return read, lock, err
 }
 
@@ -110,7 +110,7 @@ func (s *Session) Locate(typed string) (Name, error) {
 	if err != nil {
 		return name, err
 	}
-	lock, err := all.Find(name.Name)
+	lock, err := all.FindLock(name.Name)
 	name.Scope = cluster.Scope{Namespace: lock.Metadata.Namespace}
 	return name, err
 }
@@ -137,7 +137,7 @@ func (s *Session) EachLock(ctx context.Context, selector *Selector, names []stri
 			names = append(names, lock.String())
 		}
 		if len(names) == 0 { // The exit code 0 of pause is a promise.
-			return fmt.Errorf("no lock in %s matches %v", all.Where(), selector)
+			return fmt.Errorf("no lock in %s matches %v", all.ScopeDescription(), selector)
 		}
 	}
 	var failures []error

@@ -34,7 +34,7 @@ func readWarnings(api cluster.API, scope cluster.Scope) (warnings []warning, _ e
 			seen[key], warnings = true, append(warnings, warning{ObjectEvent: event})
 		}
 	}
-	survey.ForEach(len(warnings), func(i int) {
+	survey.ForEachConcurrently(len(warnings), func(i int) {
 		if w := &warnings[i]; w.Reason == cluster.EventFailedCreate {
 			w.workload, w.err = api.WorkloadOf(w.ObjectEvent)
 		}
@@ -44,7 +44,7 @@ func readWarnings(api cluster.API, scope cluster.Scope) (warnings []warning, _ e
 
 // checkWarnings leaves out the Events whose cause also shows in a condition, which is more up to date.
 func (r *Report) checkWarnings(warnings []warning, err error) {
-	r.isUnread(Workloads, "the Events of "+r.Where(), err)
+	r.isUnread(Workloads, "the Events of "+r.ScopeDescription(), err)
 	for _, w := range warnings {
 		about, dated := w.InvolvedObject, rules.FormatElapsed(w.LastTimestamp, r.Now)+" ago: "+w.Message
 		lock := r.locks[about.Namespace+"/"+about.Name]

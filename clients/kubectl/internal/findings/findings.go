@@ -85,7 +85,7 @@ type podLock struct{ pod, lock string }
 type cause struct{ subject, namespace, source, message string }
 
 // Read makes its requests at the same time. A webhook that takes longer than webhookTimeout is reported as unknown.
-func Read(api cluster.API, clock survey.Clock, scope cluster.Scope, pods survey.Part, webhookTimeout time.Duration) (*Report, error) {
+func Read(api cluster.API, clock survey.Clock, scope cluster.Scope, pods survey.Resource, webhookTimeout time.Duration) (*Report, error) {
 	r := &Report{
 		locks: map[string]cluster.Lock{}, assessments: map[string]rules.Assessment{}, ofSet: map[string]*Finding{},
 		ofLock: map[string]*Finding{}, ofPod: map[podLock]*Finding{}, merged: map[cause]*Finding{},
@@ -93,8 +93,8 @@ func Read(api cluster.API, clock survey.Clock, scope cluster.Scope, pods survey.
 	var installed installation
 	var warnings []warning
 	var err, warningsErr error
-	survey.Together(
-		func() { r.Survey, err = survey.Read(api, clock, scope, pods, survey.NodeSets, survey.Operator) },
+	survey.RunConcurrently(
+		func() { r.Survey, err = survey.Read(api, clock, scope, pods, survey.NodeSets, survey.OperatorLease) },
 		func() { installed = readInstallation(api) },
 		func() { warnings, warningsErr = readWarnings(api, scope) })
 	if err != nil {

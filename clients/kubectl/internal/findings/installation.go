@@ -27,7 +27,7 @@ type installation struct {
 }
 
 func readInstallation(api cluster.API) (i installation) {
-	survey.Together(
+	survey.RunConcurrently(
 		func() { i.operators, i.operatorsErr = api.OperatorDeployments() },
 		func() { i.webhooks, i.webhooksErr = api.Webhooks() },
 		func() { i.knowsSuspend, i.schemaErr = api.CRDSupportsSuspend() })
@@ -88,7 +88,7 @@ func (r *Report) checkLeader() {
 		r.add(Fault, "operator", "there is no Lease holdfast-operator, so no replica has ever led", applyChart)
 	}
 	for _, lease := range r.Leases {
-		if r.IsAway(lease) {
+		if r.IsLeaseStale(lease) {
 			r.add(Fault, "operator", "no replica has led for "+rules.FormatElapsed(lease.Spec.RenewTime, r.Now)+", so the status of locks is old",
 				"kubectl -n "+lease.Metadata.Namespace+" logs"+ofOperator)
 		} else {

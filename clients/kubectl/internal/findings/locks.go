@@ -16,18 +16,18 @@ func (r *Report) checkLocks() {
 		}
 	}
 	switch {
-	case r.LacksNamespace:
-		r.add(Fault, "namespace", r.Where()+" does not exist", "kubectl get namespaces")
-	case r.isUnread("namespace", r.Where(), r.NamespaceErr):
+	case r.IsNamespaceMissing:
+		r.add(Fault, "namespace", r.ScopeDescription()+" does not exist", "kubectl get namespaces")
+	case r.isUnread("namespace", r.ScopeDescription(), r.NamespaceErr):
 	case len(r.Locks) == 0:
-		r.add(Remark, Locks, "there are none in "+r.Where(), "")
+		r.add(Remark, Locks, "there are none in "+r.ScopeDescription(), "")
 	case len(counts) > 0 && r.PodsErr == nil:
 		r.add(OK, Locks, fmt.Sprintf("%d in use, %d idle", counts[rules.Healthy], counts[rules.Idle]), "")
 	}
 }
 
 func (r *Report) checkLock(lock cluster.Lock) {
-	assessment, set, name := r.Assess(lock), r.Situation(lock).NodeSet, lock.String()
+	assessment, set, name := r.Assess(lock), r.LockSnapshot(lock).NodeSet, lock.String()
 	describe := "kubectl -n " + lock.Metadata.Namespace + " describe dlock " + lock.Metadata.Name
 	switch {
 	case r.CauseOfLock(lock) != nil:

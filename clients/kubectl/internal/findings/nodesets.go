@@ -11,7 +11,7 @@ import (
 )
 
 func (r *Report) checkNodeSets() {
-	r.isUnread("nodes", "the RedisNodeSets of "+r.Where(), r.NodeSetsErr)
+	r.isUnread("nodes", "the RedisNodeSets of "+r.ScopeDescription(), r.NodeSetsErr)
 	if slices.ContainsFunc(r.Locks, func(lock cluster.Lock) bool { return lock.Spec.NodeSet == "" }) {
 		r.isUnread("nodes", "the RedisNodeSet of the cluster's Redis", r.ClusterSetErr)
 	}

@@ -81,7 +81,7 @@ func (r *Report) checkRollouts(pods []cluster.Pod) {
 }
 
 func (f *Finding) concernLocksOf(pod cluster.Pod) {
-	for _, lock := range survey.LocksOf(pod) {
+	for _, lock := range survey.DistinctLockNames(pod) {
 		f.locks[pod.Metadata.Namespace+"/"+lock] = true
 	}
 }

@@ -11,11 +11,11 @@ import (
 )
 
 func (r *Report) checkPods() {
-	r.isUnread(Pods, "the pods of "+r.Where(), r.PodsErr)
+	r.isUnread(Pods, "the pods of "+r.ScopeDescription(), r.PodsErr)
 	well := 0
 	for _, pod := range r.Pods {
 		isWell := len(pod.LockNames()) > 0 && !pod.IsTerminatingOrFinished()
-		for _, name := range survey.LocksOf(pod) {
+		for _, name := range survey.DistinctLockNames(pod) {
 			if f := r.checkPod(pod, name); f != nil {
 				isWell, r.ofPod[podLock{pod.String(), name}], f.locks[pod.Metadata.Namespace+"/"+name] = false, f, true
 			}
@@ -81,7 +81,7 @@ func (r *Report) checkSidecars(image string) {
 	for _, pod := range r.Pods {
 		if pod.HasSidecar() && !pod.IsTerminatingOrFinished() && pod.Metadata.Labels[cluster.InjectLabel] == "true" {
 			if all++; pod.Sidecar().Image != image {
-				outdated = append(outdated, r.Name(pod.Metadata))
+				outdated = append(outdated, r.DisplayName(pod.Metadata))
 			}
 		}
 	}

@@ -33,7 +33,7 @@ func (r *Report) CheckPorts(api cluster.API, locks []cluster.Lock) {
 		}
 	}
 	refused, errs := make([]bool, len(endpoints)), make([]error, len(endpoints))
-	survey.ForEach(len(endpoints), func(i int) { refused[i], errs[i] = endpoints[i].refuses(api) })
+	survey.ForEachConcurrently(len(endpoints), func(i int) { refused[i], errs[i] = endpoints[i].refuses(api) })
 	for i, e := range endpoints {
 		switch {
 		case refused[i]:
@@ -51,7 +51,7 @@ func (r *Report) CheckPorts(api cluster.API, locks []cluster.Lock) {
 }
 
 func (r *Report) unprobedEndpoints(lock cluster.Lock) (endpoints []endpoint) {
-	for _, pod := range r.Situation(lock).Pods {
+	for _, pod := range r.LockSnapshot(lock).Pods {
 		turn, holds := lock.TermOf(pod.Metadata.Name)
 		if !holds || !pod.IsConditionTrue("Ready") || pod.IsTerminatingOrFinished() || r.Now.Sub(turn.Since) < rules.ListenGracePeriod(lock) {
 			continue

@@ -46,7 +46,7 @@ Exit codes: 0 nothing that was checked needs you; 1 something does.`,
 		locks := selector.Locks(report.Locks)
 		report.CheckPorts(session.API, locks)
 		if !selector.Empty() && len(locks) == 0 {
-			return fmt.Errorf("no lock in %s matches %v", report.Where(), selector)
+			return fmt.Errorf("no lock in %s matches %v", report.ScopeDescription(), selector)
 		} else if !selector.Empty() {
 			keepLocks(report, locks)
 		}
@@ -73,10 +73,10 @@ func (v view) printAll() {
 	switch {
 	case v.Count(findings.Fault) > 0:
 	case v.Count(findings.Unknown) > 0:
-		text.PrintLinef(v.out, "No fault was found in %s, but the lines with ?? were not checked.", v.Where())
+		text.PrintLinef(v.out, "No fault was found in %s, but the lines with ?? were not checked.", v.ScopeDescription())
 	case v.hasCaveat():
-		text.PrintLinef(v.out, "No fault was found in %s, but see the lines with --.", v.Where())
+		text.PrintLinef(v.out, "No fault was found in %s, but see the lines with --.", v.ScopeDescription())
 	default:
-		text.PrintLinef(v.out, "Everything is in order in %s.", v.Where())
+		text.PrintLinef(v.out, "Everything is in order in %s.", v.ScopeDescription())
 	}
 }

@@ -16,7 +16,7 @@ import (
 const lastTurns = 5
 
 func (v view) printDetails(api cluster.API, lock cluster.Lock) {
-	out, s, situation, assessment := v.out, v.Survey, v.Situation(lock), v.Assess(lock)
+	out, s, situation, assessment := v.out, v.Survey, v.LockSnapshot(lock), v.Assess(lock)
 	text.PrintLinef(out, "%s: %s", lock.Metadata.Name, headline(s, lock))
 	if cause := v.CauseOfLock(lock); assessment.Why != "" && (cause == nil || cause.Subject == findings.Locks) {
 		v.shown[cause] = true

@@ -42,7 +42,7 @@ Shards that moved together have one line. With -o, the newest term comes last.`,
 
 func (c *history) run(_ context.Context, typed string) error {
 	api, out := c.API, c.Out
-	s, lock, err := c.ReadLock(typed, survey.Operator)
+	s, lock, err := c.ReadLock(typed, survey.OperatorLease)
 	if err != nil {
 		return err
 	} else if lock.IsMutex() {
@@ -57,7 +57,7 @@ func (c *history) run(_ context.Context, typed string) error {
 	} else if !c.output.IsText() {
 		return c.output.Print(map[string]any{"lock": lock.String(), "turns": turns, "fromEvents": !rules.HasCurrentHistory(lock), "warnings": s.Warnings()})
 	}
-	s.Warn(out)
+	s.PrintWarnings(out)
 	if len(turns) == 0 && lock.Status.Transitions == 0 {
 		if isHolderUnknown(lock) {
 			text.PrintLinef(out, "%s: no pod has reported that it holds it; see kubectl holdfast status %v", lock.Metadata.Name, lock)

@@ -22,14 +22,14 @@ type selection struct {
 
 func choose(report *findings.Report, names []cli.Name, selector *cli.Selector) (s selection, _ error) {
 	if len(names) == 0 && !s.add(report, func(pod cluster.Pod) bool { return selector.Selects(pod.Metadata) }) {
-		return s, fmt.Errorf("no pod in %s matches %v", report.Where(), selector)
+		return s, fmt.Errorf("no pod in %s matches %v", report.ScopeDescription(), selector)
 	}
 	for _, name := range names {
 		if slices.ContainsFunc(meanings(name), func(matches func(cluster.Pod) bool) bool { return s.add(report, matches) }) {
 			continue
 		}
-		lock, err := report.Find(name.Name)
-		if report.LacksNamespace {
+		lock, err := report.FindLock(name.Name)
+		if report.IsNamespaceMissing {
 			return s, err
 		} else if err != nil {
 			return s, noPod(report, name.Name)
@@ -108,5 +108,5 @@ func noPod(report *findings.Report, name string) error {
 			hint = cmp.Or(hint, "; whether Kubernetes refused its pods is unknown: "+text.SanitizeLine(f.Message))
 		}
 	}
-	return fmt.Errorf("there is no pod of %q in %s%s", name, report.Where(), hint)
+	return fmt.Errorf("there is no pod of %q in %s%s", name, report.ScopeDescription(), hint)
 }

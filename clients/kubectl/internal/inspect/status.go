@@ -68,7 +68,7 @@ func (c status) read(operands []string) (report *findings.Report, locks []cluste
 		return report, c.selector.Locks(report.Locks), nil
 	}
 	for _, name := range names {
-		lock, err := report.Find(name.Name)
+		lock, err := report.FindLock(name.Name)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -142,7 +142,7 @@ func (v view) printOverview(all []entry, output *cli.Output) {
 		} else if cause != nil && !output.NoHeaders {
 			why = "see " + cause.Subject + " below"
 		}
-		rows = append(rows, []string{v.mark(each.lock), v.Name(each.lock.Metadata), by, holdersCluster(each.lock), since, standby, mode, set, why})
+		rows = append(rows, []string{v.mark(each.lock), v.DisplayName(each.lock.Metadata), by, holdersCluster(each.lock), since, standby, mode, set, why})
 		if each.Group == rules.NeedsAttention {
 			sick++
 		}
@@ -157,7 +157,7 @@ func (v view) printOverview(all []entry, output *cli.Output) {
 	} else if sick > 1 {
 		summary = fmt.Sprintf("%d need you", sick)
 	}
-	text.PrintLinef(v.out, "%s in %s: %s", rules.FormatCount(len(all), "lock"), v.Where(), summary)
+	text.PrintLinef(v.out, "%s in %s: %s", rules.FormatCount(len(all), "lock"), v.ScopeDescription(), summary)
 	if len(all) > 0 {
 		fmt.Fprintln(v.out)
 		text.PrintTable(v.out, "", rows)

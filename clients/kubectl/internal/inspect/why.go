@@ -62,7 +62,7 @@ func (c why) run(_ context.Context, operands []string) error {
 	report, err := findings.Read(c.API, c.Clock, scope, survey.AllPods, quickWebhook)
 	if err != nil {
 		return err
-	} else if err := report.NeedPods(); err != nil {
+	} else if err := report.RequirePods(); err != nil {
 		return err
 	}
 	v, isAboutAll := newView(report, c.Out), len(names) == 0 && c.selector.Empty()
@@ -77,7 +77,7 @@ func (c why) run(_ context.Context, operands []string) error {
 	case !c.output.IsText():
 		return c.output.Print(map[string]any{"findings": report.Findings})
 	case isAboutAll:
-		text.PrintLinef(c.Out, "%s in %s: %s", rules.FormatCount(len(report.Locks), "lock"), report.Where(), v.summary())
+		text.PrintLinef(c.Out, "%s in %s: %s", rules.FormatCount(len(report.Locks), "lock"), report.ScopeDescription(), v.summary())
 	default:
 		v.explain(chosen)
 	}
@@ -92,11 +92,11 @@ func (v view) explain(chosen selection) {
 		text.PrintLinef(v.out, "No pod names the lock in its annotation %s.", cluster.LocksAnnotation)
 	}
 	for _, pod := range chosen.pods {
-		text.PrintLinef(v.out, "%s", v.Name(pod.Metadata))
+		text.PrintLinef(v.out, "%s", v.DisplayName(pod.Metadata))
 		if len(pod.LockNames()) == 0 && !pod.HasSidecar() {
 			text.PrintLinef(v.out, `  -- it names no lock; its template needs the label holdfast.dev/inject: "true" and the annotation holdfast.dev/locks`)
 		}
-		for _, name := range survey.LocksOf(pod) {
+		for _, name := range survey.DistinctLockNames(pod) {
 			mark, why, next := v.explainLock(pod, name)
 			if text.PrintLinef(v.out, "  %s %s: %s", mark, name, why); next != "" {
 				text.PrintLinef(v.out, "     %s", next)
@@ -105,10 +105,10 @@ func (v view) explain(chosen selection) {
 	}
 	for _, lock := range chosen.locks {
 		if lock.IsSharded() && v.CauseOfLock(lock) == nil {
-			text.PrintLinef(v.out, "lock %s", v.Name(lock.Metadata))
+			text.PrintLinef(v.out, "lock %s", v.DisplayName(lock.Metadata))
 			text.PrintLinef(v.out, "  %s %s", v.mark(lock), cmp.Or(v.Assess(lock).Why, shardsHeadline(lock)))
 		} else if lock.Condition("Preferred").Status == cluster.True {
-			text.PrintLinef(v.out, "lock %s", v.Name(lock.Metadata))
+			text.PrintLinef(v.out, "lock %s", v.DisplayName(lock.Metadata))
 			text.PrintLinef(v.out, "  ok %s", rules.FormatPreferredCondition(lock))
 		}
 	}

@@ -101,7 +101,7 @@ func (c reader) list(ctx context.Context, typed string) error {
 
 func askAll(api cluster.API, lock cluster.Lock, pods []cluster.Pod) []answer {
 	answers := make([]answer, len(pods))
-	survey.ForEach(len(pods), func(i int) {
+	survey.ForEachConcurrently(len(pods), func(i int) {
 		response, err := ask[answer](api, pods[i], "/v1/leases?lock="+url.QueryEscape(lock.Metadata.Name))
 		answers[i] = answer{response.Leases, err}
 	})

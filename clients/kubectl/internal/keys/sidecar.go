@@ -47,10 +47,10 @@ func readMutex(session *cli.Session, name string) (cluster.Lock, []cluster.Pod, 
 	} else if !lock.IsMutex() {
 		return lock, nil, fmt.Errorf("%s has mode Leader, and so no keys; see kubectl holdfast status %v", lock.Metadata.Name, lock)
 	}
-	return lock, slices.DeleteFunc(slices.Clone(s.Situation(lock).Pods), func(pod cluster.Pod) bool {
+	return lock, slices.DeleteFunc(slices.Clone(s.LockSnapshot(lock).Pods), func(pod cluster.Pod) bool {
 		hasRun := pod.IsSidecarRunning() || pod.SidecarStatus().ContainerID != ""
 		return !pod.HasSidecar() || !hasRun || pod.Status.Phase == cluster.PodSucceeded || pod.Status.Phase == cluster.PodFailed
-	}), s.NeedPods()
+	}), s.RequirePods()
 }
 
 // ask sends GET to a pod's sidecar, and reads the JSON of the answer.

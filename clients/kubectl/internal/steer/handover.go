@@ -95,10 +95,10 @@ func (c *handOver) run(ctx context.Context, typed, wanted string) error {
 	s, lock, err := c.ReadLock(typed, survey.LabelledPods)
 	if err != nil {
 		return err
-	} else if err := s.NeedPods(); err != nil && c.toCluster == "" {
+	} else if err := s.RequirePods(); err != nil && c.toCluster == "" {
 		return err
 	}
-	name, pods := lock.Metadata.Name, s.Situation(lock).Pods
+	name, pods := lock.Metadata.Name, s.LockSnapshot(lock).Pods
 	holders := holdersAmong(pods, lock)
 	elsewhere, isElsewhere := lock.RemoteHolder()
 	switch {
@@ -140,7 +140,7 @@ func (c *handOver) run(ctx context.Context, typed, wanted string) error {
 
 	began, next := c.Clock.Now(), chosen.Metadata.Name
 	if err := api.RequestHandOver(holder, name, next); cluster.IsRBACDenied(err) {
-		return fmt.Errorf("you may not patch pods in %s, which a hand-over needs; the role edit allows it", s.Where())
+		return fmt.Errorf("you may not patch pods in %s, which a hand-over needs; the role edit allows it", s.ScopeDescription())
 	} else if err != nil {
 		return fmt.Errorf("%s cannot be asked to hand over: %w", holder.Metadata.Name, err)
 	}

@@ -43,13 +43,13 @@ If clusters share the lock, it pauses in all of them. You need the right to patc
 
 func (c *suspension) pause(ctx context.Context, typed string) error {
 	api, out := c.API, c.Out
-	s, lock, err := c.ReadLock(typed, survey.Operator)
+	s, lock, err := c.ReadLock(typed, survey.OperatorLease)
 	if err != nil {
 		return err
 	} else if lock.IsMutex() {
 		return fmt.Errorf("%s has mode Mutex, which cannot pause; scale its workloads to zero, and see kubectl holdfast keys %v", lock.Metadata.Name, lock)
 	}
-	s.Warn(out)
+	s.PrintWarnings(out)
 	stored, err := c.setSuspend(s, lock, true)
 	if err != nil {
 		return err
@@ -182,7 +182,7 @@ func (c *suspension) resume(ctx context.Context, typed string) error {
 func (c *suspension) setSuspend(s *survey.Survey, lock cluster.Lock, suspend bool) (cluster.Lock, error) {
 	stored, err := c.API.SetSuspend(lock, suspend)
 	if cluster.IsRBACDenied(err) {
-		return stored, fmt.Errorf("you may not patch DistributedLocks in %s; ask for that right", s.Where())
+		return stored, fmt.Errorf("you may not patch DistributedLocks in %s; ask for that right", s.ScopeDescription())
 	}
 	if tool := lock.ToolRevertingSuspend(suspend); err == nil && tool != "" {
 		effect := "pause %s again"

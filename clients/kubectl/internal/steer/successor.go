@@ -14,7 +14,7 @@ import (
 // successor returns the wanted pod, or else the best one.
 func successor(s *survey.Survey, order rules.Succession, holder cluster.Pod, able []cluster.Pod, wanted string) (cluster.Pod, error) {
 	lock := order.Lock
-	all := s.Situation(lock).Pods
+	all := s.LockSnapshot(lock).Pods
 	index := slices.Index(names(all), wanted)
 	other, isOther := namedElsewhere(lock, wanted)
 	switch {

@@ -24,14 +24,14 @@ func (c *handOver) moveToCluster(ctx context.Context, api cluster.API, s *survey
 		text.PrintLinef(out, "%s holds %s in cluster %s already.", holders[0].Pod, name, c.toCluster)
 		return nil
 	}
-	local := holdersAmong(s.Situation(lock).Pods, lock)
+	local := holdersAmong(s.LockSnapshot(lock).Pods, lock)
 	if err := c.allowsMove(lock, local); err != nil {
 		return err
 	}
 
 	request := c.toCluster + " " + began.UTC().Format(requestTime)
 	if err := api.RequestHandOverToCluster(lock, request); cluster.IsRBACDenied(err) {
-		return fmt.Errorf("you may not patch DistributedLocks in %s, which --to-cluster needs; ask for that right", s.Where())
+		return fmt.Errorf("you may not patch DistributedLocks in %s, which --to-cluster needs; ask for that right", s.ScopeDescription())
 	} else if err != nil {
 		return fmt.Errorf("%s cannot be asked to move: %w", name, err)
 	}

@@ -89,7 +89,7 @@ func (f *feed) poll(ctx context.Context) {
 	case <-f.lockChanged:
 	}
 	for ctx.Err() == nil {
-		survey.Together(func() { f.pollNodeSets(ctx) }, func() { f.pollEvents(ctx) }, func() { f.pollLease(ctx) })
+		survey.RunConcurrently(func() { f.pollNodeSets(ctx) }, func() { f.pollEvents(ctx) }, func() { f.pollLease(ctx) })
 		f.update(func() { f.hasPolled = true })
 		select {
 		case <-ctx.Done():
@@ -148,7 +148,7 @@ func (f *feed) pollLease(ctx context.Context) {
 	var awaySince time.Time
 	if len(leases) > 0 {
 		newest := slices.MaxFunc(leases, func(a, b cluster.Lease) int { return a.Spec.RenewTime.Compare(b.Spec.RenewTime) })
-		if (&survey.Survey{Now: f.api.now()}).IsAway(newest) {
+		if (&survey.Survey{Now: f.api.now()}).IsLeaseStale(newest) {
 			awaySince = newest.Spec.RenewTime
 		}
 	}
@@ -179,7 +179,7 @@ func (f *feed) picture(awaitsPoll bool) picture {
 	}
 	result.Locks = map[string]*shownLock{}
 	for uid, lock := range f.locks.byUID {
-		situation := known.Situation(lock)
+		situation := known.LockSnapshot(lock)
 		situation.PodsUnknown = f.pods.byUID == nil
 		result.Locks[lock.String()] = show(situation, events[uid], f.now)
 	}
