@@ -66,13 +66,13 @@ func run(ctx context.Context, clock survey.Clock, arguments []string, out, errOu
 			Args:  cobra.NoArgs,
 			Run:   func(command *cobra.Command, _ []string) { command.Println("kubectl-holdfast", version) },
 		})
-	cli.SetHelp(root)
-	root.SetArgs(cli.Normalize(root, arguments))
+	cli.ConfigureHelp(root)
+	root.SetArgs(cli.NormalizeArgs(root, arguments))
 	err := root.ExecuteContext(ctx)
 	if err == nil {
 		return 0
 	}
-	fmt.Fprintf(session.Terminal(errOut), "error: %s\n", strings.TrimSpace(err.Error()))
+	fmt.Fprintf(session.TerminalWriter(errOut), "error: %s\n", strings.TrimSpace(err.Error()))
 	if coded, ok := err.(interface{ ExitCode() int }); ok {
 		return coded.ExitCode()
 	}

@@ -16,19 +16,19 @@ import (
 // completionTimeout keeps a shell responsive while the cluster is not.
 const completionTimeout = 5 * time.Second
 
-// Candidates lists what may follow the operands so far. The word has a kind or another scope if it has a slash.
-type Candidates func(operands []string, word Name) []string
+// CompletionSource lists what may follow the operands so far. The word has a kind or another scope if it has a slash.
+type CompletionSource func(operands []string, word ResourceName) []string
 
-// Complete returns a completion that asks the cluster. It is silent about errors, as kubectl's is.
-func (s *Session) Complete(candidates Candidates) cobra.CompletionFunc {
-	return func(command *cobra.Command, operands []string, typed string) (matches []string, _ cobra.ShellCompDirective) {
+// CompletionFunc returns a completion that asks the cluster. It is silent about errors, as kubectl's is.
+func (s *Session) CompletionFunc(candidates CompletionSource) cobra.CompletionFunc {
+	return func(command *cobra.Command, operands []string, input string) (matches []string, _ cobra.ShellCompDirective) {
 		ctx, cancel := context.WithTimeout(command.Context(), completionTimeout)
 		defer cancel()
 		if s.connect(ctx) == nil {
-			word := ParseName(typed, s.Scope, slices.Collect(maps.Values(shortNames))...)
+			word := ParseName(input, s.Scope, slices.Collect(maps.Values(kindByShortName))...)
 			for _, name := range candidates(operands, word) {
-				if rest, matched := strings.CutPrefix(name, word.Name); matched && !slices.Contains(operands, typed+rest) {
-					matches = append(matches, text.SanitizeLine(typed+rest))
+				if rest, matched := strings.CutPrefix(name, word.Name); matched && !slices.Contains(operands, input+rest) {
+					matches = append(matches, text.SanitizeLine(input+rest))
 				}
 			}
 		}
@@ -38,7 +38,7 @@ func (s *Session) Complete(candidates Candidates) cobra.CompletionFunc {
 }
 
 // LockNames are the Candidates for a lock.
-func (s *Session) LockNames(_ []string, word Name) (names []string) {
+func (s *Session) LockNames(_ []string, word ResourceName) (names []string) {
 	locks, _ := s.API.Locks(word.Scope)
 	for _, lock := range locks {
 		names = append(names, lock.Metadata.Name)
@@ -46,7 +46,7 @@ func (s *Session) LockNames(_ []string, word Name) (names []string) {
 	return names
 }
 
-func (s *Session) completeOptions(root *cobra.Command) {
+func (s *Session) registerFlagCompletions(root *cobra.Command) {
 	for option, names := range map[string]func() iter.Seq[string]{
 		"context": func() iter.Seq[string] { return maps.Keys(s.kubeconfig().Contexts) },
 		"cluster": func() iter.Seq[string] { return maps.Keys(s.kubeconfig().Clusters) },
@@ -56,5 +56,5 @@ func (s *Session) completeOptions(root *cobra.Command) {
 			return slices.Sorted(names()), cobra.ShellCompDirectiveNoFileComp
 		}))
 	}
-	cobra.CheckErr(root.RegisterFlagCompletionFunc("namespace", s.Complete(func([]string, Name) []string { return s.API.Namespaces() })))
+	cobra.CheckErr(root.RegisterFlagCompletionFunc("namespace", s.CompletionFunc(func([]string, ResourceName) []string { return s.API.Namespaces() })))
 }

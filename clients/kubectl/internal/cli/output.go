@@ -17,29 +17,29 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// Output is the option -o, with --template and --no-headers.
-type Output struct {
+// OutputFlags is the option -o, with --template and --no-headers.
+type OutputFlags struct {
 	// NoHeaders leaves only the rows of a table.
 	NoHeaders bool
 
 	session   *Session
 	format    string
 	templates *genericclioptions.KubeTemplatePrintFlags
-	// list is the field whose items are the rows of custom columns, and name is the JSONPath template of an item for -o name.
-	list, name string
-	print      func(document map[string]any) error
+	// listField is the field whose items are the rows of custom columns, and name is the JSONPath template of an item for -o name.
+	listField, nameTemplate string
+	printDocument           func(document map[string]any) error
 }
 
-// AddOutput adds the options to a command, and sets its PreRunE.
-func (s *Session) AddOutput(command *cobra.Command, list, name string) *Output {
-	o := &Output{session: s, templates: genericclioptions.NewKubeTemplatePrintFlags(), list: list, name: name}
+// AddOutputFlags adds the options to a command, and sets its PreRunE.
+func (s *Session) AddOutputFlags(command *cobra.Command, list, name string) *OutputFlags {
+	o := &OutputFlags{session: s, templates: genericclioptions.NewKubeTemplatePrintFlags(), listField: list, nameTemplate: name}
 	formats := append([]string{"json", "yaml", "name", "wide", "custom-columns"}, o.templates.AllowedFormats()...)
 	command.Flags().StringVarP(&o.format, "output", "o", "", "One of "+strings.Join(formats, ", "))
 	command.Flags().BoolVar(&o.NoHeaders, "no-headers", false, "Print only the rows of custom columns, or of the list of locks")
 	o.templates.AddFlags(command)
 	cobra.CheckErr(command.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp)))
 	command.PreRunE = func(*cobra.Command, []string) error {
-		err := o.choose()
+		err := o.selectPrinter()
 		if genericclioptions.IsNoCompatiblePrinterError(err) {
 			return fmt.Errorf("there is no output format %q; write one of %s", o.format, strings.Join(formats, ", "))
 		}
@@ -49,33 +49,33 @@ func (s *Session) AddOutput(command *cobra.Command, list, name string) *Output {
 }
 
 // IsText reports whether the command prints its own text for people. Otherwise it calls Print.
-func (o *Output) IsText() bool { return o.print == nil && o.format != "json" }
+func (o *OutputFlags) IsText() bool { return o.printDocument == nil && o.format != "json" }
 
 // IsWide reports whether the user wants more columns.
-func (o *Output) IsWide() bool { return o.format == "wide" }
+func (o *OutputFlags) IsWide() bool { return o.format == "wide" }
 
-func (o *Output) choose() error {
-	out, format := o.session.Raw, o.format
+func (o *OutputFlags) selectPrinter() error {
+	out, format := o.session.RawOut, o.format
 	if format == "" && *o.templates.TemplateArgument != "" {
 		format = "go-template"
 	} else if format == "name" {
-		format = "jsonpath={range ." + o.list + "[*]}" + o.name + "{end}"
+		format = "jsonpath={range ." + o.listField + "[*]}" + o.nameTemplate + "{end}"
 	}
 	switch columns, hasColumns := strings.CutPrefix(format, "custom-columns="); {
 	case format == "" || format == "wide" || format == "json":
 	case format == "yaml":
 		separator := ""
-		o.print = func(document map[string]any) error {
+		o.printDocument = func(document map[string]any) error {
 			content, err := yaml.Marshal(document)
 			fmt.Fprintf(out, "%s%s", separator, content)
 			separator = "---\n"
 			return err
 		}
 	case hasColumns || format == "custom-columns":
-		o.print = func(document map[string]any) error { return o.printColumns(columns, document) }
+		o.printDocument = func(document map[string]any) error { return o.printColumns(columns, document) }
 	default:
 		printer, err := o.templates.ToPrinter(format)
-		o.print = func(document map[string]any) error {
+		o.printDocument = func(document map[string]any) error {
 			return printer.PrintObj(&unstructured.Unstructured{Object: document}, out)
 		}
 		return err
@@ -83,31 +83,31 @@ func (o *Output) choose() error {
 	return nil
 }
 
-var nextField = regexp.MustCompile(`"next":"(?:[^"\\]|\\.)*"`)
+var nextCommandPattern = regexp.MustCompile(`"next":"(?:[^"\\]|\\.)*"`)
 
 // Print writes a value in the chosen format. Its JSON names the fields. Each field "next" gets the user's Options.
-func (o *Output) Print(value map[string]any) error {
+func (o *OutputFlags) Print(value map[string]any) error {
 	content, err := json.Marshal(value)
 	if err != nil {
 		return err
 	}
-	quoted, _ := json.Marshal(o.session.Options())
-	content = nextField.ReplaceAllFunc(content, func(field []byte) []byte {
-		return []byte(withOptions(string(field), string(quoted[1:len(quoted)-1])))
+	quoted, _ := json.Marshal(o.session.ConnectionFlags())
+	content = nextCommandPattern.ReplaceAllFunc(content, func(field []byte) []byte {
+		return []byte(insertConnectionFlags(string(field), string(quoted[1:len(quoted)-1])))
 	})
 	if o.format == "json" { // This keeps the order of the fields.
-		return text.PrintJSON(o.session.Raw, json.RawMessage(content))
+		return text.PrintJSON(o.session.RawOut, json.RawMessage(content))
 	}
 	// Unlike encoding/json, this keeps a fencing token an integer.
 	var document map[string]any
 	if err := kubejson.Unmarshal(content, &document); err != nil {
 		return err
 	}
-	return o.print(document)
+	return o.printDocument(document)
 }
 
-func (o *Output) printColumns(columns string, document map[string]any) error {
-	items, _ := document[o.list].([]any)
+func (o *OutputFlags) printColumns(columns string, document map[string]any) error {
+	items, _ := document[o.listField].([]any)
 	rows := make([][]string, 1+len(items))
 	for column := range strings.SplitSeq(columns, ",") {
 		header, path, hasPath := strings.Cut(column, ":")
@@ -125,6 +125,6 @@ func (o *Output) printColumns(columns string, document map[string]any) error {
 	if o.NoHeaders {
 		rows = rows[1:]
 	}
-	text.PrintTable(o.session.Raw, "", rows)
+	text.PrintTable(o.session.RawOut, "", rows)
 	return nil
 }

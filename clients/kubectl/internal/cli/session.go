@@ -26,36 +26,36 @@ type Session struct {
 	Scope cluster.Scope
 	Clock survey.Clock
 	// Out is for sentences; see Terminal. Raw is for data that must stay as it is.
-	Out, Raw io.Writer
+	Out, RawOut io.Writer
 
 	config *genericclioptions.ConfigFlags
-	// connection has the options that select a cluster and a user.
-	connection *pflag.FlagSet
+	// connectionFlags has the options that select a cluster and a user.
+	connectionFlags *pflag.FlagSet
 }
 
 // NewSession adds kubectl's global options to the root command.
 func NewSession(root *cobra.Command, clock survey.Clock) *Session {
 	s := &Session{
-		Clock:      clock,
-		Raw:        root.OutOrStdout(),
-		config:     genericclioptions.NewConfigFlags(true).WithDeprecatedPasswordFlag(),
-		connection: pflag.NewFlagSet("", pflag.ContinueOnError),
+		Clock:           clock,
+		RawOut:          root.OutOrStdout(),
+		config:          genericclioptions.NewConfigFlags(true).WithDeprecatedPasswordFlag(),
+		connectionFlags: pflag.NewFlagSet("", pflag.ContinueOnError),
 	}
-	s.Out = s.Terminal(s.Raw)
-	s.config.AddFlags(s.connection)
+	s.Out = s.TerminalWriter(s.RawOut)
+	s.config.AddFlags(s.connectionFlags)
 	flags := root.PersistentFlags()
-	flags.AddFlagSet(s.connection)
+	flags.AddFlagSet(s.connectionFlags)
 	flags.BoolVarP(&s.Scope.All, "all-namespaces", "A", false, "Look in all namespaces")
 	var logging flag.FlagSet
 	klog.InitFlags(&logging)
 	flags.AddGoFlag(logging.Lookup("v"))
 	flags.AddGoFlag(logging.Lookup("vmodule"))
-	s.completeOptions(root)
+	s.registerFlagCompletions(root)
 	return s
 }
 
-// Connected returns a function for cobra.Command.RunE, which logs in before it calls run.
-func (s *Session) Connected(run func(ctx context.Context, operands []string) error) func(*cobra.Command, []string) error {
+// WithConnection returns a function for cobra.Command.RunE, which logs in before it calls run.
+func (s *Session) WithConnection(run func(ctx context.Context, operands []string) error) func(*cobra.Command, []string) error {
 	return func(command *cobra.Command, operands []string) error {
 		if err := s.connect(command.Context()); err != nil {
 			return err
@@ -87,8 +87,8 @@ func (s *Session) kubeconfig() clientcmdapi.Config {
 }
 
 // ReadLock reads the namespace of a lock that the user has named.
-func (s *Session) ReadLock(typed string, parts ...survey.Resource) (*survey.Survey, cluster.Lock, error) {
-	name, err := s.Locate(typed)
+func (s *Session) ReadLock(input string, parts ...survey.Resource) (*survey.Survey, cluster.Lock, error) {
+	name, err := s.ResolveLockName(input)
 	if err != nil {
 		return nil, cluster.Lock{}, err
 	}
@@ -100,9 +100,9 @@ func (s *Session) ReadLock(typed string, parts ...survey.Resource) (*survey.Surv
 	return read, lock, err
 }
 
-// Locate parses the name of a lock. With -A, it looks for its namespace.
-func (s *Session) Locate(typed string) (Name, error) {
-	name := ParseName(typed, s.Scope, cluster.LockKind)
+// ResolveLockName parses the name of a lock. With -A, it looks for its namespace.
+func (s *Session) ResolveLockName(input string) (ResourceName, error) {
+	name := ParseName(input, s.Scope, cluster.LockKind)
 	if !name.Scope.All {
 		return name, nil
 	}
@@ -115,25 +115,25 @@ func (s *Session) Locate(typed string) (Name, error) {
 	return name, err
 }
 
-// ForLocks makes a command run for each lock that its operands or -l select. It goes on after a failure, as kubectl does.
-func (s *Session) ForLocks(command *cobra.Command, run func(ctx context.Context, typed string) error) *cobra.Command {
-	selector := AddSelector(command, "locks")
-	command.Args = selector.OrNames(true)
-	command.ValidArgsFunction = s.Complete(s.LockNames)
-	command.RunE = s.Connected(func(ctx context.Context, operands []string) error {
-		return s.EachLock(ctx, selector, JoinType(operands, cluster.LockKind), run)
+// RunPerLock makes a command run for each lock that its operands or -l select. It goes on after a failure, as kubectl does.
+func (s *Session) RunPerLock(command *cobra.Command, run func(ctx context.Context, input string) error) *cobra.Command {
+	selector := AddSelectorFlag(command, "locks")
+	command.Args = selector.SelectorOrNamesArgs(true)
+	command.ValidArgsFunction = s.CompletionFunc(s.LockNames)
+	command.RunE = s.WithConnection(func(ctx context.Context, operands []string) error {
+		return s.ForEachLock(ctx, selector, JoinTypeAndNames(operands, cluster.LockKind), run)
 	})
 	return command
 }
 
-// EachLock calls run for each of the names, or else for each lock that matches the selector.
-func (s *Session) EachLock(ctx context.Context, selector *Selector, names []string, run func(context.Context, string) error) error {
+// ForEachLock calls run for each of the names, or else for each lock that matches the selector.
+func (s *Session) ForEachLock(ctx context.Context, selector *LabelSelector, names []string, run func(context.Context, string) error) error {
 	if len(names) == 0 {
 		all, err := survey.Read(s.API, s.Clock, s.Scope)
 		if err != nil {
 			return err
 		}
-		for _, lock := range selector.Locks(all.Locks) {
+		for _, lock := range selector.FilterLocks(all.Locks) {
 			names = append(names, lock.String())
 		}
 		if len(names) == 0 { // The exit code 0 of pause is a promise.

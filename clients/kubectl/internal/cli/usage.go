@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// SetHelp lists the many global options only in the help of the root command.
-func SetHelp(root *cobra.Command) {
+// ConfigureHelp lists the many global options only in the help of the root command.
+func ConfigureHelp(root *cobra.Command) {
 	root.SetUsageTemplate(strings.Replace(root.UsageTemplate(), "{{.InheritedFlags.FlagUsages | trimTrailingWhitespaces}}",
 		"  -n, -A, --context, --as, -v and the others are those of kubectl. See kubectl holdfast help", 1))
 	root.SetFlagErrorFunc(func(command *cobra.Command, err error) error {
@@ -25,8 +25,8 @@ func SetHelp(root *cobra.Command) {
 	}
 }
 
-// Normalize rewrites what released versions accept and Cobra does not: -namespace, --n, and options after "-- KEY".
-func Normalize(root *cobra.Command, words []string) []string {
+// NormalizeArgs rewrites what released versions accept and Cobra does not: -namespace, --n, and options after "-- KEY".
+func NormalizeArgs(root *cobra.Command, words []string) []string {
 	if len(words) > 0 && strings.HasPrefix(words[0], cobra.ShellCompRequestCmd) {
 		return words
 	}

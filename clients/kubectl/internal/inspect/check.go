@@ -33,17 +33,17 @@ It also connects to those ports of a lock's Service that no readiness probe of t
   ok  in order
 
 Exit codes: 0 nothing that was checked needs you; 1 something does.`,
-		Args:              cli.Operands(0, 0),
+		Args:              cli.ArgCountBetween(0, 0),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
-	output, selector := session.AddOutput(command, "findings", findingNames), cli.AddSelector(command, "locks")
-	command.RunE = session.Connected(func(context.Context, []string) error {
+	output, selector := session.AddOutputFlags(command, "findings", findingNames), cli.AddSelectorFlag(command, "locks")
+	command.RunE = session.WithConnection(func(context.Context, []string) error {
 		report, err := findings.Read(session.API, session.Clock, session.Scope, survey.PodsWithLocks, slowWebhook)
 		if err != nil {
 			return err
 		}
 		report.CheckPlatform(session.API)
-		locks := selector.Locks(report.Locks)
+		locks := selector.FilterLocks(report.Locks)
 		report.CheckPorts(session.API, locks)
 		if !selector.Empty() && len(locks) == 0 {
 			return fmt.Errorf("no lock in %s matches %v", report.ScopeDescription(), selector)

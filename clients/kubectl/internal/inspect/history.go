@@ -18,7 +18,7 @@ import (
 
 type history struct {
 	*cli.Session
-	output *cli.Output
+	output *cli.OutputFlags
 	// shard is nil for all shards.
 	shard *string
 }
@@ -32,12 +32,12 @@ func History(session *cli.Session) *cobra.Command {
 the term ended. With an older operator, it reads Events, which usually last an hour and have no reasons.
 Shards that moved together have one line. With -o, the newest term comes last.`,
 	}
-	c := &history{Session: session, output: session.AddOutput(command, "turns", `pod/{.pod}{"\n"}`)}
+	c := &history{Session: session, output: session.AddOutputFlags(command, "turns", `pod/{.pod}{"\n"}`)}
 	command.Flags().Func("shard", "Only the terms of the shard with this `number`, with their tokens", func(typed string) error {
 		c.shard = &typed
 		return nil
 	})
-	return session.ForLocks(command, c.run)
+	return session.RunPerLock(command, c.run)
 }
 
 func (c *history) run(_ context.Context, typed string) error {

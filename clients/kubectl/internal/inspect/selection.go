@@ -20,7 +20,7 @@ type selection struct {
 	locks []cluster.Lock
 }
 
-func choose(report *findings.Report, names []cli.Name, selector *cli.Selector) (s selection, _ error) {
+func choose(report *findings.Report, names []cli.ResourceName, selector *cli.LabelSelector) (s selection, _ error) {
 	if len(names) == 0 && !s.add(report, func(pod cluster.Pod) bool { return selector.Selects(pod.Metadata) }) {
 		return s, fmt.Errorf("no pod in %s matches %v", report.ScopeDescription(), selector)
 	}
@@ -42,7 +42,7 @@ func choose(report *findings.Report, names []cli.Name, selector *cli.Selector) (
 }
 
 // meanings are tried in their order. A type only decides which comes first, because released versions ignore it.
-func meanings(name cli.Name) []func(cluster.Pod) bool {
+func meanings(name cli.ResourceName) []func(cluster.Pod) bool {
 	isOfLock := func(pod cluster.Pod) bool { return slices.Contains(pod.LockNames(), name.Name) }
 	return []func(cluster.Pod) bool{
 		func(pod cluster.Pod) bool {

@@ -20,8 +20,8 @@ import (
 
 type status struct {
 	*cli.Session
-	output   *cli.Output
-	selector *cli.Selector
+	output   *cli.OutputFlags
+	selector *cli.LabelSelector
 }
 
 // Status returns "kubectl holdfast status". A lock that needs a person is no error.
@@ -31,15 +31,15 @@ func Status(session *cli.Session) *cobra.Command {
 		Short: "Show who holds each lock, and which locks need you",
 		Long: `Lists the locks, first those that need you (!!), then those that are fine (ok), then those that nobody needs now (--).
 With one LOCK or NAMESPACE/LOCK, it shows that lock, each of its pods, and its last terms.`,
-		ValidArgsFunction: session.Complete(session.LockNames),
+		ValidArgsFunction: session.CompletionFunc(session.LockNames),
 	}
-	c := status{session, session.AddOutput(command, "locks", `distributedlock.holdfast.dev/{.name}{"\n"}`), cli.AddSelector(command, "locks")}
-	command.Args, command.RunE = c.selector.OrNames(false), session.Connected(c.run)
+	c := status{session, session.AddOutputFlags(command, "locks", `distributedlock.holdfast.dev/{.name}{"\n"}`), cli.AddSelectorFlag(command, "locks")}
+	command.Args, command.RunE = c.selector.SelectorOrNamesArgs(false), session.WithConnection(c.run)
 	return command
 }
 
 func (c status) run(_ context.Context, operands []string) error {
-	operands = cli.JoinType(operands, cluster.LockKind)
+	operands = cli.JoinTypeAndNames(operands, cluster.LockKind)
 	report, locks, err := c.read(operands)
 	if err != nil {
 		return err
@@ -58,14 +58,14 @@ func (c status) run(_ context.Context, operands []string) error {
 }
 
 func (c status) read(operands []string) (report *findings.Report, locks []cluster.Lock, err error) {
-	names, scope, err := cli.InOneScope(operands, c.Scope, c.Locate)
+	names, scope, err := cli.ParseInOneScope(operands, c.Scope, c.ResolveLockName)
 	if err == nil {
 		report, err = findings.Read(c.API, c.Clock, scope, survey.PodsWithLocks, quickWebhook)
 	}
 	if err != nil {
 		return nil, nil, err
 	} else if len(names) == 0 {
-		return report, c.selector.Locks(report.Locks), nil
+		return report, c.selector.FilterLocks(report.Locks), nil
 	}
 	for _, name := range names {
 		lock, err := report.FindLock(name.Name)
@@ -122,7 +122,7 @@ func entries(s *findings.Report, locks []cluster.Lock) []entry {
 	return all
 }
 
-func (v view) printOverview(all []entry, output *cli.Output) {
+func (v view) printOverview(all []entry, output *cli.OutputFlags) {
 	rows := [][]string{{"", "LOCK", "HELD BY", "", "FOR", "STANDBY", "", "", "WHY"}}
 	sick := 0
 	for _, each := range all {

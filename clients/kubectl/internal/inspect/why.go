@@ -18,8 +18,8 @@ import (
 
 type why struct {
 	*cli.Session
-	output   *cli.Output
-	selector *cli.Selector
+	output   *cli.OutputFlags
+	selector *cli.LabelSelector
 }
 
 var kinds = []string{"Pod", "Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Job", "CronJob", cluster.LockKind}
@@ -32,12 +32,12 @@ func Why(session *cli.Session) *cobra.Command {
 		Long: `Says for each lock of a pod why the pod does or does not hold it, and names the command that helps. For a workload
 that lacks pods, it says why Kubernetes refused them. Without a name, it lists all that needs you.`,
 	}
-	c := why{session, session.AddOutput(command, "findings", findingNames), cli.AddSelector(command, "pods")}
-	command.Args, command.RunE, command.ValidArgsFunction = c.selector.OrNames(false), session.Connected(c.run), session.Complete(c.complete)
+	c := why{session, session.AddOutputFlags(command, "findings", findingNames), cli.AddSelectorFlag(command, "pods")}
+	command.Args, command.RunE, command.ValidArgsFunction = c.selector.SelectorOrNamesArgs(false), session.WithConnection(c.run), session.CompletionFunc(c.complete)
 	return command
 }
 
-func (c why) complete(_ []string, word cli.Name) (names []string) {
+func (c why) complete(_ []string, word cli.ResourceName) (names []string) {
 	if word.Kind == "" || word.Kind == cluster.LockKind {
 		names = c.LockNames(nil, word)
 	}
@@ -53,7 +53,7 @@ func (c why) complete(_ []string, word cli.Name) (names []string) {
 }
 
 func (c why) run(_ context.Context, operands []string) error {
-	names, scope, err := cli.InOneScope(cli.JoinType(operands, kinds...), c.Scope, func(typed string) (cli.Name, error) {
+	names, scope, err := cli.ParseInOneScope(cli.JoinTypeAndNames(operands, kinds...), c.Scope, func(typed string) (cli.ResourceName, error) {
 		return cli.ParseName(typed, c.Scope, kinds...), nil
 	})
 	if err != nil {

@@ -24,7 +24,7 @@ import (
 // reader carries out keys and key.
 type reader struct {
 	*cli.Session
-	output *cli.Output
+	output *cli.OutputFlags
 }
 
 // List returns "kubectl holdfast keys".
@@ -35,7 +35,7 @@ func List(session *cli.Session) *cobra.Command {
 		Long: `Asks the sidecar of each pod which keys it holds. If one does not respond, the command names it, and ends with code 1.
 You need the right to forward ports of pods.`,
 	}
-	return session.ForLocks(command, reader{session, session.AddOutput(command, "keys", `{.key}{"\n"}`)}.list)
+	return session.RunPerLock(command, reader{session, session.AddOutputFlags(command, "keys", `{.key}{"\n"}`)}.list)
 }
 
 type lease struct {
@@ -91,7 +91,7 @@ func (c reader) list(ctx context.Context, typed string) error {
 		fmt.Fprintln(out)
 	}
 	text.PrintLinef(out, "%s: %s held; %d of %s answered", lock.Metadata.Name, rules.FormatCount(len(leases), "key"), len(pods)-len(silent), rules.FormatCount(len(pods), "pod"))
-	printLeases(c.Raw, leases, c.Clock.Now())
+	printLeases(c.RawOut, leases, c.Clock.Now())
 	if lock.IsMultiCluster() {
 		fmt.Fprintln(out)
 		text.PrintLinef(out, "These are the keys of cluster %s. For a key in any cluster, see kubectl holdfast key %v KEY", lock.Status.Cluster, lock)

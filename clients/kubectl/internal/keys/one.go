@@ -28,15 +28,15 @@ func One(session *cli.Session) *cobra.Command {
 		Short: "Say who holds one key of a Mutex lock",
 		Long: `Lets one sidecar ask the Redis nodes who holds a key. So it also finds a holder that has vanished, and a key that was
 released with keepFor. Write -- before a key that begins with a dash. You need the right to forward ports of pods.`,
-		Args: cli.Operands(2, 2),
-		ValidArgsFunction: session.Complete(func(operands []string, word cli.Name) []string {
+		Args: cli.ArgCountBetween(2, 2),
+		ValidArgsFunction: session.CompletionFunc(func(operands []string, word cli.ResourceName) []string {
 			if len(operands) > 0 {
 				return nil
 			}
 			return session.LockNames(operands, word)
 		}),
 	}
-	command.RunE = session.Connected(reader{session, session.AddOutput(command, "slots", `{.holder.pod}{"\n"}`)}.one)
+	command.RunE = session.WithConnection(reader{session, session.AddOutputFlags(command, "slots", `{.holder.pod}{"\n"}`)}.one)
 	return command
 }
 
@@ -58,7 +58,7 @@ type keyState struct {
 }
 
 func (c reader) one(ctx context.Context, arguments []string) error {
-	arguments = cli.WithoutLockType(arguments, 2)
+	arguments = cli.TrimLockType(arguments, 2)
 	lock, pods, err := readMutex(c.Session, arguments[0])
 	if err != nil {
 		return err
@@ -89,10 +89,10 @@ func (c reader) one(ctx context.Context, arguments []string) error {
 			}
 			return c.output.Print(map[string]any{"lock": lock.String(), "key": key, "slots": state.Slots})
 		} else if len(state.Slots) == 0 {
-			text.PrintLinef(c.Raw, "%s: %s", show(key), state.describe(lock, c.Clock.Now()))
+			text.PrintLinef(c.RawOut, "%s: %s", show(key), state.describe(lock, c.Clock.Now()))
 		}
 		for i, each := range state.Slots {
-			text.PrintLinef(c.Raw, "%s, slot %d: %s", show(key), i, each.describe(lock, c.Clock.Now()))
+			text.PrintLinef(c.RawOut, "%s, slot %d: %s", show(key), i, each.describe(lock, c.Clock.Now()))
 		}
 		return nil
 	}

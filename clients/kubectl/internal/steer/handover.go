@@ -33,9 +33,9 @@ func HandOver(session *cli.Session) *cobra.Command {
 		Long: `Asks the holder to hand the lock over to POD, and returns when that pod holds it. Without POD, it chooses in the
 operator's order: ready, not on a cordoned Kubernetes node, of the newest revision, best by spec.prefer. Among equals, it
 takes one on another Kubernetes node. You need the right to patch pods.`,
-		ValidArgsFunction: session.Complete(c.complete),
+		ValidArgsFunction: session.CompletionFunc(c.complete),
 	}
-	flags, selector := command.Flags(), cli.AddSelector(command, "locks")
+	flags, selector := command.Flags(), cli.AddSelectorFlag(command, "locks")
 	c.patience.declare(flags)
 	c.consent.declare(flags)
 	flags.StringVar(&c.from, "from", "", "The `pod` that hands over; needed if several hold the lock")
@@ -46,31 +46,31 @@ takes one on another Kubernetes node. You need the right to patch pods.`,
 		}
 		return nil
 	})
-	cobra.CheckErr(command.RegisterFlagCompletionFunc("from", session.Complete(func(operands []string, _ cli.Name) []string {
+	cobra.CheckErr(command.RegisterFlagCompletionFunc("from", session.CompletionFunc(func(operands []string, _ cli.ResourceName) []string {
 		return c.podsIn(operands, func(pod rules.PodVerdict) bool { return pod.State == rules.PodHolding })
 	})))
-	command.Args = cobra.MatchAll(selector.OrNames(true), cli.Operands(0, 2))
-	command.RunE = session.Connected(func(ctx context.Context, operands []string) error {
+	command.Args = cobra.MatchAll(selector.SelectorOrNamesArgs(true), cli.ArgCountBetween(0, 2))
+	command.RunE = session.WithConnection(func(ctx context.Context, operands []string) error {
 		locks, wanted := c.split(operands)
-		if c.from = cli.PodName(c.from); c.toCluster != "" && (wanted != "" || c.from != "") {
+		if c.from = cli.ParsePodName(c.from); c.toCluster != "" && (wanted != "" || c.from != "") {
 			return errors.New("with --to-cluster, any pod of that cluster takes the lock from its holder; leave out POD and --from")
 		}
-		return c.EachLock(ctx, selector, locks, func(ctx context.Context, typed string) error { return c.run(ctx, typed, wanted) })
+		return c.ForEachLock(ctx, selector, locks, func(ctx context.Context, typed string) error { return c.run(ctx, typed, wanted) })
 	})
 	return command
 }
 
 // split takes the first word of "dlock pay" for a type, unless a lock has that name.
 func (c *handOver) split(operands []string) (locks []string, pod string) {
-	if operands = cli.WithoutLockType(operands, 2); len(operands) < 2 {
+	if operands = cli.TrimLockType(operands, 2); len(operands) < 2 {
 		return operands, ""
-	} else if cli.HasType(operands, cluster.LockKind) && !slices.Contains(c.LockNames(nil, cli.Name{Scope: c.Scope}), operands[0]) {
+	} else if cli.StartsWithType(operands, cluster.LockKind) && !slices.Contains(c.LockNames(nil, cli.ResourceName{Scope: c.Scope}), operands[0]) {
 		return operands[1:], ""
 	}
-	return operands[:1], cli.PodName(operands[1])
+	return operands[:1], cli.ParsePodName(operands[1])
 }
 
-func (c *handOver) complete(operands []string, word cli.Name) []string {
+func (c *handOver) complete(operands []string, word cli.ResourceName) []string {
 	if len(operands) == 0 {
 		return c.LockNames(operands, word)
 	}

@@ -38,7 +38,7 @@ func Pause(session *cli.Session) *cobra.Command {
 If clusters share the lock, it pauses in all of them. You need the right to patch DistributedLocks.`,
 	}
 	c.declare(command.Flags())
-	return session.ForLocks(command, c.pause)
+	return session.RunPerLock(command, c.pause)
 }
 
 func (c *suspension) pause(ctx context.Context, typed string) error {
@@ -118,7 +118,7 @@ has ended the pause. If clusters share the lock, it resumes in all of them, and 
 You need the right to patch DistributedLocks.`,
 	}
 	c.declare(command.Flags())
-	return session.ForLocks(command, c.resume)
+	return session.RunPerLock(command, c.resume)
 }
 
 func (c *suspension) resume(ctx context.Context, typed string) error {

@@ -28,13 +28,13 @@ func Command(session *cli.Session) *cobra.Command {
 		Short: "Show all locks live, in your browser",
 		Long: `Opens a page that shows each lock with its holder over time, and for each pod why it does not hold the lock. The page
 only reads, with your rights. Only this computer reaches it, at an address that is new at each start. Ctrl-C ends it.`,
-		Args:              cli.Operands(0, 0),
+		Args:              cli.ArgCountBetween(0, 0),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
 	port := command.Flags().Int("port", 0, "The port on 127.0.0.1 (default: a free one)")
 	noBrowser := command.Flags().Bool("no-browser", false, "Only print the address")
-	selector := cli.AddSelector(command, "locks")
-	command.RunE = session.Connected(func(ctx context.Context, _ []string) error {
+	selector := cli.AddSelectorFlag(command, "locks")
+	command.RunE = session.WithConnection(func(ctx context.Context, _ []string) error {
 		return serve(ctx, session, *port, !*noBrowser, selector.String())
 	})
 	return command
@@ -58,7 +58,7 @@ func serve(ctx context.Context, session *cli.Session, port int, opensBrowser boo
 	if err != nil {
 		return fmt.Errorf("%w; choose another --port, or leave it out", err)
 	}
-	handler := server{"/" + rand.Text() + "/", session.API.GetStream, selector, connection{session.ClusterName(), session.Options()}}
+	handler := server{"/" + rand.Text() + "/", session.API.GetStream, selector, connection{session.ClusterName(), session.ConnectionFlags()}}
 	front := &http.Server{Handler: handler, ReadHeaderTimeout: 10 * time.Second}
 	context.AfterFunc(ctx, func() { front.Close() })
 	address := "http://" + listener.Addr().String() + handler.prefix

@@ -42,11 +42,11 @@ Kubernetes node. Then it changes one pod of a workload at a time, holders last. 
 its old image back, and the command stops. You can run it again at any time.
 
 Exit codes: 0 all pods have the image; 1 it failed or was interrupted; 3 it skipped pods.`,
-		Args:              cli.Operands(0, 0),
+		Args:              cli.ArgCountBetween(0, 0),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		PreRunE:           func(*cobra.Command, []string) error { return o.validate() },
 	}
-	flags, selector := command.Flags(), cli.AddSelector(command, "pods")
+	flags, selector := command.Flags(), cli.AddSelectorFlag(command, "pods")
 	flags.StringVar(&o.image, "image", "", "The sidecar's image (default: the one that new pods get)")
 	flags.BoolFunc("dry-run", "Print the plan, and change nothing", func(value string) (err error) {
 		o.dryRun, err = strconv.ParseBool(cmp.Or(map[string]string{"client": "true", "server": "true", "none": "false"}[value], value))
@@ -60,7 +60,7 @@ Exit codes: 0 all pods have the image; 1 it failed or was interrupted; 3 it skip
   gap        a lock has no holder for some seconds, and gets a new token
   keys       the application loses the keys that it holds
   unguarded  a WhenHeld application runs on without its lock, beside the next holder`, o.accept)
-	command.RunE = session.Connected(func(ctx context.Context, _ []string) error {
+	command.RunE = session.WithConnection(func(ctx context.Context, _ []string) error {
 		o.scope, o.selector = session.Scope, selector.String()
 		return newUpgrade(o, session.API, session.Clock, session.Out).run(ctx)
 	})
