@@ -9,57 +9,57 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/survey"
 )
 
-// Refusal is about a workload whose pods the API server refuses.
-type Refusal struct {
+// RejectedWorkload is about a workload whose pods the API server refuses.
+type RejectedWorkload struct {
 	// Pod is the one that it tries to create. It has no name.
 	Pod cluster.Pod
 	// Finding is in the list only if the workload uses Holdfast.
 	Finding *Finding
 }
 
-// A warning is the last Event of its object and reason. For FailedCreate, it has the present state of that object.
-type warning struct {
+// A warningEvent is the last Event of its object and reason. For FailedCreate, it has the present state of that object.
+type warningEvent struct {
 	cluster.ObjectEvent
-	workload cluster.Workload
-	err      error
+	workload    cluster.Workload
+	workloadErr error
 }
 
-// readWarnings reads Events, because nothing else says for each kind of workload why the API server refuses its pods.
-func readWarnings(api cluster.API, scope cluster.Scope) (warnings []warning, _ error) {
+// readWarningEvents reads Events, because nothing else says for each kind of workload why the API server refuses its pods.
+func readWarningEvents(api cluster.API, scope cluster.Scope) (warnings []warningEvent, _ error) {
 	events, err := api.WarningEvents(scope)
 	slices.SortStableFunc(events, func(a, b cluster.ObjectEvent) int { return b.LastTimestamp.Compare(a.LastTimestamp) })
 	seen := map[cluster.ObjectEvent]bool{}
 	for _, event := range events {
 		if key := (cluster.ObjectEvent{InvolvedObject: event.InvolvedObject, Reason: event.Reason}); !seen[key] {
-			seen[key], warnings = true, append(warnings, warning{ObjectEvent: event})
+			seen[key], warnings = true, append(warnings, warningEvent{ObjectEvent: event})
 		}
 	}
 	survey.ForEachConcurrently(len(warnings), func(i int) {
 		if w := &warnings[i]; w.Reason == cluster.EventFailedCreate {
-			w.workload, w.err = api.WorkloadOf(w.ObjectEvent)
+			w.workload, w.workloadErr = api.WorkloadOf(w.ObjectEvent)
 		}
 	})
 	return warnings, err
 }
 
-// checkWarnings leaves out the Events whose cause also shows in a condition, which is more up to date.
-func (r *Report) checkWarnings(warnings []warning, err error) {
-	r.isUnread(Workloads, "the Events of "+r.ScopeDescription(), err)
+// checkWarningEvents leaves out the Events whose cause also shows in a condition, which is more up to date.
+func (r *Report) checkWarningEvents(warnings []warningEvent, err error) {
+	r.reportIfUnreadable(SubjectWorkloads, "the Events of "+r.ScopeDescription(), err)
 	for _, w := range warnings {
-		about, dated := w.InvolvedObject, rules.FormatElapsed(w.LastTimestamp, r.Now)+" ago: "+w.Message
-		lock := r.locks[about.Namespace+"/"+about.Name]
+		about, datedMessage := w.InvolvedObject, rules.FormatElapsed(w.LastTimestamp, r.Now)+" ago: "+w.Message
+		lock := r.locksByName[about.Namespace+"/"+about.Name]
 		pod := w.BlockingPod()
 		_, holds := lock.TermOf(pod)
 		set := slices.IndexFunc(r.NodeSets, func(set cluster.NodeSet) bool { return set.Metadata.UID == about.UID })
 		switch {
 		case w.Reason == cluster.EventFailedCreate:
-			r.checkRefusal(w, dated)
+			r.checkFailedCreate(w, datedMessage)
 		case w.Reason == cluster.EventRolloutBlocked && w.IsAbout(lock) && holds:
-			r.addAboutLock(Fault, lock, w.Message, "kubectl -n "+about.Namespace+" delete pod "+pod)
+			r.addLockFinding(Fault, lock, w.Message, "kubectl -n "+about.Namespace+" delete pod "+pod)
 		case w.Reason == cluster.EventSuspensionBroken && w.IsAbout(lock) && lock.IsPaused():
-			r.addAboutLock(Remark, lock, "its pause was not certain "+dated, "")
+			r.addLockFinding(Remark, lock, "its pause was not certain "+datedMessage, "")
 		case set >= 0 && (w.Reason == cluster.EventAuthorityExpiring || w.isOnlyReportOfRefusedValues(r.NodeSets[set])):
-			r.addAboutSet(Remark, r.NodeSets[set], dated)
+			r.addNodeSetFinding(Remark, r.NodeSets[set], datedMessage)
 		}
 	}
 }
@@ -67,32 +67,32 @@ func (r *Report) checkWarnings(warnings []warning, err error) {
 // isOnlyReportOfRefusedValues reports whether an operator up to 0.0.7, which has no condition Configured, has recorded
 // a refusal of the chart's values. Only those versions end the message with these words. The Event of a later version
 // is outdated if the condition is gone, as after a rollback.
-func (w warning) isOnlyReportOfRefusedValues(set cluster.NodeSet) bool {
+func (w warningEvent) isOnlyReportOfRefusedValues(set cluster.NodeSet) bool {
 	return w.Reason == cluster.EventConfigurationRefused && set.Condition("Configured").Type == "" &&
 		strings.HasSuffix(w.Message, "; the old configuration stays")
 }
 
-// checkRefusal knows that an Event outlives its cause by an hour.
-func (r *Report) checkRefusal(w warning, dated string) {
+// checkFailedCreate knows that an Event outlives its cause by an hour.
+func (r *Report) checkFailedCreate(w warningEvent, datedMessage string) {
 	about, pod := w.InvolvedObject, w.workload.TemplatePod()
 	isNewer := func(pod cluster.Pod) bool {
 		return w.workload.Owns(pod) && pod.Metadata.CreationTimestamp.After(w.LastTimestamp)
 	}
-	if r.isUnread(Workloads, about.Kind+" "+about.Namespace+"/"+about.Name+", whose pod was refused "+dated, w.err) ||
+	if r.reportIfUnreadable(SubjectWorkloads, about.Kind+" "+about.Namespace+"/"+about.Name+", whose pod was refused "+datedMessage, w.workloadErr) ||
 		!w.workload.LacksPods() || slices.ContainsFunc(r.Pods, isNewer) {
 		return
 	}
-	f := &Finding{Severity: Fault, Subject: Workloads, Message: "Kubernetes refused its last pod " + dated, locks: map[string]bool{},
+	f := &Finding{Severity: Fault, Subject: SubjectWorkloads, Message: "Kubernetes refused its last pod " + datedMessage, affectedLocks: map[string]bool{},
 		Next: "kubectl -n " + about.Namespace + " describe " + strings.ToLower(w.workload.Kind) + " " + w.workload.Metadata.Name}
-	f.about(strings.ToLower(pod.Workload().Kind), cluster.Metadata{Namespace: about.Namespace, Name: pod.Workload().Name})
-	r.Refusals = append(r.Refusals, Refusal{pod, f})
+	f.addObject(strings.ToLower(pod.Workload().Kind), cluster.Metadata{Namespace: about.Namespace, Name: pod.Workload().Name})
+	r.RejectedWorkloads = append(r.RejectedWorkloads, RejectedWorkload{pod, f})
 	if len(pod.LockNames()) > 0 || strings.Contains(w.Message, "holdfast") {
 		r.Findings = append(r.Findings, f)
 	}
 	for _, name := range pod.LockNames() {
-		lock, exists := r.Lock(pod, name)
-		if f.locks[lock.String()] = exists; exists && r.Assess(lock).Why == rules.UnusedMessage {
-			r.blame(lock, f)
+		lock, exists := r.LockOfPod(pod, name)
+		if f.affectedLocks[lock.String()] = exists; exists && r.Assess(lock).Why == rules.UnusedMessage {
+			r.overrideAssessment(lock, f)
 		}
 	}
 }

@@ -24,16 +24,18 @@ const (
 	OK      Severity = "ok"
 )
 
-var order = []Severity{Fault, Unknown, Remark, OK}
+var severityOrder = []Severity{Fault, Unknown, Remark, OK}
 
-// Mark begins the line of a finding.
-func (s Severity) Mark() string { return []string{"!!", "??", "--", "ok"}[slices.Index(order, s)] }
+// Marker begins the line of a finding.
+func (s Severity) Marker() string {
+	return []string{"!!", "??", "--", "ok"}[slices.Index(severityOrder, s)]
+}
 
 // Some of the subjects.
 const (
-	Locks     = "locks"
-	Pods      = "pods"
-	Workloads = "workloads"
+	SubjectLocks     = "locks"
+	SubjectPods      = "pods"
+	SubjectWorkloads = "workloads"
 )
 
 // Finding is one cause, with all that it affects.
@@ -47,16 +49,16 @@ type Finding struct {
 	// Next is a command, or a sentence that says what to do.
 	Next string `json:"next,omitempty"`
 
-	// locks has namespace/name of the locks that it affects.
-	locks map[string]bool
+	// affectedLocks has namespace/name of the locks that it affects.
+	affectedLocks map[string]bool
 }
 
-// Concerns reports whether the finding matters for one of these locks.
-func (f *Finding) Concerns(locks ...cluster.Lock) bool {
-	return len(f.Objects) == 0 || slices.ContainsFunc(locks, func(lock cluster.Lock) bool { return f.locks[lock.String()] })
+// AffectsAny reports whether the finding matters for one of these locks.
+func (f *Finding) AffectsAny(locks ...cluster.Lock) bool {
+	return len(f.Objects) == 0 || slices.ContainsFunc(locks, func(lock cluster.Lock) bool { return f.affectedLocks[lock.String()] })
 }
 
-func (f *Finding) about(kind string, object cluster.Metadata) *Finding {
+func (f *Finding) addObject(kind string, object cluster.Metadata) *Finding {
 	if name := kind + "/" + object.Name; !slices.Contains(f.Objects, name) {
 		f.Namespace, f.Objects = object.Namespace, append(f.Objects, name)
 	}
@@ -67,65 +69,67 @@ func (f *Finding) about(kind string, object cluster.Metadata) *Finding {
 type Report struct {
 	*survey.Survey
 	Findings []*Finding
-	// Refusals has the workloads that lack pods.
-	Refusals []Refusal
+	// RejectedWorkloads has the workloads that lack pods.
+	RejectedWorkloads []RejectedWorkload
 
 	// The keys of these maps are namespace/name.
-	locks       map[string]cluster.Lock
-	assessments map[string]rules.Assessment
-	ofSet       map[string]*Finding
-	ofLock      map[string]*Finding
-	ofPod       map[podLock]*Finding
-	merged      map[cause]*Finding
+	locksByName      map[string]cluster.Lock
+	assessments      map[string]rules.Assessment
+	findingByNodeSet map[string]*Finding
+	findingByLock    map[string]*Finding
+	findingByPodLock map[podLockKey]*Finding
+	findingByKey     map[findingKey]*Finding
 }
 
-type podLock struct{ pod, lock string }
+type podLockKey struct{ pod, lock string }
 
-// A cause is the same for objects that share a finding.
-type cause struct{ subject, namespace, source, message string }
+// A findingKey is the same for objects that share a finding.
+type findingKey struct{ subject, namespace, source, message string }
 
 // Read makes its requests at the same time. A webhook that takes longer than webhookTimeout is reported as unknown.
 func Read(api cluster.API, clock survey.Clock, scope cluster.Scope, pods survey.Resource, webhookTimeout time.Duration) (*Report, error) {
 	r := &Report{
-		locks: map[string]cluster.Lock{}, assessments: map[string]rules.Assessment{}, ofSet: map[string]*Finding{},
-		ofLock: map[string]*Finding{}, ofPod: map[podLock]*Finding{}, merged: map[cause]*Finding{},
+		locksByName: map[string]cluster.Lock{}, assessments: map[string]rules.Assessment{}, findingByNodeSet: map[string]*Finding{},
+		findingByLock: map[string]*Finding{}, findingByPodLock: map[podLockKey]*Finding{}, findingByKey: map[findingKey]*Finding{},
 	}
 	var installed installation
-	var warnings []warning
+	var warnings []warningEvent
 	var err, warningsErr error
 	survey.RunConcurrently(
 		func() { r.Survey, err = survey.Read(api, clock, scope, pods, survey.NodeSets, survey.OperatorLease) },
 		func() { installed = readInstallation(api) },
-		func() { warnings, warningsErr = readWarnings(api, scope) })
+		func() { warnings, warningsErr = readWarningEvents(api, scope) })
 	if err != nil {
 		return nil, err
 	}
 	for _, lock := range r.Locks {
-		r.locks[lock.String()], r.assessments[lock.String()] = lock, r.Survey.Assess(lock)
+		r.locksByName[lock.String()], r.assessments[lock.String()] = lock, r.Survey.Assess(lock)
 	}
-	trial, cancel := api.WithTimeout(webhookTimeout)
+	webhookAPI, cancel := api.WithTimeout(webhookTimeout)
 	defer cancel()
 	// Causes come before their effects, which then add no finding of their own.
-	r.checkValues(api, installed.operators)
-	image := r.checkInstallation(trial, installed)
+	r.checkHelmValues(api, installed.operators)
+	image := r.checkInstallation(webhookAPI, installed)
 	r.checkNodeSets()
 	r.checkClusterNodeSet()
-	r.checkWarnings(warnings, warningsErr)
-	r.checkOwnSets(installed.operators)
+	r.checkWarningEvents(warnings, warningsErr)
+	r.checkNamespaceSets(installed.operators)
 	r.checkLocks()
 	r.checkPods()
-	r.checkSidecars(image)
-	r.sort()
+	r.checkSidecarImages(image)
+	r.sortBySeverity()
 	return r, api.Interrupted()
 }
 
-func (r *Report) sort() {
-	slices.SortStableFunc(r.Findings, func(a, b *Finding) int { return slices.Index(order, a.Severity) - slices.Index(order, b.Severity) })
+func (r *Report) sortBySeverity() {
+	slices.SortStableFunc(r.Findings, func(a, b *Finding) int {
+		return slices.Index(severityOrder, a.Severity) - slices.Index(severityOrder, b.Severity)
+	})
 }
 
-// Lock returns a lock that a pod names, if it exists.
-func (r *Report) Lock(pod cluster.Pod, name string) (cluster.Lock, bool) {
-	lock, exists := r.locks[pod.Metadata.Namespace+"/"+name]
+// LockOfPod returns a lock that a pod names, if it exists.
+func (r *Report) LockOfPod(pod cluster.Pod, name string) (cluster.Lock, bool) {
+	lock, exists := r.locksByName[pod.Metadata.Namespace+"/"+name]
 	return lock, exists
 }
 
@@ -133,15 +137,15 @@ func (r *Report) Lock(pod cluster.Pod, name string) (cluster.Lock, bool) {
 func (r *Report) Assess(lock cluster.Lock) rules.Assessment { return r.assessments[lock.String()] }
 
 // CauseOfLock returns the finding that explains the lock's assessment, or nil.
-func (r *Report) CauseOfLock(lock cluster.Lock) *Finding { return r.ofLock[lock.String()] }
+func (r *Report) CauseOfLock(lock cluster.Lock) *Finding { return r.findingByLock[lock.String()] }
 
 // CauseOfPod returns the finding that explains a pod's fault with one of its locks, or nil.
 func (r *Report) CauseOfPod(pod cluster.Pod, lock string) *Finding {
-	return r.ofPod[podLock{pod.String(), lock}]
+	return r.findingByPodLock[podLockKey{pod.String(), lock}]
 }
 
-// Keep drops all other findings.
-func (r *Report) Keep(keep func(*Finding) bool) {
+// RetainFindings drops all other findings.
+func (r *Report) RetainFindings(keep func(*Finding) bool) {
 	r.Findings = slices.DeleteFunc(r.Findings, func(f *Finding) bool { return !keep(f) })
 }
 
@@ -156,21 +160,21 @@ func (r *Report) Count(severity Severity) (n int) {
 }
 
 func (r *Report) add(severity Severity, subject, message, next string) *Finding {
-	f := &Finding{Severity: severity, Subject: subject, Message: message, Next: next, locks: map[string]bool{}}
+	f := &Finding{Severity: severity, Subject: subject, Message: message, Next: next, affectedLocks: map[string]bool{}}
 	r.Findings = append(r.Findings, f)
 	return f
 }
 
-// addOnce returns the earlier finding of the same cause, if there is one.
-func (r *Report) addOnce(severity Severity, c cause, next string) *Finding {
-	if r.merged[c] == nil {
-		r.merged[c] = r.add(severity, c.subject, c.message, next)
+// addOrMerge returns the earlier finding of the same cause, if there is one.
+func (r *Report) addOrMerge(severity Severity, c findingKey, next string) *Finding {
+	if r.findingByKey[c] == nil {
+		r.findingByKey[c] = r.add(severity, c.subject, c.message, next)
 	}
-	return r.merged[c]
+	return r.findingByKey[c]
 }
 
-// isUnread adds the finding about something that could not be read, unless err is nil.
-func (r *Report) isUnread(subject, what string, err error) bool {
+// reportIfUnreadable adds the finding about something that could not be read, unless err is nil.
+func (r *Report) reportIfUnreadable(subject, what string, err error) bool {
 	if cluster.IsRBACDenied(err) {
 		r.add(Unknown, subject, "you may not read "+what, "")
 	} else if err != nil {

@@ -12,16 +12,16 @@ import (
 )
 
 const (
-	injector   = "inject.holdfast.dev"
-	ofOperator = " -l app.kubernetes.io/component=operator"
-	applyChart = "Install or upgrade the whole chart; see docs/install.md"
+	injectionWebhookName = "inject.holdfast.dev"
+	operatorSelectorFlag = " -l app.kubernetes.io/component=operator"
+	installChartAdvice   = "Install or upgrade the whole chart; see docs/install.md"
 )
 
 // installation has the objects of the chart. Each error says why some are unknown.
 type installation struct {
-	operators    []cluster.Deployment
-	webhooks     []cluster.WebhookConfiguration
-	knowsSuspend bool
+	operators          []cluster.Deployment
+	webhooks           []cluster.WebhookConfiguration
+	crdSupportsSuspend bool
 
 	operatorsErr, webhooksErr, schemaErr error
 }
@@ -30,7 +30,7 @@ func readInstallation(api cluster.API) (i installation) {
 	survey.RunConcurrently(
 		func() { i.operators, i.operatorsErr = api.OperatorDeployments() },
 		func() { i.webhooks, i.webhooksErr = api.Webhooks() },
-		func() { i.knowsSuspend, i.schemaErr = api.CRDSupportsSuspend() })
+		func() { i.crdSupportsSuspend, i.schemaErr = api.CRDSupportsSuspend() })
 	return i
 }
 
@@ -38,19 +38,19 @@ func readInstallation(api cluster.API) (i installation) {
 func (r *Report) checkInstallation(api cluster.API, i installation) (image string) {
 	switch {
 	case cluster.IsNotFound(r.NodeSetsErr):
-		r.add(Fault, "CRDs", "the cluster does not know RedisNodeSets", applyChart)
-	case r.isUnread("CRDs", "their schema", i.schemaErr):
-	case !i.knowsSuspend:
+		r.add(Fault, "CRDs", "the cluster does not know RedisNodeSets", installChartAdvice)
+	case r.reportIfUnreadable("CRDs", "their schema", i.schemaErr):
+	case !i.crdSupportsSuspend:
 		r.add(Remark, "CRDs", "they are older than this plugin, so locks cannot pause and keep no history", "See docs/upgrade.md")
 	default:
 		r.add(OK, "CRDs", "the cluster knows DistributedLocks and RedisNodeSets", "")
 	}
-	mayRun := r.checkReplicas(i)
+	mayRun := r.checkOperatorReplicas(i)
 	if mayRun {
-		r.checkLeader()
+		r.checkOperatorLeader()
 	}
-	if r.checkRegistration(i) && mayRun {
-		image = r.tryWebhook(api)
+	if r.checkWebhookRegistration(i) && mayRun {
+		image = r.probeWebhook(api)
 	}
 	if image == "" && len(i.operators) == 1 {
 		return i.operators[0].SidecarImage()
@@ -58,13 +58,13 @@ func (r *Report) checkInstallation(api cluster.API, i installation) (image strin
 	return image
 }
 
-// checkReplicas reports whether a replica may be running.
-func (r *Report) checkReplicas(i installation) (mayRun bool) {
+// checkOperatorReplicas reports whether a replica may be running.
+func (r *Report) checkOperatorReplicas(i installation) (mayRun bool) {
 	const effect = ", so the status of locks is old, and new pods get no sidecar"
-	if r.isUnread("operator", "its Deployment", i.operatorsErr) {
+	if r.reportIfUnreadable("operator", "its Deployment", i.operatorsErr) {
 		return true
 	} else if len(i.operators) == 0 {
-		r.add(Fault, "operator", "it has no Deployment"+effect, applyChart)
+		r.add(Fault, "operator", "it has no Deployment"+effect, installChartAdvice)
 	}
 	for _, operator := range i.operators {
 		wanted, ready, kubectl := operator.Spec.Replicas, operator.Status.ReadyReplicas, "kubectl -n "+operator.Metadata.Namespace
@@ -73,9 +73,9 @@ func (r *Report) checkReplicas(i installation) (mayRun bool) {
 		case wanted == 0:
 			r.add(Fault, "operator", "it is scaled to zero"+effect, kubectl+" scale deployment "+operator.Metadata.Name+" --replicas=2")
 		case ready == 0:
-			r.add(Fault, "operator", count+effect, kubectl+" describe pods"+ofOperator)
+			r.add(Fault, "operator", count+effect, kubectl+" describe pods"+operatorSelectorFlag)
 		case ready < wanted:
-			r.add(Fault, "operator", count, kubectl+" describe pods"+ofOperator)
+			r.add(Fault, "operator", count, kubectl+" describe pods"+operatorSelectorFlag)
 		default:
 			r.add(OK, "operator", count, "")
 		}
@@ -83,14 +83,14 @@ func (r *Report) checkReplicas(i installation) (mayRun bool) {
 	return mayRun
 }
 
-func (r *Report) checkLeader() {
-	if !r.isUnread("operator", "its Lease", r.LeasesErr) && len(r.Leases) == 0 {
-		r.add(Fault, "operator", "there is no Lease holdfast-operator, so no replica has ever led", applyChart)
+func (r *Report) checkOperatorLeader() {
+	if !r.reportIfUnreadable("operator", "its Lease", r.LeasesErr) && len(r.Leases) == 0 {
+		r.add(Fault, "operator", "there is no Lease holdfast-operator, so no replica has ever led", installChartAdvice)
 	}
 	for _, lease := range r.Leases {
 		if r.IsLeaseStale(lease) {
 			r.add(Fault, "operator", "no replica has led for "+rules.FormatElapsed(lease.Spec.RenewTime, r.Now)+", so the status of locks is old",
-				"kubectl -n "+lease.Metadata.Namespace+" logs"+ofOperator)
+				"kubectl -n "+lease.Metadata.Namespace+" logs"+operatorSelectorFlag)
 		} else {
 			pod, _, _ := strings.Cut(lease.Spec.HolderIdentity, "_")
 			r.add(OK, "operator", pod+" leads", "")
@@ -98,29 +98,29 @@ func (r *Report) checkLeader() {
 	}
 }
 
-// checkRegistration reports whether the API server may be calling the webhook.
-func (r *Report) checkRegistration(i installation) bool {
-	if r.isUnread("webhook", "its configuration", i.webhooksErr) {
+// checkWebhookRegistration reports whether the API server may be calling the webhook.
+func (r *Report) checkWebhookRegistration(i installation) bool {
+	if r.reportIfUnreadable("webhook", "its configuration", i.webhooksErr) {
 		return true
 	}
 	for _, configuration := range i.webhooks {
 		for _, webhook := range configuration.Webhooks {
-			if webhook.Name == injector && webhook.ClientConfig.CABundle == "" {
+			if webhook.Name == injectionWebhookName && webhook.ClientConfig.CABundle == "" {
 				r.add(Fault, "webhook", "its configuration has no caBundle, so the API server does not trust it", "See docs/install.md#the-webhooks-certificate")
 				return false
-			} else if webhook.Name == injector {
+			} else if webhook.Name == injectionWebhookName {
 				r.add(OK, "webhook", "it is registered, with a caBundle", "")
 				return true
 			}
 		}
 	}
-	r.add(Fault, "webhook", injector+" is not registered, so new pods get no sidecar", applyChart)
+	r.add(Fault, "webhook", injectionWebhookName+" is not registered, so new pods get no sidecar", installChartAdvice)
 	return false
 }
 
-// tryWebhook creates a pod as a dry run, because only that proves that the API server reaches the webhook. It returns the
+// probeWebhook creates a pod as a dry run, because only that proves that the API server reaches the webhook. It returns the
 // image of the pod's sidecar, or "".
-func (r *Report) tryWebhook(api cluster.API) string {
+func (r *Report) probeWebhook(api cluster.API) string {
 	index := slices.IndexFunc(r.Locks, func(lock cluster.Lock) bool {
 		return lock.Condition("Ready").Status == cluster.True && r.CauseOfLock(lock) == nil
 	})
@@ -129,11 +129,11 @@ func (r *Report) tryWebhook(api cluster.API) string {
 		return ""
 	}
 	lock := r.Locks[index]
-	switch pod, err := api.CreatePod(lock.Metadata.Namespace, trialPod(lock), true); {
+	switch pod, err := api.CreatePod(lock.Metadata.Namespace, webhookProbePod(lock), true); {
 	case err == nil && pod.HasSidecar():
 		r.add(OK, "webhook", "it gives a new pod its sidecar", "")
 		return pod.Sidecar().Image
-	case err == nil || notInjected.MatchString(err.Error()):
+	case err == nil || injectionFailurePattern.MatchString(err.Error()):
 		r.add(Fault, "webhook", "it does not give a new pod in namespace "+lock.Metadata.Namespace+" a sidecar",
 			"See docs/network.md#when-the-api-server-cannot-reach-the-webhook")
 	case cluster.IsRBACDenied(err):
@@ -144,10 +144,10 @@ func (r *Report) tryWebhook(api cluster.API) string {
 	return ""
 }
 
-var notInjected = regexp.MustCompile(`ValidatingAdmissionPolicy 'holdfast|calling webhook "[^"]*holdfast\.dev"`)
+var injectionFailurePattern = regexp.MustCompile(`ValidatingAdmissionPolicy 'holdfast|calling webhook "[^"]*holdfast\.dev"`)
 
-// trialPod meets Pod Security "restricted", and has resources for the sake of quotas.
-func trialPod(lock cluster.Lock) cluster.Object {
+// webhookProbePod meets Pod Security "restricted", and has resources for the sake of quotas.
+func webhookProbePod(lock cluster.Lock) cluster.Object {
 	resources := cluster.Object{"cpu": "10m", "memory": "16Mi"}
 	return cluster.Object{
 		"apiVersion": "v1",

@@ -18,11 +18,11 @@ func (r *Report) checkLocks() {
 	switch {
 	case r.IsNamespaceMissing:
 		r.add(Fault, "namespace", r.ScopeDescription()+" does not exist", "kubectl get namespaces")
-	case r.isUnread("namespace", r.ScopeDescription(), r.NamespaceErr):
+	case r.reportIfUnreadable("namespace", r.ScopeDescription(), r.NamespaceErr):
 	case len(r.Locks) == 0:
-		r.add(Remark, Locks, "there are none in "+r.ScopeDescription(), "")
+		r.add(Remark, SubjectLocks, "there are none in "+r.ScopeDescription(), "")
 	case len(counts) > 0 && r.PodsErr == nil:
-		r.add(OK, Locks, fmt.Sprintf("%d in use, %d idle", counts[rules.Healthy], counts[rules.Idle]), "")
+		r.add(OK, SubjectLocks, fmt.Sprintf("%d in use, %d idle", counts[rules.Healthy], counts[rules.Idle]), "")
 	}
 }
 
@@ -31,48 +31,48 @@ func (r *Report) checkLock(lock cluster.Lock) {
 	describe := "kubectl -n " + lock.Metadata.Namespace + " describe dlock " + lock.Metadata.Name
 	switch {
 	case r.CauseOfLock(lock) != nil:
-	case set != nil && assessment.Next == rules.DescribeNodeSetCommand(*set) && r.ofSet[set.String()] != nil:
-		r.ofLock[name] = r.ofSet[set.String()]
+	case set != nil && assessment.Next == rules.DescribeNodeSetCommand(*set) && r.findingByNodeSet[set.String()] != nil:
+		r.findingByLock[name] = r.findingByNodeSet[set.String()]
 	case assessment.Group == rules.NeedsAttention:
-		r.addAboutLock(Fault, lock, assessment.Why, assessment.Next)
+		r.addLockFinding(Fault, lock, assessment.Why, assessment.Next)
 	case lock.IsPaused() || len(lock.RemoteClustersPausing()) > 0:
-		r.addAboutLock(Remark, lock, assessment.Why, assessment.Next)
+		r.addLockFinding(Remark, lock, assessment.Why, assessment.Next)
 		return
 	case assessment.HasCaveat:
-		r.addAboutLock(Remark, lock, assessment.Why, assessment.Next)
+		r.addLockFinding(Remark, lock, assessment.Why, assessment.Next)
 	}
 	if why := rules.NoStandbyMessage(lock); why != "" {
 		severity := Remark // No cluster has a candidate between the runs of a Job.
-		if slices.ContainsFunc(lock.Status.Clusters, func(share cluster.ClusterStatus) bool { return share.Candidates > 0 }) {
+		if slices.ContainsFunc(lock.Status.Clusters, func(member cluster.ClusterStatus) bool { return member.Candidates > 0 }) {
 			severity = Fault
 		}
-		r.addAboutLock(severity, lock, why, "With the context of that cluster, run kubectl holdfast --context CONTEXT status "+name)
+		r.addLockFinding(severity, lock, why, "With the context of that cluster, run kubectl holdfast --context CONTEXT status "+name)
 	}
 	if preferred := lock.Condition("Preferred"); len(lock.Spec.Prefer) > 0 && preferred.Status == cluster.False && preferred.Reason != cluster.NoHolder {
-		r.addAboutLock(Remark, lock, rules.FormatPreferredCondition(lock), "")
+		r.addLockFinding(Remark, lock, rules.FormatPreferredCondition(lock), "")
 	}
 	if why, next := rules.ExplainLongQuarantine(lock, set); why != "" {
-		r.addAboutLock(Remark, lock, why, next)
+		r.addLockFinding(Remark, lock, why, next)
 	}
 	if move := lock.Condition("HandedOver"); move.Status == cluster.False {
-		r.addAboutLock(Remark, lock, "hand-over: "+move.Message, describe)
+		r.addLockFinding(Remark, lock, "hand-over: "+move.Message, describe)
 	}
 }
 
-// addAboutLock gives one finding to locks with the same message and remedy, such as two locks of one failing pod.
-func (r *Report) addAboutLock(severity Severity, lock cluster.Lock, message, next string) {
-	f := r.addOnce(severity, cause{Locks, lock.Metadata.Namespace, next, message}, next).about("distributedlock", lock.Metadata)
-	f.locks[lock.String()] = true
+// addLockFinding gives one finding to locks with the same message and remedy, such as two locks of one failing pod.
+func (r *Report) addLockFinding(severity Severity, lock cluster.Lock, message, next string) {
+	f := r.addOrMerge(severity, findingKey{SubjectLocks, lock.Metadata.Namespace, next, message}, next).addObject("distributedlock", lock.Metadata)
+	f.affectedLocks[lock.String()] = true
 	if assessment := r.Assess(lock); severity == Fault && assessment.Group != rules.NeedsAttention {
-		r.blame(lock, f)
+		r.overrideAssessment(lock, f)
 	} else if assessment.Why == message {
-		r.ofLock[lock.String()] = f
+		r.findingByLock[lock.String()] = f
 	}
 }
 
-// blame records a fault of a lock that the rules do not see.
-func (r *Report) blame(lock cluster.Lock, f *Finding) {
+// overrideAssessment records a fault of a lock that the rules do not see.
+func (r *Report) overrideAssessment(lock cluster.Lock, f *Finding) {
 	assessment := r.Assess(lock)
 	assessment.Group, assessment.Why, assessment.Next = rules.NeedsAttention, f.Message, f.Next
-	r.assessments[lock.String()], r.ofLock[lock.String()] = assessment, f
+	r.assessments[lock.String()], r.findingByLock[lock.String()] = assessment, f
 }

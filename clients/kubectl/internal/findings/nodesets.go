@@ -11,60 +11,60 @@ import (
 )
 
 func (r *Report) checkNodeSets() {
-	r.isUnread("nodes", "the RedisNodeSets of "+r.ScopeDescription(), r.NodeSetsErr)
+	r.reportIfUnreadable("nodes", "the RedisNodeSets of "+r.ScopeDescription(), r.NodeSetsErr)
 	if slices.ContainsFunc(r.Locks, func(lock cluster.Lock) bool { return lock.Spec.NodeSet == "" }) {
-		r.isUnread("nodes", "the RedisNodeSet of the cluster's Redis", r.ClusterSetErr)
+		r.reportIfUnreadable("nodes", "the RedisNodeSet of the cluster's Redis", r.ClusterSetErr)
 	}
-	var well []string
+	var healthy []string
 	for _, set := range r.NodeSets {
 		before := len(r.Findings)
 		if r.checkNodeSet(set); len(r.Findings) == before {
-			well = append(well, set.String())
+			healthy = append(healthy, set.String())
 		}
 	}
-	if len(well) > 0 {
-		r.add(OK, "nodes", "all Redis nodes vote in "+text.AbbreviateList(well), "")
+	if len(healthy) > 0 {
+		r.add(OK, "nodes", "all Redis nodes vote in "+text.AbbreviateList(healthy), "")
 	}
 }
 
 func (r *Report) checkNodeSet(set cluster.NodeSet) {
-	if why := missingVotes(set); why != "" {
-		r.ofSet[set.String()] = r.addAboutSet(Fault, set, why)
+	if why := describeMissingVotes(set); why != "" {
+		r.findingByNodeSet[set.String()] = r.addNodeSetFinding(Fault, set, why)
 	}
 	if len(set.Spec.External.Clusters) > 0 && !set.IsDurable() {
-		f := r.addAboutSet(Remark, set, "the node set is not durable, so while a cluster is lost, one restart of another Redis node can stop all its locks")
+		f := r.addNodeSetFinding(Remark, set, "the node set is not durable, so while a cluster is lost, one restart of another Redis node can stop all its locks")
 		f.Next = "Make a new set with external.durable: true, or with storage if operators run all Redis nodes; see docs/clusters.md"
 	}
 	for _, kind := range []string{"NodesSpread", "UpToDate", "CapacitySufficient", "Configured"} {
 		switch condition := set.Condition(kind); {
 		case condition.Status != cluster.False || condition.Message == set.Condition("Ready").Message:
 		case kind == "CapacitySufficient" || kind == "Configured" || condition.Reason == cluster.MajorityOnOneMachine || condition.Reason == cluster.ObjectRefused:
-			r.addAboutSet(Fault, set, condition.Message)
+			r.addNodeSetFinding(Fault, set, condition.Message)
 		default:
-			r.addAboutSet(Remark, set, condition.Message)
+			r.addNodeSetFinding(Remark, set, condition.Message)
 		}
 	}
 }
 
-// checkOwnSets names the chart's values that have changed since a namespace got its own set. That is no fault, because
+// checkNamespaceSets names the chart's values that have changed since a namespace got its own set. That is no fault, because
 // the set belongs to the team. A set that the team has edited may differ on purpose.
-func (r *Report) checkOwnSets(operators []cluster.Deployment) {
+func (r *Report) checkNamespaceSets(operators []cluster.Deployment) {
 	if len(operators) != 1 {
 		return
 	}
 	wanted, isKnown := operators[0].NamespaceSetTemplate()
 	for _, set := range r.NodeSets {
 		if fields := set.FieldsDifferingFrom(wanted); isKnown && set.IsUneditedNamespaceSet() && len(fields) > 0 {
-			f := r.addAboutSet(Remark, set, "the chart's values reach this set only when it is created, so it lacks the current clusterNodeSet."+
+			f := r.addNodeSetFinding(Remark, set, "the chart's values reach this set only when it is created, so it lacks the current clusterNodeSet."+
 				strings.Join(fields, ", clusterNodeSet."))
 			f.Next = "kubectl -n " + set.Metadata.Namespace + " edit rns " + set.Metadata.Name
 		}
 	}
 }
 
-// missingVotes joins what the conditions and the nodes say, because one failed node shows in several of them.
-func missingVotes(set cluster.NodeSet) (why string) {
-	say := func(part string) {
+// describeMissingVotes joins what the conditions and the nodes say, because one failed node shows in several of them.
+func describeMissingVotes(set cluster.NodeSet) (why string) {
+	appendOnce := func(part string) {
 		if !strings.Contains(why, part) {
 			why = strings.TrimPrefix(why+"; "+part, "; ")
 		}
@@ -72,33 +72,33 @@ func missingVotes(set cluster.NodeSet) (why string) {
 	// FullStrength is the name in the oldest release.
 	switch ready, votes := set.Condition("Ready"), cmp.Or(set.Condition("AllNodesVoting"), set.Condition("FullStrength")); {
 	case ready.Type == "":
-		say("the operator has not seen it")
+		appendOnce("the operator has not seen it")
 	case ready.Status != cluster.True:
-		say(cmp.Or(ready.Message, "it is not Ready"))
+		appendOnce(cmp.Or(ready.Message, "it is not Ready"))
 	case votes.Status != cluster.True:
-		say(cmp.Or(votes.Message, "not all Redis nodes vote"))
+		appendOnce(cmp.Or(votes.Message, "not all Redis nodes vote"))
 	}
 	if local := set.Condition("LocalNodeReady"); local.Status == cluster.False {
-		say(local.Message)
+		appendOnce(local.Message)
 	}
-	say(rules.ClusterDisagreement(&set))
+	appendOnce(rules.ClusterDisagreement(&set))
 	for _, node := range set.Status.Nodes {
 		if node.State != cluster.Voting && (node.Reason == "" || !strings.Contains(why, node.Reason)) {
-			say(strings.TrimSuffix(cmp.Or(node.Address, node.Name)+" is "+string(node.State)+": "+node.Reason, ": "))
+			appendOnce(strings.TrimSuffix(cmp.Or(node.Address, node.Name)+" is "+string(node.State)+": "+node.Reason, ": "))
 		}
 	}
 	return why
 }
 
-func (r *Report) addAboutSet(severity Severity, set cluster.NodeSet, message string) *Finding {
+func (r *Report) addNodeSetFinding(severity Severity, set cluster.NodeSet, message string) *Finding {
 	if refused := set.Condition("UpToDate"); set.Metadata.Name == cluster.ClusterNodeSetName &&
 		refused.Reason == cluster.ObjectRefused && strings.Contains(message, refused.Message) {
 		message += "; this set comes from the chart's clusterNodeSet, so correct those values, or the quota or policy that refuses them"
 	}
-	f := r.add(severity, "nodes", message, rules.DescribeNodeSetCommand(set)).about("redisnodeset", set.Metadata)
-	for name, lock := range r.locks {
+	f := r.add(severity, "nodes", message, rules.DescribeNodeSetCommand(set)).addObject("redisnodeset", set.Metadata)
+	for name, lock := range r.locksByName {
 		if set.Serves(lock) {
-			f.locks[name] = true
+			f.affectedLocks[name] = true
 		}
 	}
 	return f

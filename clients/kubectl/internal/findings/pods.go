@@ -11,44 +11,44 @@ import (
 )
 
 func (r *Report) checkPods() {
-	r.isUnread(Pods, "the pods of "+r.ScopeDescription(), r.PodsErr)
-	well := 0
+	r.reportIfUnreadable(SubjectPods, "the pods of "+r.ScopeDescription(), r.PodsErr)
+	healthy := 0
 	for _, pod := range r.Pods {
-		isWell := len(pod.LockNames()) > 0 && !pod.IsTerminatingOrFinished()
+		isHealthy := len(pod.LockNames()) > 0 && !pod.IsTerminatingOrFinished()
 		for _, name := range survey.DistinctLockNames(pod) {
 			if f := r.checkPod(pod, name); f != nil {
-				isWell, r.ofPod[podLock{pod.String(), name}], f.locks[pod.Metadata.Namespace+"/"+name] = false, f, true
+				isHealthy, r.findingByPodLock[podLockKey{pod.String(), name}], f.affectedLocks[pod.Metadata.Namespace+"/"+name] = false, f, true
 			}
 		}
 		if len(pod.LockNames()) == 0 && pod.HasSidecar() && !pod.IsTerminatingOrFinished() {
-			r.addAboutPod(Remark, pod, "it has a sidecar and names no lock, as a copy by kubectl debug does", "")
-		} else if isWell {
-			well++
+			r.addPodFinding(Remark, pod, "it has a sidecar and names no lock, as a copy by kubectl debug does", "")
+		} else if isHealthy {
+			healthy++
 		}
 	}
-	if well > 0 {
-		r.add(OK, Pods, fmt.Sprintf("%d with locks and without a fault", well), "")
+	if healthy > 0 {
+		r.add(OK, SubjectPods, fmt.Sprintf("%d with locks and without a fault", healthy), "")
 	}
 }
 
 // checkPod returns the finding that says why a pod cannot use one of its locks, or nil.
 func (r *Report) checkPod(pod cluster.Pod, name string) *Finding {
-	lock, exists := r.Lock(pod, name)
+	lock, exists := r.LockOfPod(pod, name)
 	isOff := pod.Metadata.Labels[cluster.InjectLabel] == "false"
 	if !exists && (pod.IsTerminatingOrFinished() || isOff) {
 		return nil
 	} else if !exists {
-		return r.addAboutPod(Fault, pod, "it names the lock "+name+", which does not exist", "Apply the lock, or correct the annotation "+cluster.LocksAnnotation)
+		return r.addPodFinding(Fault, pod, "it names the lock "+name+", which does not exist", "Apply the lock, or correct the annotation "+cluster.LocksAnnotation)
 	}
 	verdict := rules.DiagnosePod(lock, pod, r.Now)
 	if verdict.State == rules.PodDisabled && !isOff {
-		return r.addAboutPod(Remark, pod, verdict.Why, "")
+		return r.addPodFinding(Remark, pod, verdict.Why, "")
 	} else if !verdict.NeedsPerson {
 		return nil
 	}
 	for _, each := range pod.LockNames() {
-		other, _ := r.Lock(pod, each)
-		if f := r.CauseOfLock(other); f != nil && f.Subject != Pods && (strings.Contains(f.Message, verdict.Why) || waitsFor(other, pod)) {
+		other, _ := r.LockOfPod(pod, each)
+		if f := r.CauseOfLock(other); f != nil && f.Subject != SubjectPods && (strings.Contains(f.Message, verdict.Why) || isBlockedByLock(other, pod)) {
 			return f
 		}
 	}
@@ -56,26 +56,26 @@ func (r *Report) checkPod(pod cluster.Pod, name string) *Finding {
 	if verdict.State == rules.PodHolding {
 		message = "of " + name + ", it " + rules.DescribeHolding(lock, verdict)
 	}
-	f := r.addAboutPod(Fault, pod, message, verdict.Next)
+	f := r.addPodFinding(Fault, pod, message, verdict.Next)
 	if r.CauseOfLock(lock) == nil && strings.Contains(r.Assess(lock).Why, verdict.Why) {
-		r.ofLock[lock.String()] = f
+		r.findingByLock[lock.String()] = f
 	}
 	return f
 }
 
-// waitsFor reports whether a pod fails only because a lock is not Ready. Without the lock's Secret, no sidecar starts.
-func waitsFor(lock cluster.Lock, pod cluster.Pod) bool {
+// isBlockedByLock reports whether a pod fails only because a lock is not Ready. Without the lock's Secret, no sidecar starts.
+func isBlockedByLock(lock cluster.Lock, pod cluster.Pod) bool {
 	state := pod.SidecarStatus().State
 	return lock.Condition("Ready").Status != cluster.True && (pod.LockCondition(lock.Metadata.Name).Reason == cluster.NoQuorum || state.Waiting != nil && !state.CannotStart())
 }
 
-// addAboutPod gives one finding to the pods of a workload that have the same fault.
-func (r *Report) addAboutPod(severity Severity, pod cluster.Pod, message, next string) *Finding {
-	return r.addOnce(severity, cause{Pods, pod.Metadata.Namespace, pod.Workload().Name, message}, next).about("pod", pod.Metadata)
+// addPodFinding gives one finding to the pods of a workload that have the same fault.
+func (r *Report) addPodFinding(severity Severity, pod cluster.Pod, message, next string) *Finding {
+	return r.addOrMerge(severity, findingKey{SubjectPods, pod.Metadata.Namespace, pod.Workload().Name, message}, next).addObject("pod", pod.Metadata)
 }
 
-// checkSidecars finds no fault, because several versions may run side by side.
-func (r *Report) checkSidecars(image string) {
+// checkSidecarImages finds no fault, because several versions may run side by side.
+func (r *Report) checkSidecarImages(image string) {
 	var outdated []string
 	all := 0
 	for _, pod := range r.Pods {

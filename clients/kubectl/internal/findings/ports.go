@@ -13,7 +13,7 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/survey"
 )
 
-const portTimeout = 10 * time.Second
+const portProbeTimeout = 10 * time.Second
 
 // An endpoint is a port of a holder to which the lock's Service leads.
 type endpoint struct {
@@ -33,27 +33,27 @@ func (r *Report) CheckPorts(api cluster.API, locks []cluster.Lock) {
 		}
 	}
 	refused, errs := make([]bool, len(endpoints)), make([]error, len(endpoints))
-	survey.ForEachConcurrently(len(endpoints), func(i int) { refused[i], errs[i] = endpoints[i].refuses(api) })
+	survey.ForEachConcurrently(len(endpoints), func(i int) { refused[i], errs[i] = endpoints[i].refusesConnections(api) })
 	for i, e := range endpoints {
 		switch {
 		case refused[i]:
 			// The line about sound locks has counted this one.
-			r.Keep(func(f *Finding) bool { return f.Severity != OK || f.Subject != Locks })
-			r.addAboutLock(Fault, e.lock, fmt.Sprintf("its Service leads to port %d of %s, which refuses connections", e.port, e.pod.Metadata.Name),
+			r.RetainFindings(func(f *Finding) bool { return f.Severity != OK || f.Subject != SubjectLocks })
+			r.addLockFinding(Fault, e.lock, fmt.Sprintf("its Service leads to port %d of %s, which refuses connections", e.port, e.pod.Metadata.Name),
 				"Correct targetPort, or let the application listen on that port on all addresses; then give the port a readiness probe")
 		case cluster.IsRBACDenied(errs[i]):
-			r.addAboutLock(Unknown, e.lock, "whether the holder listens on the Service's port; trying that needs the rights to pods/portforward and pods/proxy", "")
+			r.addLockFinding(Unknown, e.lock, "whether the holder listens on the Service's port; trying that needs the rights to pods/portforward and pods/proxy", "")
 		case errs[i] != nil:
-			r.addAboutLock(Unknown, e.lock, fmt.Sprintf("whether %s listens on port %d: %v", e.pod.Metadata.Name, e.port, errs[i]), "")
+			r.addLockFinding(Unknown, e.lock, fmt.Sprintf("whether %s listens on port %d: %v", e.pod.Metadata.Name, e.port, errs[i]), "")
 		}
 	}
-	r.sort()
+	r.sortBySeverity()
 }
 
 func (r *Report) unprobedEndpoints(lock cluster.Lock) (endpoints []endpoint) {
 	for _, pod := range r.LockSnapshot(lock).Pods {
-		turn, holds := lock.TermOf(pod.Metadata.Name)
-		if !holds || !pod.IsConditionTrue("Ready") || pod.IsTerminatingOrFinished() || r.Now.Sub(turn.Since) < rules.ListenGracePeriod(lock) {
+		term, holds := lock.TermOf(pod.Metadata.Name)
+		if !holds || !pod.IsConditionTrue("Ready") || pod.IsTerminatingOrFinished() || r.Now.Sub(term.Since) < rules.ListenGracePeriod(lock) {
 			continue
 		}
 		for _, port := range lock.Spec.Exposure.Service.Ports {
@@ -67,10 +67,10 @@ func (r *Report) unprobedEndpoints(lock cluster.Lock) (endpoints []endpoint) {
 	return endpoints
 }
 
-// refuses avoids sending HTTP to a server that may speak another protocol. So it does not notice if such a server listens only
+// refusesConnections avoids sending HTTP to a server that may speak another protocol. So it does not notice if such a server listens only
 // on the loopback address.
-func (e endpoint) refuses(api cluster.API) (bool, error) {
-	api, cancel := api.WithTimeout(portTimeout)
+func (e endpoint) refusesConnections(api cluster.API) (bool, error) {
+	api, cancel := api.WithTimeout(portProbeTimeout)
 	defer cancel()
 	if !e.isHTTP {
 		if listens, err := api.ListensOnLoopback(e.pod, e.port); listens || err != nil {

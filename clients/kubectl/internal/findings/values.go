@@ -12,11 +12,11 @@ import (
 // operatorStartupGracePeriod is how long a new replica of the operator may be unready without a known cause.
 const operatorStartupGracePeriod = time.Minute
 
-// spreadIsDeferred is in the message of the condition NodesSpread while the operator does not enforce spread: Required.
-const spreadIsDeferred = "spread: Required takes effect when"
+// deferredSpreadPhrase is in the message of the condition NodesSpread while the operator does not enforce spread: Required.
+const deferredSpreadPhrase = "spread: Required takes effect when"
 
-// checkValues finds the values of the chart that Helm has accepted, but that have no effect or leave locks unusable.
-func (r *Report) checkValues(api cluster.API, operators []cluster.Deployment) {
+// checkHelmValues finds the values of the chart that Helm has accepted, but that have no effect or leave locks unusable.
+func (r *Report) checkHelmValues(api cluster.API, operators []cluster.Deployment) {
 	if len(operators) != 1 {
 		return
 	}
@@ -28,19 +28,19 @@ func (r *Report) checkValues(api cluster.API, operators []cluster.Deployment) {
 		// The status of such a lock may still say that it is Ready.
 		switch {
 		case !operator.WatchesNamespace(lock.Metadata.Namespace):
-			r.blameValue(lock, "the chart's watchNamespaces lacks this namespace, so the operator ignores its locks, and new pods are refused",
+			r.addHelmValueFault(lock, "the chart's watchNamespaces lacks this namespace, so the operator ignores its locks, and new pods are refused",
 				"Add the namespace to watchNamespaces, or delete its locks")
 		case lock.Spec.NodeSet == "" && operator.DisablesClusterRedis():
-			r.blameValue(lock, "the chart's clusterNodeSet.enabled is false, so new pods of a lock without a nodeSet are refused",
+			r.addHelmValueFault(lock, "the chart's clusterNodeSet.enabled is false, so new pods of a lock without a nodeSet are refused",
 				"Set clusterNodeSet.enabled to true, or move the lock to another node set; see docs/redis-nodes.md")
 		}
 	}
 }
 
-func (r *Report) blameValue(lock cluster.Lock, message, next string) {
-	f := r.addOnce(Fault, cause{Locks, lock.Metadata.Namespace, next, message}, next).about("distributedlock", lock.Metadata)
-	f.locks[lock.String()] = true
-	r.blame(lock, f)
+func (r *Report) addHelmValueFault(lock cluster.Lock, message, next string) {
+	f := r.addOrMerge(Fault, findingKey{SubjectLocks, lock.Metadata.Namespace, next, message}, next).addObject("distributedlock", lock.Metadata)
+	f.affectedLocks[lock.String()] = true
+	r.overrideAssessment(lock, f)
 }
 
 // checkOperatorRollout is needed because the old replicas stay ready while their successors cannot start.
@@ -54,8 +54,8 @@ func (r *Report) checkOperatorRollout(api cluster.API, operator cluster.Deployme
 	pods, err := api.OperatorPods(operator)
 	kubectl := "kubectl -n " + operator.Metadata.Namespace
 	if obstacle := r.rolloutObstacle(operator, pods); obstacle != "" {
-		r.add(Fault, "operator", "its rollout is stuck, so "+effect+"; "+obstacle, kubectl+" describe pods"+ofOperator)
-	} else if !r.isUnread("operator", "the pods of its rollout", err) {
+		r.add(Fault, "operator", "its rollout is stuck, so "+effect+"; "+obstacle, kubectl+" describe pods"+operatorSelectorFlag)
+	} else if !r.reportIfUnreadable("operator", "the pods of its rollout", err) {
 		r.add(Remark, "operator", "its rollout is in progress, so "+effect, kubectl+" rollout status deployment "+operator.Metadata.Name)
 	}
 }
@@ -102,10 +102,10 @@ func (r *Report) checkClusterNodeSet() {
 			continue
 		}
 		// The replacement of pods stops at the first Redis node that does not work with the new values.
-		if f := r.ofSet[set.String()]; f != nil && set.Condition("UpToDate").Reason == "Replacing" {
+		if f := r.findingByNodeSet[set.String()]; f != nil && set.Condition("UpToDate").Reason == "Replacing" {
 			f.Message += "; until all Redis nodes vote, a change of the chart's clusterNodeSet does not reach the others"
 		}
-		if spread := set.Condition("NodesSpread").Message; strings.Contains(spread, spreadIsDeferred) {
+		if spread := set.Condition("NodesSpread").Message; strings.Contains(spread, deferredSpreadPhrase) {
 			for _, f := range r.Findings {
 				if f.Message == spread {
 					f.Severity, f.Next = Fault, "Add Kubernetes nodes, or set the chart's clusterNodeSet.scheduling.spread to Preferred"

@@ -18,7 +18,7 @@ const lastTurns = 5
 func (v view) printDetails(api cluster.API, lock cluster.Lock) {
 	out, s, situation, assessment := v.out, v.Survey, v.LockSnapshot(lock), v.Assess(lock)
 	text.PrintLinef(out, "%s: %s", lock.Metadata.Name, headline(s, lock))
-	if cause := v.CauseOfLock(lock); assessment.Why != "" && (cause == nil || cause.Subject == findings.Locks) {
+	if cause := v.CauseOfLock(lock); assessment.Why != "" && (cause == nil || cause.Subject == findings.SubjectLocks) {
 		v.shown[cause] = true
 		text.PrintLinef(out, "%s %s", v.mark(lock), assessment.Why)
 		if assessment.Next != "" {

@@ -68,14 +68,14 @@ func isMadeBy(owner, workload string) bool {
 func (s *selection) add(report *findings.Report, matches func(cluster.Pod) bool) bool {
 	found := slices.DeleteFunc(slices.Clone(report.Pods), func(pod cluster.Pod) bool { return !matches(pod) })
 	s.pods = append(s.pods, found...)
-	for _, refusal := range report.Refusals {
+	for _, refusal := range report.RejectedWorkloads {
 		if matches(refusal.Pod) {
 			found, s.refusals = append(found, refusal.Pod), append(s.refusals, refusal.Finding)
 		}
 	}
 	for _, pod := range found {
 		for _, name := range pod.LockNames() {
-			if lock, exists := report.Lock(pod, name); exists {
+			if lock, exists := report.LockOfPod(pod, name); exists {
 				s.locks = append(s.locks, lock)
 			}
 		}
@@ -85,11 +85,11 @@ func (s *selection) add(report *findings.Report, matches func(cluster.Pod) bool)
 
 // restrict drops the findings about other pods and locks.
 func (s selection) restrict(report *findings.Report) {
-	report.Keep(func(f *findings.Finding) bool {
+	report.RetainFindings(func(f *findings.Finding) bool {
 		isAbout := func(pod cluster.Pod) bool {
 			return f.Namespace == pod.Metadata.Namespace && slices.Contains(f.Objects, "pod/"+pod.Metadata.Name)
 		}
-		return slices.ContainsFunc(s.pods, isAbout) || f.Subject != findings.Pods && f.Concerns(s.locks...) && !slices.Contains(s.refusals, f)
+		return slices.ContainsFunc(s.pods, isAbout) || f.Subject != findings.SubjectPods && f.AffectsAny(s.locks...) && !slices.Contains(s.refusals, f)
 	})
 	report.Findings = slices.Insert(report.Findings, 0, s.refusals...)
 }
@@ -104,7 +104,7 @@ func noPod(report *findings.Report, name string) error {
 		hint = "; did you mean " + nearest + "?"
 	}
 	for _, f := range report.Findings {
-		if f.Severity == findings.Unknown && f.Subject == findings.Workloads {
+		if f.Severity == findings.Unknown && f.Subject == findings.SubjectWorkloads {
 			hint = cmp.Or(hint, "; whether Kubernetes refused its pods is unknown: "+text.SanitizeLine(f.Message))
 		}
 	}

@@ -137,7 +137,7 @@ func (v view) printOverview(all []entry, output *cli.OutputFlags) {
 		if output.IsWide() {
 			rows[0][6], rows[0][7], mode, set = "MODE", "NODE SET", each.Mode, cmp.Or(each.lock.Spec.NodeSet, cluster.ClusterNodeSetName)
 		}
-		if cause := v.CauseOfLock(each.lock); cause != nil && cause.Subject == findings.Locks {
+		if cause := v.CauseOfLock(each.lock); cause != nil && cause.Subject == findings.SubjectLocks {
 			v.shown[cause] = true
 		} else if cause != nil && !output.NoHeaders {
 			why = "see " + cause.Subject + " below"
@@ -173,9 +173,9 @@ func (v view) printOverview(all []entry, output *cli.OutputFlags) {
 func (v view) mark(lock cluster.Lock) string {
 	group := v.Assess(lock).Group
 	if v.PodsErr != nil && group != rules.NeedsAttention && !lock.IsPaused() {
-		return findings.Unknown.Mark()
+		return findings.Unknown.Marker()
 	} else if group == rules.Healthy && v.Assess(lock).HasCaveat {
-		return findings.Remark.Mark()
+		return findings.Remark.Marker()
 	}
 	return marks[group]
 }

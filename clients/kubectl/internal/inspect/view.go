@@ -32,7 +32,7 @@ func newView(report *findings.Report, out io.Writer) view {
 
 // keepLocks drops the findings that are only about other locks.
 func keepLocks(report *findings.Report, locks []cluster.Lock) {
-	report.Keep(func(f *findings.Finding) bool { return f.Concerns(locks...) })
+	report.RetainFindings(func(f *findings.Finding) bool { return f.AffectsAny(locks...) })
 }
 
 func (v view) rows(f *findings.Finding) [][]string {
@@ -44,7 +44,7 @@ func (v view) rows(f *findings.Finding) [][]string {
 		}
 		names = append(names, name)
 	}
-	rows := [][]string{{f.Severity.Mark(), f.Subject, strings.TrimPrefix(text.AbbreviateList(names)+": "+f.Message, ": ")}}
+	rows := [][]string{{f.Severity.Marker(), f.Subject, strings.TrimPrefix(text.AbbreviateList(names)+": "+f.Message, ": ")}}
 	if f.Next != "" {
 		rows = append(rows, []string{"", "", "  " + f.Next})
 	}

@@ -115,17 +115,17 @@ func (v view) explain(chosen selection) {
 }
 
 func (v view) explainLock(pod cluster.Pod, name string) (mark, why, next string) {
-	lock, exists := v.Lock(pod, name)
+	lock, exists := v.LockOfPod(pod, name)
 	verdict, cause := rules.DiagnosePod(lock, pod, v.Now), v.CauseOfPod(pod, name)
 	switch mark, why = "--", verdict.Why; {
 	case cause != nil && v.shown[cause]:
-		return cause.Severity.Mark(), "see above", ""
+		return cause.Severity.Marker(), "see above", ""
 	case cause != nil && (!exists || !strings.Contains(cause.Message, why)):
-		return cause.Severity.Mark(), "see " + cause.Subject + " below", ""
+		return cause.Severity.Marker(), "see " + cause.Subject + " below", ""
 	case !exists:
 		return mark, "its namespace has no such lock", ""
 	case cause != nil:
-		mark, v.shown[cause] = cause.Severity.Mark(), true
+		mark, v.shown[cause] = cause.Severity.Marker(), true
 	case verdict.HasCaveat:
 	case verdict.State == rules.PodHolding || verdict.State == rules.PodStandby || verdict.State == rules.PodWaiting:
 		mark = "ok"
