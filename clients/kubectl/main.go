@@ -57,7 +57,7 @@ func run(ctx context.Context, clock survey.Clock, arguments []string, out, errOu
 	root.SetVersionTemplate("kubectl-holdfast {{.Version}}\n")
 	session := cli.NewSession(root, clock)
 	root.AddCommand(
-		inspect.Status(session), inspect.Why(session), inspect.History(session), inspect.Check(session),
+		inspect.NewStatusCommand(session), inspect.NewWhyCommand(session), inspect.NewHistoryCommand(session), inspect.NewCheckCommand(session),
 		steer.HandOver(session), steer.Pause(session), steer.Resume(session),
 		keys.List(session), keys.One(session), ui.Command(session), upgrade.Command(session),
 		&cobra.Command{

@@ -15,11 +15,11 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// slowWebhook outlasts the longest timeout that Kubernetes allows for a webhook.
-const slowWebhook = time.Minute
+// checkWebhookTimeout outlasts the longest timeout that Kubernetes allows for a webhook.
+const checkWebhookTimeout = time.Minute
 
-// Check returns "kubectl holdfast check".
-func Check(session *cli.Session) *cobra.Command {
+// NewCheckCommand returns "kubectl holdfast check".
+func NewCheckCommand(session *cli.Session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "check [-n NAMESPACE | -A] [-l SELECTOR]",
 		Short: "Say whether everything is in order, and what to do if not",
@@ -36,9 +36,9 @@ Exit codes: 0 nothing that was checked needs you; 1 something does.`,
 		Args:              cli.ArgCountBetween(0, 0),
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
-	output, selector := session.AddOutputFlags(command, "findings", findingNames), cli.AddSelectorFlag(command, "locks")
+	output, selector := session.AddOutputFlags(command, "findings", findingNameTemplate), cli.AddSelectorFlag(command, "locks")
 	command.RunE = session.WithConnection(func(context.Context, []string) error {
-		report, err := findings.Read(session.API, session.Clock, session.Scope, survey.PodsWithLocks, slowWebhook)
+		report, err := findings.Read(session.API, session.Clock, session.Scope, survey.PodsWithLocks, checkWebhookTimeout)
 		if err != nil {
 			return err
 		}
@@ -48,10 +48,10 @@ Exit codes: 0 nothing that was checked needs you; 1 something does.`,
 		if !selector.Empty() && len(locks) == 0 {
 			return fmt.Errorf("no lock in %s matches %v", report.ScopeDescription(), selector)
 		} else if !selector.Empty() {
-			keepLocks(report, locks)
+			retainFindingsForLocks(report, locks)
 		}
 		if output.IsText() {
-			newView(report, session.Out).printAll()
+			newReportPrinter(report, session.Out).printAllFindings()
 		} else if err := output.Print(map[string]any{"findings": report.Findings}); err != nil {
 			return err
 		}
@@ -63,20 +63,20 @@ Exit codes: 0 nothing that was checked needs you; 1 something does.`,
 	return command
 }
 
-func (v view) printAll() {
+func (p reportPrinter) printAllFindings() {
 	var rows [][]string
-	for _, f := range v.Findings {
-		rows = append(rows, v.rows(f)...)
+	for _, f := range p.Findings {
+		rows = append(rows, p.findingRows(f)...)
 	}
-	text.PrintTable(v.out, "", rows)
-	fmt.Fprintln(v.out)
+	text.PrintTable(p.out, "", rows)
+	fmt.Fprintln(p.out)
 	switch {
-	case v.Count(findings.Fault) > 0:
-	case v.Count(findings.Unknown) > 0:
-		text.PrintLinef(v.out, "No fault was found in %s, but the lines with ?? were not checked.", v.ScopeDescription())
-	case v.hasCaveat():
-		text.PrintLinef(v.out, "No fault was found in %s, but see the lines with --.", v.ScopeDescription())
+	case p.Count(findings.Fault) > 0:
+	case p.Count(findings.Unknown) > 0:
+		text.PrintLinef(p.out, "No fault was found in %s, but the lines with ?? were not checked.", p.ScopeDescription())
+	case p.hasCaveat():
+		text.PrintLinef(p.out, "No fault was found in %s, but see the lines with --.", p.ScopeDescription())
 	default:
-		text.PrintLinef(v.out, "Everything is in order in %s.", v.ScopeDescription())
+		text.PrintLinef(p.out, "Everything is in order in %s.", p.ScopeDescription())
 	}
 }

@@ -19,31 +19,31 @@ func printClusters(out io.Writer, lock cluster.Lock) {
 
 func clusterRows(lock cluster.Lock) [][]string {
 	rows := [][]string{{"CLUSTER", "CANDIDATES", "STATE"}}
-	for _, share := range lock.Status.Clusters {
-		rows = append(rows, []string{clusterName(lock, share.Name), strconv.Itoa(share.Candidates), rules.ClusterRole(lock, share)})
+	for _, member := range lock.Status.Clusters {
+		rows = append(rows, []string{clusterLabel(lock, member.Name), strconv.Itoa(member.Candidates), rules.ClusterRole(lock, member)})
 	}
 	return rows
 }
 
-// clusterName marks the cluster to which the person is connected.
-func clusterName(lock cluster.Lock, name string) string {
+// clusterLabel marks the cluster to which the person is connected.
+func clusterLabel(lock cluster.Lock, name string) string {
 	if name != "" && name == lock.Status.Cluster {
 		return name + " (this one)"
 	}
 	return name
 }
 
-// holdersCluster is "" unless a pod holds a shared lock.
-func holdersCluster(lock cluster.Lock) string {
+// holderClusterLabel is "" unless a pod holds a shared lock.
+func holderClusterLabel(lock cluster.Lock) string {
 	if holders := lock.Holders(); len(holders) > 0 {
-		return clusterName(lock, holders[0].Cluster)
+		return clusterLabel(lock, holders[0].Cluster)
 	}
 	return ""
 }
 
-// inCluster ends a sentence about the holder.
-func inCluster(lock cluster.Lock) string {
-	if name := holdersCluster(lock); name != "" {
+// holderClusterSuffix ends a sentence about the holder.
+func holderClusterSuffix(lock cluster.Lock) string {
+	if name := holderClusterLabel(lock); name != "" {
 		return " in cluster " + name
 	}
 	return ""

@@ -12,49 +12,49 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// lastTurns is how many turns the status of one lock shows.
-const lastTurns = 5
+// maxTermsInDetails is how many turns the status of one lock shows.
+const maxTermsInDetails = 5
 
-func (v view) printDetails(api cluster.API, lock cluster.Lock) {
-	out, s, situation, assessment := v.out, v.Survey, v.LockSnapshot(lock), v.Assess(lock)
+func (p reportPrinter) printDetails(api cluster.API, lock cluster.Lock) {
+	out, s, snapshot, assessment := p.out, p.Survey, p.LockSnapshot(lock), p.Assess(lock)
 	text.PrintLinef(out, "%s: %s", lock.Metadata.Name, headline(s, lock))
-	if cause := v.CauseOfLock(lock); assessment.Why != "" && (cause == nil || cause.Subject == findings.SubjectLocks) {
-		v.shown[cause] = true
-		text.PrintLinef(out, "%s %s", v.mark(lock), assessment.Why)
+	if cause := p.CauseOfLock(lock); assessment.Why != "" && (cause == nil || cause.Subject == findings.SubjectLocks) {
+		p.printed[cause] = true
+		text.PrintLinef(out, "%s %s", p.lockMarker(lock), assessment.Why)
 		if assessment.Next != "" {
 			text.PrintLinef(out, "   %s", assessment.Next)
 		}
 	}
-	v.printRest()
+	p.printRemainingFindings()
 	fmt.Fprintln(out)
-	text.PrintTable(out, "  ", facts(situation, assessment))
+	text.PrintTable(out, "  ", factRows(snapshot, assessment))
 	if lock.IsMultiCluster() {
 		fmt.Fprintln(out)
 		printClusters(out, lock)
 	}
 	if len(assessment.Pods) > 0 {
 		fmt.Fprintln(out)
-		text.PrintTable(out, "  ", v.podRows(situation, assessment))
+		text.PrintTable(out, "  ", p.podRows(snapshot, assessment))
 	}
 	if lock.IsMutex() {
 		return
 	}
-	turns, err := turnsOf(api, lock)
+	terms, err := readTerms(api, lock)
 	if err != nil {
 		fmt.Fprintln(out)
 		text.PrintLinef(out, "  Earlier terms are missing: %v", err)
-	} else if len(turns) > 0 && lock.IsSharded() {
-		moves := rules.GroupShardMoves(turns)
+	} else if len(terms) > 0 && lock.IsSharded() {
+		moves := rules.GroupShardMoves(terms)
 		fmt.Fprintln(out)
-		text.PrintTable(out, "  ", moveRows(moves[max(0, len(moves)-lastTurns):], s.Now))
-	} else if len(turns) > 0 {
+		text.PrintTable(out, "  ", shardMoveRows(moves[max(0, len(moves)-maxTermsInDetails):], s.Now))
+	} else if len(terms) > 0 {
 		fmt.Fprintln(out)
-		text.PrintTable(out, "  ", turnRows(lock, turns[max(0, len(turns)-lastTurns):], s.Now))
+		text.PrintTable(out, "  ", termRows(lock, terms[max(0, len(terms)-maxTermsInDetails):], s.Now))
 	}
 }
 
 func headline(s *survey.Survey, lock cluster.Lock) string {
-	switch by, since := heldBy(s, lock); {
+	switch by, since := formatHolderAndAge(s, lock); {
 	case lock.IsMutex():
 		return fmt.Sprintf("each key has its own holder; see kubectl holdfast keys %v", lock)
 	case lock.IsSharded():
@@ -68,12 +68,12 @@ func headline(s *survey.Survey, lock cluster.Lock) string {
 	case len(lock.Holders()) > 1 || len(lock.Holders()) == 1 && lock.Spec.Holders > 1:
 		return by + " are held"
 	default:
-		return by + " holds it" + inCluster(lock) + ", for " + since
+		return by + " holds it" + holderClusterSuffix(lock) + ", for " + since
 	}
 }
 
-func facts(situation rules.LockSnapshot, assessment rules.Assessment) [][]string {
-	lock := situation.Lock
+func factRows(snapshot rules.LockSnapshot, assessment rules.Assessment) [][]string {
+	lock := snapshot.Lock
 	nodes := "the cluster's Redis"
 	if lock.Spec.NodeSet != "" {
 		nodes = "RedisNodeSet " + lock.Spec.NodeSet
@@ -101,30 +101,30 @@ func facts(situation rules.LockSnapshot, assessment rules.Assessment) [][]string
 		rows = append(rows, []string{"preferred", preferred})
 	}
 	if lock.IsSharded() {
-		rows = append(rows, shardFacts(situation, assessment)...)
+		rows = append(rows, shardFactRows(snapshot, assessment)...)
 	}
 	return rows
 }
 
-func (v view) podRows(situation rules.LockSnapshot, assessment rules.Assessment) [][]string {
+func (p reportPrinter) podRows(snapshot rules.LockSnapshot, assessment rules.Assessment) [][]string {
 	pods := map[string]cluster.Pod{}
-	for _, pod := range situation.Pods {
+	for _, pod := range snapshot.Pods {
 		pods[pod.Metadata.Name] = pod
 	}
 	rows := [][]string{{"", "POD", "MACHINE", "", "STATE", "WHY"}}
 	for _, verdict := range assessment.Pods {
 		mark, rank, why := "", "", verdict.Why
 		if verdict.Rank != nil {
-			rows[0][3], rank = "RANK", rules.FormatRank(situation.Lock, *verdict.Rank)
+			rows[0][3], rank = "RANK", rules.FormatRank(snapshot.Lock, *verdict.Rank)
 		}
 		if verdict.NeedsPerson {
 			mark = "!!"
 		}
-		if v.CauseOfPod(pods[verdict.Pod], situation.Lock.Metadata.Name) != nil {
+		if p.CauseOfPod(pods[verdict.Pod], snapshot.Lock.Metadata.Name) != nil {
 			why = "see above"
 		}
-		if turn, holds := situation.Lock.TermOf(verdict.Pod); holds && turn.Slot != nil && !situation.Lock.IsSharded() && verdict.State == rules.PodHolding {
-			why = fmt.Sprintf("slot %d with token %d, %s", *turn.Slot, turn.FencingToken, why)
+		if term, holds := snapshot.Lock.TermOf(verdict.Pod); holds && term.Slot != nil && !snapshot.Lock.IsSharded() && verdict.State == rules.PodHolding {
+			why = fmt.Sprintf("slot %d with token %d, %s", *term.Slot, term.FencingToken, why)
 		}
 		rows = append(rows, []string{mark, verdict.Pod, pods[verdict.Pod].Spec.NodeName, rank, string(verdict.State), why})
 	}

@@ -16,15 +16,15 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-type history struct {
+type historyCommand struct {
 	*cli.Session
 	output *cli.OutputFlags
 	// shard is nil for all shards.
 	shard *string
 }
 
-// History returns "kubectl holdfast history".
-func History(session *cli.Session) *cobra.Command {
+// NewHistoryCommand returns "kubectl holdfast history".
+func NewHistoryCommand(session *cli.Session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "history (LOCK... | -l SELECTOR)",
 		Short: "Show who held a lock when, and why each term ended",
@@ -32,33 +32,33 @@ func History(session *cli.Session) *cobra.Command {
 the term ended. With an older operator, it reads Events, which usually last an hour and have no reasons.
 Shards that moved together have one line. With -o, the newest term comes last.`,
 	}
-	c := &history{Session: session, output: session.AddOutputFlags(command, "turns", `pod/{.pod}{"\n"}`)}
-	command.Flags().Func("shard", "Only the terms of the shard with this `number`, with their tokens", func(typed string) error {
-		c.shard = &typed
+	c := &historyCommand{Session: session, output: session.AddOutputFlags(command, "turns", `pod/{.pod}{"\n"}`)}
+	command.Flags().Func("shard", "Only the terms of the shard with this `number`, with their tokens", func(input string) error {
+		c.shard = &input
 		return nil
 	})
 	return session.RunPerLock(command, c.run)
 }
 
-func (c *history) run(_ context.Context, typed string) error {
+func (c *historyCommand) run(_ context.Context, input string) error {
 	api, out := c.API, c.Out
-	s, lock, err := c.ReadLock(typed, survey.OperatorLease)
+	s, lock, err := c.ReadLock(input, survey.OperatorLease)
 	if err != nil {
 		return err
 	} else if lock.IsMutex() {
 		return fmt.Errorf("%s has mode Mutex, and nothing records who held its keys; for the present, see kubectl holdfast keys %v", lock.Metadata.Name, lock)
 	}
-	turns, err := turnsOf(api, lock)
+	terms, err := readTerms(api, lock)
 	if err == nil && c.shard != nil {
-		turns, err = ofShard(lock, turns, *c.shard)
+		terms, err = filterTermsByShard(lock, terms, *c.shard)
 	}
 	if err != nil {
 		return err
 	} else if !c.output.IsText() {
-		return c.output.Print(map[string]any{"lock": lock.String(), "turns": turns, "fromEvents": !rules.HasCurrentHistory(lock), "warnings": s.Warnings()})
+		return c.output.Print(map[string]any{"lock": lock.String(), "turns": terms, "fromEvents": !rules.HasCurrentHistory(lock), "warnings": s.Warnings()})
 	}
 	s.PrintWarnings(out)
-	if len(turns) == 0 && lock.Status.Transitions == 0 {
+	if len(terms) == 0 && lock.Status.Transitions == 0 {
 		if isHolderUnknown(lock) {
 			text.PrintLinef(out, "%s: no pod has reported that it holds it; see kubectl holdfast status %v", lock.Metadata.Name, lock)
 		} else {
@@ -67,18 +67,18 @@ func (c *history) run(_ context.Context, typed string) error {
 		return nil
 	}
 	if c.shard != nil {
-		text.PrintLinef(out, "%s: the history has %s of shard %s", lock.Metadata.Name, rules.FormatCount(len(turns), "turn"), *c.shard)
+		text.PrintLinef(out, "%s: the history has %s of shard %s", lock.Metadata.Name, rules.FormatCount(len(terms), "turn"), *c.shard)
 	} else if lock.IsMultiCluster() { // The status counts only the turns of this cluster.
-		text.PrintLinef(out, "%s: %s, as cluster %s saw them", lock.Metadata.Name, rules.FormatCount(len(turns), "turn"), lock.Status.Cluster)
+		text.PrintLinef(out, "%s: %s, as cluster %s saw them", lock.Metadata.Name, rules.FormatCount(len(terms), "turn"), lock.Status.Cluster)
 	} else {
-		text.PrintLinef(out, "%s: %d of %s", lock.Metadata.Name, len(turns), rules.FormatCount(max(len(turns), lock.Status.Transitions), "turn"))
+		text.PrintLinef(out, "%s: %d of %s", lock.Metadata.Name, len(terms), rules.FormatCount(max(len(terms), lock.Status.Transitions), "turn"))
 	}
-	if len(turns) > 0 && lock.IsSharded() && c.shard == nil {
+	if len(terms) > 0 && lock.IsSharded() && c.shard == nil {
 		fmt.Fprintln(out)
-		text.PrintTable(out, "  ", moveRows(rules.GroupShardMoves(turns), s.Now))
-	} else if len(turns) > 0 {
+		text.PrintTable(out, "  ", shardMoveRows(rules.GroupShardMoves(terms), s.Now))
+	} else if len(terms) > 0 {
 		fmt.Fprintln(out)
-		text.PrintTable(out, "  ", turnRows(lock, turns, s.Now))
+		text.PrintTable(out, "  ", termRows(lock, terms, s.Now))
 	}
 	if !rules.HasCurrentHistory(lock) {
 		fmt.Fprintln(out)
@@ -87,7 +87,7 @@ func (c *history) run(_ context.Context, typed string) error {
 	return nil
 }
 
-func turnsOf(api cluster.API, lock cluster.Lock) ([]rules.TermWithGap, error) {
+func readTerms(api cluster.API, lock cluster.Lock) ([]rules.TermWithGap, error) {
 	if rules.HasCurrentHistory(lock) || lock.Status.Transitions == 0 {
 		return rules.TermHistory(lock, nil), nil
 	}
@@ -98,46 +98,46 @@ func turnsOf(api cluster.API, lock cluster.Lock) ([]rules.TermWithGap, error) {
 	return rules.TermHistory(lock, events), err
 }
 
-func turnRows(lock cluster.Lock, turns []rules.TermWithGap, now time.Time) [][]string {
+func termRows(lock cluster.Lock, terms []rules.TermWithGap, now time.Time) [][]string {
 	rows := [][]string{{"FROM (" + now.Format("MST") + ")", "", "HOLDER", "", "HELD IT", "NOBODY BEFORE", "TOKEN", "ENDED"}}
 	if lock.IsMultiCluster() {
 		rows[0][3] = "CLUSTER"
 	}
-	for i := len(turns) - 1; i >= 0; i-- {
-		turn := turns[i]
-		from, held, ended := course(turn, now)
+	for i := len(terms) - 1; i >= 0; i-- {
+		term := terms[i]
+		from, held, ended := formatTermColumns(term, now)
 		slot := ""
-		if turn.Slot != nil && !lock.IsSharded() {
-			rows[0][1], slot = "SLOT", strconv.Itoa(*turn.Slot)
+		if term.Slot != nil && !lock.IsSharded() {
+			rows[0][1], slot = "SLOT", strconv.Itoa(*term.Slot)
 		}
-		rows = append(rows, []string{from, slot, turn.Pod, clusterName(lock, turn.Cluster), held, gap(turn), strconv.FormatInt(turn.FencingToken, 10), ended})
+		rows = append(rows, []string{from, slot, term.Pod, clusterLabel(lock, term.Cluster), held, formatGap(term), strconv.FormatInt(term.FencingToken, 10), ended})
 	}
 	return rows
 }
 
-// course writes the start, the length and the end of a turn.
-func course(turn rules.TermWithGap, now time.Time) (from, held, ended string) {
-	held, ended = "until now", string(turn.Ended)
-	if !turn.Since.IsZero() {
-		from = turn.Since.In(now.Location()).Format("Jan _2 15:04:05")
+// formatTermColumns writes the start, the length and the end of a turn.
+func formatTermColumns(term rules.TermWithGap, now time.Time) (from, held, ended string) {
+	held, ended = "until now", string(term.Ended)
+	if !term.Since.IsZero() {
+		from = term.Since.In(now.Location()).Format("Jan _2 15:04:05")
 	}
-	if turn.Until != nil {
-		held = rules.FormatElapsed(turn.Since, *turn.Until)
+	if term.Until != nil {
+		held = rules.FormatElapsed(term.Since, *term.Until)
 	}
-	if turn.Message != "" {
-		ended += ": " + turn.Message
+	if term.Message != "" {
+		ended += ": " + term.Message
 	}
 	return from, held, ended
 }
 
-func gap(turn rules.TermWithGap) string {
+func formatGap(term rules.TermWithGap) string {
 	switch {
-	case turn.GapSeconds == nil:
+	case term.GapSeconds == nil:
 		return "?"
-	case turn.AfterPause:
-		return rules.FormatDuration(time.Duration(*turn.GapSeconds)*time.Second) + ", paused"
-	case *turn.GapSeconds < 2: // Both times have whole seconds.
+	case term.AfterPause:
+		return rules.FormatDuration(time.Duration(*term.GapSeconds)*time.Second) + ", paused"
+	case *term.GapSeconds < 2: // Both times have whole seconds.
 		return "under 2 s"
 	}
-	return rules.FormatDuration(time.Duration(*turn.GapSeconds) * time.Second)
+	return rules.FormatDuration(time.Duration(*term.GapSeconds) * time.Second)
 }

@@ -12,27 +12,27 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// A selection is what the operands of why mean.
-type selection struct {
-	pods     []cluster.Pod
-	refusals []*findings.Finding
+// A whySelection is what the operands of why mean.
+type whySelection struct {
+	pods       []cluster.Pod
+	rejections []*findings.Finding
 	// locks are those of the pods, and those that were named.
 	locks []cluster.Lock
 }
 
-func choose(report *findings.Report, names []cli.ResourceName, selector *cli.LabelSelector) (s selection, _ error) {
-	if len(names) == 0 && !s.add(report, func(pod cluster.Pod) bool { return selector.Selects(pod.Metadata) }) {
+func resolveSelection(report *findings.Report, names []cli.ResourceName, selector *cli.LabelSelector) (s whySelection, _ error) {
+	if len(names) == 0 && !s.addMatching(report, func(pod cluster.Pod) bool { return selector.Selects(pod.Metadata) }) {
 		return s, fmt.Errorf("no pod in %s matches %v", report.ScopeDescription(), selector)
 	}
 	for _, name := range names {
-		if slices.ContainsFunc(meanings(name), func(matches func(cluster.Pod) bool) bool { return s.add(report, matches) }) {
+		if slices.ContainsFunc(podMatchers(name), func(matches func(cluster.Pod) bool) bool { return s.addMatching(report, matches) }) {
 			continue
 		}
 		lock, err := report.FindLock(name.Name)
 		if report.IsNamespaceMissing {
 			return s, err
 		} else if err != nil {
-			return s, noPod(report, name.Name)
+			return s, noPodError(report, name.Name)
 		}
 		s.locks = append(s.locks, lock)
 	}
@@ -41,8 +41,8 @@ func choose(report *findings.Report, names []cli.ResourceName, selector *cli.Lab
 	return s, nil
 }
 
-// meanings are tried in their order. A type only decides which comes first, because released versions ignore it.
-func meanings(name cli.ResourceName) []func(cluster.Pod) bool {
+// podMatchers are tried in their order. A type only decides which comes first, because released versions ignore it.
+func podMatchers(name cli.ResourceName) []func(cluster.Pod) bool {
 	isOfLock := func(pod cluster.Pod) bool { return slices.Contains(pod.LockNames(), name.Name) }
 	return []func(cluster.Pod) bool{
 		func(pod cluster.Pod) bool {
@@ -52,25 +52,25 @@ func meanings(name cli.ResourceName) []func(cluster.Pod) bool {
 		func(pod cluster.Pod) bool { return pod.Workload().Name == name.Name },
 		isOfLock,
 		func(pod cluster.Pod) bool {
-			return slices.ContainsFunc(pod.Metadata.OwnerReferences, func(owner cluster.OwnerReference) bool { return isMadeBy(owner.Name, name.Name) })
+			return slices.ContainsFunc(pod.Metadata.OwnerReferences, func(owner cluster.OwnerReference) bool { return belongsToWorkload(owner.Name, name.Name) })
 		},
 	}
 }
 
-// isMadeBy reports whether an owner of pods is the workload, or a ReplicaSet or Job of it.
-func isMadeBy(owner, workload string) bool {
+// belongsToWorkload reports whether an owner of pods is the workload, or a ReplicaSet or Job of it.
+func belongsToWorkload(owner, workload string) bool {
 	suffix, hasPrefix := strings.CutPrefix(owner, workload+"-")
 	// A hash has no vowels, so "pay" does not match the workload "pay-worker".
 	return owner == workload || hasPrefix && !strings.ContainsAny(suffix, "aeiou-")
 }
 
-// add reports whether a pod matches, or one that was refused.
-func (s *selection) add(report *findings.Report, matches func(cluster.Pod) bool) bool {
+// addMatching reports whether a pod matches, or one that was refused.
+func (s *whySelection) addMatching(report *findings.Report, matches func(cluster.Pod) bool) bool {
 	found := slices.DeleteFunc(slices.Clone(report.Pods), func(pod cluster.Pod) bool { return !matches(pod) })
 	s.pods = append(s.pods, found...)
-	for _, refusal := range report.RejectedWorkloads {
-		if matches(refusal.Pod) {
-			found, s.refusals = append(found, refusal.Pod), append(s.refusals, refusal.Finding)
+	for _, rejected := range report.RejectedWorkloads {
+		if matches(rejected.Pod) {
+			found, s.rejections = append(found, rejected.Pod), append(s.rejections, rejected.Finding)
 		}
 	}
 	for _, pod := range found {
@@ -83,18 +83,18 @@ func (s *selection) add(report *findings.Report, matches func(cluster.Pod) bool)
 	return len(found) > 0
 }
 
-// restrict drops the findings about other pods and locks.
-func (s selection) restrict(report *findings.Report) {
+// filterFindings drops the findings about other pods and locks.
+func (s whySelection) filterFindings(report *findings.Report) {
 	report.RetainFindings(func(f *findings.Finding) bool {
 		isAbout := func(pod cluster.Pod) bool {
 			return f.Namespace == pod.Metadata.Namespace && slices.Contains(f.Objects, "pod/"+pod.Metadata.Name)
 		}
-		return slices.ContainsFunc(s.pods, isAbout) || f.Subject != findings.SubjectPods && f.AffectsAny(s.locks...) && !slices.Contains(s.refusals, f)
+		return slices.ContainsFunc(s.pods, isAbout) || f.Subject != findings.SubjectPods && f.AffectsAny(s.locks...) && !slices.Contains(s.rejections, f)
 	})
-	report.Findings = slices.Insert(report.Findings, 0, s.refusals...)
+	report.Findings = slices.Insert(report.Findings, 0, s.rejections...)
 }
 
-func noPod(report *findings.Report, name string) error {
+func noPodError(report *findings.Report, name string) error {
 	var names []string
 	for _, pod := range report.Pods {
 		names = append(names, pod.Workload().Name, pod.Metadata.Name)

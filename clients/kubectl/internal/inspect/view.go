@@ -13,33 +13,33 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// quickWebhook is how long status and why wait for the webhook, because people need them most while it is unreachable.
-const quickWebhook = 3 * time.Second
+// statusWebhookTimeout is how long status and why wait for the webhook, because people need them most while it is unreachable.
+const statusWebhookTimeout = 3 * time.Second
 
-// findingNames is the template of -o name for a finding.
-const findingNames = `{range .objects[*]}{@}{"\n"}{end}`
+// findingNameTemplate is the template of -o name for a finding.
+const findingNameTemplate = `{range .objects[*]}{@}{"\n"}{end}`
 
-// A view prints each finding of a report once.
-type view struct {
+// A reportPrinter prints each finding of a report once.
+type reportPrinter struct {
 	*findings.Report
-	out   io.Writer
-	shown map[*findings.Finding]bool
+	out     io.Writer
+	printed map[*findings.Finding]bool
 }
 
-func newView(report *findings.Report, out io.Writer) view {
-	return view{report, out, map[*findings.Finding]bool{}}
+func newReportPrinter(report *findings.Report, out io.Writer) reportPrinter {
+	return reportPrinter{report, out, map[*findings.Finding]bool{}}
 }
 
-// keepLocks drops the findings that are only about other locks.
-func keepLocks(report *findings.Report, locks []cluster.Lock) {
+// retainFindingsForLocks drops the findings that are only about other locks.
+func retainFindingsForLocks(report *findings.Report, locks []cluster.Lock) {
 	report.RetainFindings(func(f *findings.Finding) bool { return f.AffectsAny(locks...) })
 }
 
-func (v view) rows(f *findings.Finding) [][]string {
+func (p reportPrinter) findingRows(f *findings.Finding) [][]string {
 	var names []string
 	for _, object := range f.Objects {
 		_, name, _ := strings.Cut(object, "/")
-		if v.Scope.All || f.Namespace != v.Scope.Namespace {
+		if p.Scope.All || f.Namespace != p.Scope.Namespace {
 			name = f.Namespace + "/" + name
 		}
 		names = append(names, name)
@@ -51,40 +51,40 @@ func (v view) rows(f *findings.Finding) [][]string {
 	return rows
 }
 
-// printRest prints the faults and remarks that are not shown yet. All that is unknown gets one line, because it is the same
+// printRemainingFindings prints the faults and remarks that are not shown yet. All that is unknown gets one line, because it is the same
 // each time for a user with few rights.
-func (v view) printRest() {
+func (p reportPrinter) printRemainingFindings() {
 	var rows [][]string
 	var unknown []string
-	for _, f := range v.Findings {
+	for _, f := range p.Findings {
 		if f.Severity == findings.Unknown && !slices.Contains(unknown, f.Subject) {
 			unknown = append(unknown, f.Subject)
-		} else if (f.Severity == findings.Fault || f.Severity == findings.Remark) && !v.shown[f] {
-			rows = append(rows, v.rows(f)...)
+		} else if (f.Severity == findings.Fault || f.Severity == findings.Remark) && !p.printed[f] {
+			rows = append(rows, p.findingRows(f)...)
 		}
 	}
 	if len(unknown) > 0 {
-		rows = append(rows, []string{"??", "unknown", strings.Join(unknown, ", ") + "; see kubectl holdfast check " + v.Scope.KubectlFlag()})
+		rows = append(rows, []string{"??", "unknown", strings.Join(unknown, ", ") + "; see kubectl holdfast check " + p.Scope.KubectlFlag()})
 	}
 	if len(rows) > 0 {
-		fmt.Fprintln(v.out)
-		text.PrintTable(v.out, "", rows)
+		fmt.Fprintln(p.out)
+		text.PrintTable(p.out, "", rows)
 	}
 }
 
-func (v view) hasCaveat() bool {
-	return slices.ContainsFunc(v.Locks, func(lock cluster.Lock) bool {
-		return v.Assess(lock).HasCaveat && slices.Contains(v.Findings, v.CauseOfLock(lock))
+func (p reportPrinter) hasCaveat() bool {
+	return slices.ContainsFunc(p.Locks, func(lock cluster.Lock) bool {
+		return p.Assess(lock).HasCaveat && slices.Contains(p.Findings, p.CauseOfLock(lock))
 	})
 }
 
 // summary says "all fine" only if everything was read, and no lock has a caveat.
-func (v view) summary() string {
-	if faults := v.Count(findings.Fault); faults > 0 {
+func (p reportPrinter) summary() string {
+	if faults := p.Count(findings.Fault); faults > 0 {
 		return rules.FormatCount(faults, "fault")
-	} else if v.Count(findings.Unknown) > 0 {
+	} else if p.Count(findings.Unknown) > 0 {
 		return "no fault is visible"
-	} else if v.hasCaveat() {
+	} else if p.hasCaveat() {
 		return "no fault, but see the lines with --"
 	}
 	return "all fine"

@@ -16,28 +16,28 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-type why struct {
+type whyCommand struct {
 	*cli.Session
 	output   *cli.OutputFlags
 	selector *cli.LabelSelector
 }
 
-var kinds = []string{"Pod", "Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Job", "CronJob", cluster.LockKind}
+var whyOperandKinds = []string{"Pod", "Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Job", "CronJob", cluster.LockKind}
 
-// Why returns "kubectl holdfast why".
-func Why(session *cli.Session) *cobra.Command {
+// NewWhyCommand returns "kubectl holdfast why".
+func NewWhyCommand(session *cli.Session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "why [(POD | WORKLOAD | LOCK)... | -l SELECTOR]",
 		Short: "Say why a pod does not hold its locks, and what to do",
 		Long: `Says for each lock of a pod why the pod does or does not hold it, and names the command that helps. For a workload
 that lacks pods, it says why Kubernetes refused them. Without a name, it lists all that needs you.`,
 	}
-	c := why{session, session.AddOutputFlags(command, "findings", findingNames), cli.AddSelectorFlag(command, "pods")}
+	c := whyCommand{session, session.AddOutputFlags(command, "findings", findingNameTemplate), cli.AddSelectorFlag(command, "pods")}
 	command.Args, command.RunE, command.ValidArgsFunction = c.selector.SelectorOrNamesArgs(false), session.WithConnection(c.run), session.CompletionFunc(c.complete)
 	return command
 }
 
-func (c why) complete(_ []string, word cli.ResourceName) (names []string) {
+func (c whyCommand) complete(_ []string, word cli.ResourceName) (names []string) {
 	if word.Kind == "" || word.Kind == cluster.LockKind {
 		names = c.LockNames(nil, word)
 	}
@@ -52,80 +52,80 @@ func (c why) complete(_ []string, word cli.ResourceName) (names []string) {
 	return names
 }
 
-func (c why) run(_ context.Context, operands []string) error {
-	names, scope, err := cli.ParseInOneScope(cli.JoinTypeAndNames(operands, kinds...), c.Scope, func(typed string) (cli.ResourceName, error) {
-		return cli.ParseName(typed, c.Scope, kinds...), nil
+func (c whyCommand) run(_ context.Context, operands []string) error {
+	names, scope, err := cli.ParseInOneScope(cli.JoinTypeAndNames(operands, whyOperandKinds...), c.Scope, func(input string) (cli.ResourceName, error) {
+		return cli.ParseName(input, c.Scope, whyOperandKinds...), nil
 	})
 	if err != nil {
 		return err
 	}
-	report, err := findings.Read(c.API, c.Clock, scope, survey.AllPods, quickWebhook)
+	report, err := findings.Read(c.API, c.Clock, scope, survey.AllPods, statusWebhookTimeout)
 	if err != nil {
 		return err
 	} else if err := report.RequirePods(); err != nil {
 		return err
 	}
-	v, isAboutAll := newView(report, c.Out), len(names) == 0 && c.selector.Empty()
-	var chosen selection
+	p, isAboutAll := newReportPrinter(report, c.Out), len(names) == 0 && c.selector.Empty()
+	var chosen whySelection
 	if !isAboutAll {
-		if chosen, err = choose(report, names, c.selector); err != nil {
+		if chosen, err = resolveSelection(report, names, c.selector); err != nil {
 			return err
 		}
-		chosen.restrict(report)
+		chosen.filterFindings(report)
 	}
 	switch {
 	case !c.output.IsText():
 		return c.output.Print(map[string]any{"findings": report.Findings})
 	case isAboutAll:
-		text.PrintLinef(c.Out, "%s in %s: %s", rules.FormatCount(len(report.Locks), "lock"), report.ScopeDescription(), v.summary())
+		text.PrintLinef(c.Out, "%s in %s: %s", rules.FormatCount(len(report.Locks), "lock"), report.ScopeDescription(), p.summary())
 	default:
-		v.explain(chosen)
+		p.printSelection(chosen)
 	}
-	v.printRest()
+	p.printRemainingFindings()
 	return nil
 }
 
-func (v view) explain(chosen selection) {
-	if len(chosen.pods) == 0 && len(chosen.refusals) > 0 {
-		text.PrintLinef(v.out, "It has no pods.")
+func (p reportPrinter) printSelection(chosen whySelection) {
+	if len(chosen.pods) == 0 && len(chosen.rejections) > 0 {
+		text.PrintLinef(p.out, "It has no pods.")
 	} else if len(chosen.pods) == 0 {
-		text.PrintLinef(v.out, "No pod names the lock in its annotation %s.", cluster.LocksAnnotation)
+		text.PrintLinef(p.out, "No pod names the lock in its annotation %s.", cluster.LocksAnnotation)
 	}
 	for _, pod := range chosen.pods {
-		text.PrintLinef(v.out, "%s", v.DisplayName(pod.Metadata))
+		text.PrintLinef(p.out, "%s", p.DisplayName(pod.Metadata))
 		if len(pod.LockNames()) == 0 && !pod.HasSidecar() {
-			text.PrintLinef(v.out, `  -- it names no lock; its template needs the label holdfast.dev/inject: "true" and the annotation holdfast.dev/locks`)
+			text.PrintLinef(p.out, `  -- it names no lock; its template needs the label holdfast.dev/inject: "true" and the annotation holdfast.dev/locks`)
 		}
 		for _, name := range survey.DistinctLockNames(pod) {
-			mark, why, next := v.explainLock(pod, name)
-			if text.PrintLinef(v.out, "  %s %s: %s", mark, name, why); next != "" {
-				text.PrintLinef(v.out, "     %s", next)
+			mark, why, next := p.explainLock(pod, name)
+			if text.PrintLinef(p.out, "  %s %s: %s", mark, name, why); next != "" {
+				text.PrintLinef(p.out, "     %s", next)
 			}
 		}
 	}
 	for _, lock := range chosen.locks {
-		if lock.IsSharded() && v.CauseOfLock(lock) == nil {
-			text.PrintLinef(v.out, "lock %s", v.DisplayName(lock.Metadata))
-			text.PrintLinef(v.out, "  %s %s", v.mark(lock), cmp.Or(v.Assess(lock).Why, shardsHeadline(lock)))
+		if lock.IsSharded() && p.CauseOfLock(lock) == nil {
+			text.PrintLinef(p.out, "lock %s", p.DisplayName(lock.Metadata))
+			text.PrintLinef(p.out, "  %s %s", p.lockMarker(lock), cmp.Or(p.Assess(lock).Why, shardsHeadline(lock)))
 		} else if lock.Condition("Preferred").Status == cluster.True {
-			text.PrintLinef(v.out, "lock %s", v.DisplayName(lock.Metadata))
-			text.PrintLinef(v.out, "  ok %s", rules.FormatPreferredCondition(lock))
+			text.PrintLinef(p.out, "lock %s", p.DisplayName(lock.Metadata))
+			text.PrintLinef(p.out, "  ok %s", rules.FormatPreferredCondition(lock))
 		}
 	}
 }
 
-func (v view) explainLock(pod cluster.Pod, name string) (mark, why, next string) {
-	lock, exists := v.LockOfPod(pod, name)
-	verdict, cause := rules.DiagnosePod(lock, pod, v.Now), v.CauseOfPod(pod, name)
+func (p reportPrinter) explainLock(pod cluster.Pod, name string) (mark, why, next string) {
+	lock, exists := p.LockOfPod(pod, name)
+	verdict, cause := rules.DiagnosePod(lock, pod, p.Now), p.CauseOfPod(pod, name)
 	switch mark, why = "--", verdict.Why; {
-	case cause != nil && v.shown[cause]:
+	case cause != nil && p.printed[cause]:
 		return cause.Severity.Marker(), "see above", ""
 	case cause != nil && (!exists || !strings.Contains(cause.Message, why)):
 		return cause.Severity.Marker(), "see " + cause.Subject + " below", ""
 	case !exists:
 		return mark, "its namespace has no such lock", ""
 	case cause != nil:
-		mark, v.shown[cause] = cause.Severity.Marker(), true
+		mark, p.printed[cause] = cause.Severity.Marker(), true
 	case verdict.HasCaveat:
 	case verdict.State == rules.PodHolding || verdict.State == rules.PodStandby || verdict.State == rules.PodWaiting:
 		mark = "ok"
@@ -135,7 +135,7 @@ func (v view) explainLock(pod cluster.Pod, name string) (mark, why, next string)
 		why = rules.DescribeHolding(lock, verdict)
 	case lock.IsSharded(): // A line about the lock follows.
 	case len(holders) == 1:
-		why += "; " + holders[0].Pod + " holds it" + inCluster(lock)
+		why += "; " + holders[0].Pod + " holds it" + holderClusterSuffix(lock)
 	case len(holders) > 1:
 		why += fmt.Sprintf("; %d pods hold it", len(holders))
 	}
