@@ -21,24 +21,24 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// reader carries out keys and key.
-type reader struct {
+// keyCommands carries out keys and key.
+type keyCommands struct {
 	*cli.Session
 	output *cli.OutputFlags
 }
 
-// List returns "kubectl holdfast keys".
-func List(session *cli.Session) *cobra.Command {
+// NewKeysCommand returns "kubectl holdfast keys".
+func NewKeysCommand(session *cli.Session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "keys (LOCK... | -l SELECTOR)",
 		Short: "List who holds which key of a Mutex lock",
 		Long: `Asks the sidecar of each pod which keys it holds. If one does not respond, the command names it, and ends with code 1.
 You need the right to forward ports of pods.`,
 	}
-	return session.RunPerLock(command, reader{session, session.AddOutputFlags(command, "keys", `{.key}{"\n"}`)}.list)
+	return session.RunPerLock(command, keyCommands{session, session.AddOutputFlags(command, "keys", `{.key}{"\n"}`)}.runKeys)
 }
 
-type lease struct {
+type keyLease struct {
 	Key          string    `json:"key"`
 	Pod          string    `json:"pod"`
 	FencingToken int64     `json:"fencingToken"`
@@ -46,51 +46,51 @@ type lease struct {
 	Since        time.Time `json:"since"`
 }
 
-type answer struct {
-	Leases []lease
+type leasesResponse struct {
+	Leases []keyLease
 	err    error
 }
 
-func (c reader) list(ctx context.Context, typed string) error {
-	lock, pods, err := readMutex(c.Session, typed)
+func (c keyCommands) runKeys(ctx context.Context, input string) error {
+	lock, pods, err := readMutexAndPods(c.Session, input)
 	if err != nil {
 		return err
 	}
-	leases, silent := []lease{}, []string{}
-	for i, answer := range askAll(c.API, lock, pods) {
+	leases, failures := []keyLease{}, []string{}
+	for i, response := range queryAllSidecars(c.API, lock, pods) {
 		pod := pods[i].Metadata.Name
-		var refused refusal
+		var statusErr sidecarStatusError
 		switch {
 		case ctx.Err() != nil:
 			return cluster.ErrInterrupted
-		case cluster.IsRBACDenied(answer.err):
-			return missingRight(lock)
-		case errors.As(answer.err, &refused) && (refused.status == http.StatusNotFound || refused.status == http.StatusMethodNotAllowed):
-			silent = append(silent, fmt.Sprintf("%s: its sidecar is too old to list keys; use kubectl holdfast key %v KEY, or upgrade it", pod, lock))
-		case answer.err != nil:
-			silent = append(silent, fmt.Sprintf("%s: %v", pod, answer.err))
+		case cluster.IsRBACDenied(response.err):
+			return portForwardDeniedError(lock)
+		case errors.As(response.err, &statusErr) && (statusErr.status == http.StatusNotFound || statusErr.status == http.StatusMethodNotAllowed):
+			failures = append(failures, fmt.Sprintf("%s: its sidecar is too old to list keys; use kubectl holdfast key %v KEY, or upgrade it", pod, lock))
+		case response.err != nil:
+			failures = append(failures, fmt.Sprintf("%s: %v", pod, response.err))
 		default:
-			for _, each := range answer.Leases {
+			for _, each := range response.Leases {
 				each.Pod = pod
 				leases = append(leases, each)
 			}
 		}
 	}
-	slices.SortStableFunc(leases, func(a, b lease) int { return cmp.Compare(a.Key, b.Key) })
-	if len(silent) > 0 {
-		err = fmt.Errorf("the keys of %s are missing", rules.FormatCount(len(silent), "pod"))
+	slices.SortStableFunc(leases, func(a, b keyLease) int { return cmp.Compare(a.Key, b.Key) })
+	if len(failures) > 0 {
+		err = fmt.Errorf("the keys of %s are missing", rules.FormatCount(len(failures), "pod"))
 	}
 	if !c.output.IsText() {
-		return errors.Join(c.output.Print(map[string]any{"lock": lock.String(), "keys": leases, "warnings": silent}), err)
+		return errors.Join(c.output.Print(map[string]any{"lock": lock.String(), "keys": leases, "warnings": failures}), err)
 	}
 	out := c.Out
-	for _, line := range silent {
+	for _, line := range failures {
 		text.PrintLinef(out, "!! %s", line)
 	}
-	if len(silent) > 0 {
+	if len(failures) > 0 {
 		fmt.Fprintln(out)
 	}
-	text.PrintLinef(out, "%s: %s held; %d of %s answered", lock.Metadata.Name, rules.FormatCount(len(leases), "key"), len(pods)-len(silent), rules.FormatCount(len(pods), "pod"))
+	text.PrintLinef(out, "%s: %s held; %d of %s answered", lock.Metadata.Name, rules.FormatCount(len(leases), "key"), len(pods)-len(failures), rules.FormatCount(len(pods), "pod"))
 	printLeases(c.RawOut, leases, c.Clock.Now())
 	if lock.IsMultiCluster() {
 		fmt.Fprintln(out)
@@ -99,22 +99,22 @@ func (c reader) list(ctx context.Context, typed string) error {
 	return err
 }
 
-func askAll(api cluster.API, lock cluster.Lock, pods []cluster.Pod) []answer {
-	answers := make([]answer, len(pods))
+func queryAllSidecars(api cluster.API, lock cluster.Lock, pods []cluster.Pod) []leasesResponse {
+	responses := make([]leasesResponse, len(pods))
 	survey.ForEachConcurrently(len(pods), func(i int) {
-		response, err := ask[answer](api, pods[i], "/v1/leases?lock="+url.QueryEscape(lock.Metadata.Name))
-		answers[i] = answer{response.Leases, err}
+		response, err := getFromSidecar[leasesResponse](api, pods[i], "/v1/leases?lock="+url.QueryEscape(lock.Metadata.Name))
+		responses[i] = leasesResponse{response.Leases, err}
 	})
-	return answers
+	return responses
 }
 
-func printLeases(out io.Writer, leases []lease, now time.Time) {
+func printLeases(out io.Writer, leases []keyLease, now time.Time) {
 	if len(leases) == 0 {
 		return
 	}
 	rows := [][]string{{"KEY", "HELD BY", "FOR", "VALID FOR", "TOKEN"}}
 	for _, each := range leases {
-		rows = append(rows, []string{show(each.Key), each.Pod, rules.FormatElapsed(each.Since, now),
+		rows = append(rows, []string{quoteKeyIfNeeded(each.Key), each.Pod, rules.FormatElapsed(each.Since, now),
 			rules.FormatDuration(time.Duration(each.ValidForMs) * time.Millisecond), strconv.FormatInt(each.FencingToken, 10)})
 	}
 	fmt.Fprintln(out)

@@ -18,11 +18,11 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// mostTries is how many pods are asked. Each reads the same nodes.
-const mostTries = 3
+// maxPodsToQuery is how many pods are asked. Each reads the same nodes.
+const maxPodsToQuery = 3
 
-// One returns "kubectl holdfast key".
-func One(session *cli.Session) *cobra.Command {
+// NewKeyCommand returns "kubectl holdfast key".
+func NewKeyCommand(session *cli.Session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "key LOCK KEY",
 		Short: "Say who holds one key of a Mutex lock",
@@ -36,11 +36,11 @@ released with keepFor. Write -- before a key that begins with a dash. You need t
 			return session.LockNames(operands, word)
 		}),
 	}
-	command.RunE = session.WithConnection(reader{session, session.AddOutputFlags(command, "slots", `{.holder.pod}{"\n"}`)}.one)
+	command.RunE = session.WithConnection(keyCommands{session, session.AddOutputFlags(command, "slots", `{.holder.pod}{"\n"}`)}.runKey)
 	return command
 }
 
-type slot struct {
+type slotState struct {
 	Held   bool `json:"held"`
 	Holder *struct {
 		Pod     string    `json:"pod"`
@@ -53,13 +53,13 @@ type slot struct {
 
 // keyState has Slots only if the lock has several holders.
 type keyState struct {
-	slot
-	Slots []slot
+	slotState
+	Slots []slotState
 }
 
-func (c reader) one(ctx context.Context, arguments []string) error {
+func (c keyCommands) runKey(ctx context.Context, arguments []string) error {
 	arguments = cli.TrimLockType(arguments, 2)
-	lock, pods, err := readMutex(c.Session, arguments[0])
+	lock, pods, err := readMutexAndPods(c.Session, arguments[0])
 	if err != nil {
 		return err
 	}
@@ -69,37 +69,37 @@ func (c reader) one(ctx context.Context, arguments []string) error {
 	}
 	key := arguments[1]
 	var failures []string
-	for _, pod := range pods[:min(len(pods), mostTries)] {
-		state, err := ask[keyState](c.API, pod, "/v1/locks/"+lock.Metadata.Name+"/keys/"+url.PathEscape(key))
-		var refused refusal
+	for _, pod := range pods[:min(len(pods), maxPodsToQuery)] {
+		state, err := getFromSidecar[keyState](c.API, pod, "/v1/locks/"+lock.Metadata.Name+"/keys/"+url.PathEscape(key))
+		var statusErr sidecarStatusError
 		switch {
 		case ctx.Err() != nil:
 			return cluster.ErrInterrupted
 		case cluster.IsRBACDenied(err):
-			return missingRight(lock)
-		case errors.As(err, &refused) && refused.status == http.StatusBadRequest:
-			return errors.New(text.SanitizeLine(refused.Detail))
+			return portForwardDeniedError(lock)
+		case errors.As(err, &statusErr) && statusErr.status == http.StatusBadRequest:
+			return errors.New(text.SanitizeLine(statusErr.Detail))
 		case err != nil:
 			failures = append(failures, text.SanitizeLine(pod.Metadata.Name+": "+err.Error()))
 			continue
 		}
 		if !c.output.IsText() {
 			if len(state.Slots) == 0 {
-				state.Slots = []slot{state.slot}
+				state.Slots = []slotState{state.slotState}
 			}
 			return c.output.Print(map[string]any{"lock": lock.String(), "key": key, "slots": state.Slots})
 		} else if len(state.Slots) == 0 {
-			text.PrintLinef(c.RawOut, "%s: %s", show(key), state.describe(lock, c.Clock.Now()))
+			text.PrintLinef(c.RawOut, "%s: %s", quoteKeyIfNeeded(key), state.describe(lock, c.Clock.Now()))
 		}
 		for i, each := range state.Slots {
-			text.PrintLinef(c.RawOut, "%s, slot %d: %s", show(key), i, each.describe(lock, c.Clock.Now()))
+			text.PrintLinef(c.RawOut, "%s, slot %d: %s", quoteKeyIfNeeded(key), i, each.describe(lock, c.Clock.Now()))
 		}
 		return nil
 	}
 	return fmt.Errorf("no sidecar has answered; see kubectl holdfast status %v\n%s", lock, strings.Join(failures, "\n"))
 }
 
-func (s slot) describe(lock cluster.Lock, now time.Time) string {
+func (s slotState) describe(lock cluster.Lock, now time.Time) string {
 	switch {
 	case !s.Held && s.KeptForMs > 0:
 		return "nobody holds it, and nobody can for " + rules.FormatDuration(time.Duration(s.KeptForMs)*time.Millisecond) + ", because it was released with keepFor"

@@ -22,23 +22,23 @@ import (
 )
 
 const (
-	// timeout is for one pod. The lists before have logged the user in.
-	timeout       = 15 * time.Second
-	longestAnswer = 64 << 20
+	// sidecarRequestTimeout is for one pod. The lists before have logged the user in.
+	sidecarRequestTimeout = 15 * time.Second
+	maxResponseBytes      = 64 << 20
 )
 
-// refusal is an answer of a sidecar other than 200.
-type refusal struct {
+// sidecarStatusError is an answer of a sidecar other than 200.
+type sidecarStatusError struct {
 	status int
 	Detail string
 }
 
-func (r refusal) Error() string {
+func (r sidecarStatusError) Error() string {
 	return strings.TrimSuffix(fmt.Sprintf("status %d: %s", r.status, r.Detail), ": ")
 }
 
-// readMutex returns a lock, and those of its pods whose sidecar has ever run and has not ended for good.
-func readMutex(session *cli.Session, name string) (cluster.Lock, []cluster.Pod, error) {
+// readMutexAndPods returns a lock, and those of its pods whose sidecar has ever run and has not ended for good.
+func readMutexAndPods(session *cli.Session, name string) (cluster.Lock, []cluster.Pod, error) {
 	s, lock, err := session.ReadLock(name, survey.LabelledPods)
 	if err != nil {
 		return lock, nil, err
@@ -53,26 +53,26 @@ func readMutex(session *cli.Session, name string) (cluster.Lock, []cluster.Pod, 
 	}), s.RequirePods()
 }
 
-// ask sends GET to a pod's sidecar, and reads the JSON of the answer.
-func ask[T any](api cluster.API, pod cluster.Pod, path string) (none T, _ error) {
+// getFromSidecar sends GET to a pod's sidecar, and reads the JSON of the answer.
+func getFromSidecar[T any](api cluster.API, pod cluster.Pod, path string) (none T, _ error) {
 	if !pod.IsSidecarRunning() {
 		return none, errors.New("its sidecar does not run")
 	}
-	api, cancel := api.WithTimeout(timeout)
+	api, cancel := api.WithTimeout(sidecarRequestTimeout)
 	defer cancel()
 	port := cmp.Or(pod.SidecarEnv("HOLDFAST_PORT"), "4040")
 	return cluster.PortForward(api, pod, port, func(connection io.ReadWriter) (result T, _ error) {
 		fmt.Fprintf(connection, "GET %s HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n", path)
-		response, err := http.ReadResponse(bufio.NewReader(io.LimitReader(connection, longestAnswer)), nil)
+		response, err := http.ReadResponse(bufio.NewReader(io.LimitReader(connection, maxResponseBytes)), nil)
 		if err != nil {
 			return result, fmt.Errorf("port %s of the pod does not answer", port)
 		}
 		defer response.Body.Close()
 		body := json.NewDecoder(response.Body)
 		if response.StatusCode != http.StatusOK {
-			refused := refusal{status: response.StatusCode}
-			_ = body.Decode(&refused) // The status is enough.
-			return result, refused
+			statusErr := sidecarStatusError{status: response.StatusCode}
+			_ = body.Decode(&statusErr) // The status is enough.
+			return result, statusErr
 		}
 		if err := body.Decode(&result); err != nil {
 			return result, fmt.Errorf("its answer cannot be read: %w", err)
@@ -81,13 +81,13 @@ func ask[T any](api cluster.API, pod cluster.Pod, path string) (none T, _ error)
 	})
 }
 
-func missingRight(lock cluster.Lock) error {
+func portForwardDeniedError(lock cluster.Lock) error {
 	return fmt.Errorf("you may not forward ports in namespace %s, and only sidecars know keys\n"+
 		"Ask for the rights get on pods and create on pods/portforward. The role edit has them, and view does not", lock.Metadata.Namespace)
 }
 
-// show quotes a key that would otherwise look like another one.
-func show(key string) string {
+// quoteKeyIfNeeded quotes a key that would otherwise look like another one.
+func quoteKeyIfNeeded(key string) string {
 	if strings.ContainsFunc(key, func(r rune) bool { return r == ' ' || r == '"' || !unicode.IsPrint(r) }) {
 		return strconv.Quote(key)
 	}
