@@ -58,7 +58,7 @@ func run(ctx context.Context, clock survey.Clock, arguments []string, out, errOu
 	session := cli.NewSession(root, clock)
 	root.AddCommand(
 		inspect.NewStatusCommand(session), inspect.NewWhyCommand(session), inspect.NewHistoryCommand(session), inspect.NewCheckCommand(session),
-		steer.HandOver(session), steer.Pause(session), steer.Resume(session),
+		steer.NewHandOverCommand(session), steer.NewPauseCommand(session), steer.NewResumeCommand(session),
 		keys.NewKeysCommand(session), keys.NewKeyCommand(session), ui.Command(session), upgrade.Command(session),
 		&cobra.Command{
 			Use:   "version",

@@ -17,16 +17,16 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-type handOver struct {
+type handOverCommand struct {
 	*cli.Session
-	patience
-	consent
+	timeoutFlag
+	acceptFlag
 	from, toCluster string
 }
 
-// HandOver returns "kubectl holdfast hand-over".
-func HandOver(session *cli.Session) *cobra.Command {
-	c := &handOver{Session: session}
+// NewHandOverCommand returns "kubectl holdfast hand-over".
+func NewHandOverCommand(session *cli.Session) *cobra.Command {
+	c := &handOverCommand{Session: session}
 	command := &cobra.Command{
 		Use:   "hand-over (LOCK [POD] | -l SELECTOR)",
 		Short: "Move a lock to another pod or cluster",
@@ -36,8 +36,8 @@ takes one on another Kubernetes node. You need the right to patch pods.`,
 		ValidArgsFunction: session.CompletionFunc(c.complete),
 	}
 	flags, selector := command.Flags(), cli.AddSelectorFlag(command, "locks")
-	c.patience.declare(flags)
-	c.consent.declare(flags)
+	c.timeoutFlag.register(flags)
+	c.acceptFlag.register(flags)
 	flags.StringVar(&c.from, "from", "", "The `pod` that hands over; needed if several hold the lock")
 	flags.Func("to-cluster", "Move a shared lock to any pod of this `cluster`; needs the operators, and the right to patch locks", func(name string) error {
 		// An empty variable in a script must not start a hand-over to any pod.
@@ -47,21 +47,21 @@ takes one on another Kubernetes node. You need the right to patch pods.`,
 		return nil
 	})
 	cobra.CheckErr(command.RegisterFlagCompletionFunc("from", session.CompletionFunc(func(operands []string, _ cli.ResourceName) []string {
-		return c.podsIn(operands, func(pod rules.PodVerdict) bool { return pod.State == rules.PodHolding })
+		return c.podsOfLock(operands, func(pod rules.PodVerdict) bool { return pod.State == rules.PodHolding })
 	})))
 	command.Args = cobra.MatchAll(selector.SelectorOrNamesArgs(true), cli.ArgCountBetween(0, 2))
 	command.RunE = session.WithConnection(func(ctx context.Context, operands []string) error {
-		locks, wanted := c.split(operands)
+		locks, wanted := c.splitOperands(operands)
 		if c.from = cli.ParsePodName(c.from); c.toCluster != "" && (wanted != "" || c.from != "") {
 			return errors.New("with --to-cluster, any pod of that cluster takes the lock from its holder; leave out POD and --from")
 		}
-		return c.ForEachLock(ctx, selector, locks, func(ctx context.Context, typed string) error { return c.run(ctx, typed, wanted) })
+		return c.ForEachLock(ctx, selector, locks, func(ctx context.Context, input string) error { return c.run(ctx, input, wanted) })
 	})
 	return command
 }
 
-// split takes the first word of "dlock pay" for a type, unless a lock has that name.
-func (c *handOver) split(operands []string) (locks []string, pod string) {
+// splitOperands takes the first word of "dlock pay" for a type, unless a lock has that name.
+func (c *handOverCommand) splitOperands(operands []string) (locks []string, pod string) {
 	if operands = cli.TrimLockType(operands, 2); len(operands) < 2 {
 		return operands, ""
 	} else if cli.StartsWithType(operands, cluster.LockKind) && !slices.Contains(c.LockNames(nil, cli.ResourceName{Scope: c.Scope}), operands[0]) {
@@ -70,15 +70,15 @@ func (c *handOver) split(operands []string) (locks []string, pod string) {
 	return operands[:1], cli.ParsePodName(operands[1])
 }
 
-func (c *handOver) complete(operands []string, word cli.ResourceName) []string {
+func (c *handOverCommand) complete(operands []string, word cli.ResourceName) []string {
 	if len(operands) == 0 {
 		return c.LockNames(operands, word)
 	}
-	return c.podsIn(operands, func(pod rules.PodVerdict) bool { return pod.CanTakeOver && len(operands) == 1 })
+	return c.podsOfLock(operands, func(pod rules.PodVerdict) bool { return pod.CanTakeOver && len(operands) == 1 })
 }
 
-// podsIn returns some pods of the lock that the first operand names.
-func (c *handOver) podsIn(operands []string, keep func(rules.PodVerdict) bool) (pods []string) {
+// podsOfLock returns some pods of the lock that the first operand names.
+func (c *handOverCommand) podsOfLock(operands []string, keep func(rules.PodVerdict) bool) (pods []string) {
 	if s, lock, err := c.ReadLock(append(operands, "")[0], survey.LabelledPods); err == nil {
 		for _, verdict := range s.Assess(lock).Pods {
 			if keep(verdict) {
@@ -90,9 +90,9 @@ func (c *handOver) podsIn(operands []string, keep func(rules.PodVerdict) bool) (
 }
 
 // run moves the lock. It reads the pods and not the lock's status, because a hand-over needs no operator.
-func (c *handOver) run(ctx context.Context, typed, wanted string) error {
+func (c *handOverCommand) run(ctx context.Context, input, wanted string) error {
 	api, out := c.API, c.Out
-	s, lock, err := c.ReadLock(typed, survey.LabelledPods)
+	s, lock, err := c.ReadLock(input, survey.LabelledPods)
 	if err != nil {
 		return err
 	} else if err := s.RequirePods(); err != nil && c.toCluster == "" {
@@ -100,7 +100,7 @@ func (c *handOver) run(ctx context.Context, typed, wanted string) error {
 	}
 	name, pods := lock.Metadata.Name, s.LockSnapshot(lock).Pods
 	holders := holdersAmong(pods, lock)
-	elsewhere, isElsewhere := lock.RemoteHolder()
+	remoteHolder, isRemote := lock.RemoteHolder()
 	switch {
 	case lock.IsMutex():
 		return fmt.Errorf("%s has mode Mutex, and only applications release its keys; see kubectl holdfast keys %v", name, lock)
@@ -109,32 +109,32 @@ func (c *handOver) run(ctx context.Context, typed, wanted string) error {
 	case lock.Spec.Suspend:
 		return fmt.Errorf("%s is paused; first run kubectl holdfast resume %v", name, lock)
 	case len(lock.RemoteClustersPausing()) > 0:
-		return pausedElsewhere(lock)
+		return pausedRemotelyError(lock)
 	case c.toCluster != "":
 		return c.moveToCluster(ctx, api, s, lock, out)
-	case len(holders) == 0 && isElsewhere:
-		return heldElsewhere(lock, elsewhere)
+	case len(holders) == 0 && isRemote:
+		return remoteHolderError(lock, remoteHolder)
 	case len(holders) == 0 && lock.Condition("Degraded").Reason == cluster.PodNotReporting:
 		return fmt.Errorf("no pod reports that it holds %s. %s", name, text.SanitizeLine(lock.Condition("Degraded").Message))
 	case len(holders) == 0 && lock.IsRemoteStateUnknown():
 		return fmt.Errorf("no pod of this cluster holds %s; see kubectl holdfast status %v", name, lock)
 	case len(holders) == 0:
 		return fmt.Errorf("nobody holds %s; see kubectl holdfast status %v", name, lock)
-	case slices.Contains(names(holders), wanted):
+	case slices.Contains(podNames(holders), wanted):
 		text.PrintLinef(out, "%s holds %s already.", wanted, name)
 		return nil
 	}
-	holder, err := c.holder(lock, holders)
+	holder, err := c.selectHolder(lock, holders)
 	if err != nil {
 		return err
 	}
-	able := slices.DeleteFunc(slices.Clone(pods), func(pod cluster.Pod) bool { return !rules.DiagnosePod(lock, pod, s.Now).CanTakeOver })
-	order := rules.Succession{Lock: lock, Pods: pods, Cordoned: api.CordonedNodes(), Outdated: api.OutdatedPods(pods)}
-	chosen, err := successor(s, order, holder, able, wanted)
+	candidates := slices.DeleteFunc(slices.Clone(pods), func(pod cluster.Pod) bool { return !rules.DiagnosePod(lock, pod, s.Now).CanTakeOver })
+	succession := rules.Succession{Lock: lock, Pods: pods, Cordoned: api.CordonedNodes(), Outdated: api.OutdatedPods(pods)}
+	chosen, err := chooseSuccessor(s, succession, holder, candidates, wanted)
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(api.Interrupted(), c.allowsLoss(out, holder)); err != nil {
+	if err := cmp.Or(api.Interrupted(), c.checkLockLossAccepted(out, holder)); err != nil {
 		return err
 	}
 
@@ -144,66 +144,66 @@ func (c *handOver) run(ctx context.Context, typed, wanted string) error {
 	} else if err != nil {
 		return fmt.Errorf("%s cannot be asked to hand over: %w", holder.Metadata.Name, err)
 	}
-	defer removeRequest(out, api, holder, name)
+	defer removeHandOverRequest(out, api, holder, name)
 	text.PrintLinef(out, "%s hands %s over to %s. The holder keeps the lock until the validity that its application was given ends.", holder.Metadata.Name, name, next)
-	if warning := warning(order, chosen, append(able, holder)); warning != "" {
+	if warning := successorWarning(succession, chosen, append(candidates, holder)); warning != "" {
 		text.PrintLinef(out, "!! %s", warning)
 	}
-	var taker tenure
-	err = c.until(ctx, c.Clock, func() (err error) {
-		taker, err = newHolder(api, lock, holder, holders, next)
+	var newHolder holderAndToken
+	err = c.pollUntil(ctx, c.Clock, func() (err error) {
+		newHolder, err = findNewHolder(api, lock, holder, holders, next)
 		return err
 	})
-	if errors.As(err, &final{}) {
+	if errors.As(err, &permanentError{}) {
 		return err
 	} else if err != nil {
 		return fmt.Errorf("%w\nThe hand-over may still happen. See kubectl holdfast status %v", err, lock)
 	}
-	text.PrintLinef(out, "%s holds %s with token %s, after %s.", text.SanitizeLine(taker.pod), name, taker.token, rules.FormatElapsed(began, c.Clock.Now()))
-	c.awaitStatus(ctx, api, lock, holder)
-	if took := taker.pod; took != next && (wanted != "" || took == holder.Metadata.Name) {
+	text.PrintLinef(out, "%s holds %s with token %s, after %s.", text.SanitizeLine(newHolder.pod), name, newHolder.token, rules.FormatElapsed(began, c.Clock.Now()))
+	c.awaitStatusUpdate(ctx, api, lock, holder)
+	if newPod := newHolder.pod; newPod != next && (wanted != "" || newPod == holder.Metadata.Name) {
 		return fmt.Errorf("%s did not acquire the lock in time; run the command again, or see kubectl holdfast why pod/%[1]s -n %s", next, lock.Metadata.Namespace)
 	}
 	return nil
 }
 
-// awaitStatus lets the operator read the request before it is removed, because the history takes its reason from it.
-func (c *handOver) awaitStatus(ctx context.Context, api cluster.API, lock cluster.Lock, old cluster.Pod) {
+// awaitStatusUpdate lets the operator read the request before it is removed, because the history takes its reason from it.
+func (c *handOverCommand) awaitStatusUpdate(ctx context.Context, api cluster.API, lock cluster.Lock, old cluster.Pod) {
 	// The hand-over has worked even if the operator is away.
-	_ = patience{timeToAnswer}.until(ctx, c.Clock, func() error {
-		now, err := reread(api, lock)
-		turn, holds := now.TermOf(old.Metadata.Name)
-		if err == nil && (len(now.Holders()) == 0 || holds && fmt.Sprint(turn.FencingToken) == old.FencingToken(lock.Metadata.Name)) {
+	_ = timeoutFlag{operatorResponseTimeout}.pollUntil(ctx, c.Clock, func() error {
+		current, err := rereadLock(api, lock)
+		term, holds := current.TermOf(old.Metadata.Name)
+		if err == nil && (len(current.Holders()) == 0 || holds && fmt.Sprint(term.FencingToken) == old.FencingToken(lock.Metadata.Name)) {
 			return errors.New("the status is old")
 		}
 		return err
 	})
 }
 
-func (c *handOver) holder(lock cluster.Lock, holders []cluster.Pod) (cluster.Pod, error) {
-	index := slices.Index(names(holders), c.from)
+func (c *handOverCommand) selectHolder(lock cluster.Lock, holders []cluster.Pod) (cluster.Pod, error) {
+	index := slices.Index(podNames(holders), c.from)
 	switch {
 	case index >= 0:
 		return holders[index], nil
 	case c.from != "":
-		return cluster.Pod{}, fmt.Errorf("%s does not hold %s; write --from with one of: %s", c.from, lock.Metadata.Name, text.AbbreviateList(names(holders)))
+		return cluster.Pod{}, fmt.Errorf("%s does not hold %s; write --from with one of: %s", c.from, lock.Metadata.Name, text.AbbreviateList(podNames(holders)))
 	case len(holders) > 1:
-		return cluster.Pod{}, fmt.Errorf("%d pods hold %s; write --from with one of: %s", len(holders), lock.Metadata.Name, text.AbbreviateList(names(holders)))
+		return cluster.Pod{}, fmt.Errorf("%d pods hold %s; write --from with one of: %s", len(holders), lock.Metadata.Name, text.AbbreviateList(podNames(holders)))
 	}
 	return holders[0], nil
 }
 
-// A tenure is a pod of any cluster with its token.
-type tenure struct{ pod, token string }
+// A holderAndToken is a pod of any cluster with its token.
+type holderAndToken struct{ pod, token string }
 
-// newHolder returns the pod with a token that none had before. Another slot may change hands at the same time, so the
+// findNewHolder returns the pod with a token that none had before. Another slot may change hands at the same time, so the
 // successor counts first.
-func newHolder(api cluster.API, lock cluster.Lock, holder cluster.Pod, before []cluster.Pod, successor string) (tenure, error) {
+func findNewHolder(api cluster.API, lock cluster.Lock, holder cluster.Pod, before []cluster.Pod, successor string) (holderAndToken, error) {
 	pods, err := api.LabelledPods(cluster.Scope{Namespace: lock.Metadata.Namespace}, "")
 	if err != nil {
-		return tenure{}, err
+		return holderAndToken{}, err
 	}
-	name, now := lock.Metadata.Name, holdersAmong(pods, lock)
+	name, current := lock.Metadata.Name, holdersAmong(pods, lock)
 	isAmong := func(pods []cluster.Pod, pod cluster.Pod) bool {
 		return slices.ContainsFunc(pods, func(other cluster.Pod) bool {
 			return other.Metadata.Name == pod.Metadata.Name && other.FencingToken(name) == pod.FencingToken(name)
@@ -212,34 +212,34 @@ func newHolder(api cluster.API, lock cluster.Lock, holder cluster.Pod, before []
 	if lock.IsMultiCluster() {
 		// A pod of another cluster may be faster than the successor, and only the status shows that.
 		status, _ := api.RereadLock(lock)
-		if turn, _ := status.RemoteHolder(); status.HasNewerRemoteHolder(holder.FencingToken(name)) {
-			return tenure{turn.Pod, fmt.Sprint(turn.FencingToken)}, nil
+		if term, _ := status.RemoteHolder(); status.HasNewerRemoteHolder(holder.FencingToken(name)) {
+			return holderAndToken{term.Pod, fmt.Sprint(term.FencingToken)}, nil
 		}
 	}
-	if isAmong(now, holder) {
-		return tenure{}, cmp.Or(unreported(api, lock, holder, holder.Metadata.Name),
+	if isAmong(current, holder) {
+		return holderAndToken{}, cmp.Or(checkContradictedPods(api, lock, holder, holder.Metadata.Name),
 			fmt.Errorf("%s still reports that it holds %s", holder.Metadata.Name, name))
 	}
-	if now = slices.DeleteFunc(now, func(pod cluster.Pod) bool { return isAmong(before, pod) }); len(now) == 0 {
-		return tenure{}, cmp.Or(unreported(api, lock, holder, holder.Metadata.Name, successor),
+	if current = slices.DeleteFunc(current, func(pod cluster.Pod) bool { return isAmong(before, pod) }); len(current) == 0 {
+		return holderAndToken{}, cmp.Or(checkContradictedPods(api, lock, holder, holder.Metadata.Name, successor),
 			fmt.Errorf("%s has released %s, but no pod reports that it has acquired it", holder.Metadata.Name, name))
 	}
-	taker := now[max(0, slices.Index(names(now), successor))]
-	return tenure{taker.Metadata.Name, taker.FencingToken(name)}, nil
+	newHolder := current[max(0, slices.Index(podNames(current), successor))]
+	return holderAndToken{newHolder.Metadata.Name, newHolder.FencingToken(name)}, nil
 }
 
-// unreported ends the wait if Redis contradicts one of these pods. A sidecar that cannot patch its pod hands over and
+// checkContradictedPods ends the wait if Redis contradicts one of these pods. A sidecar that cannot patch its pod hands over and
 // acquires all the same, and only the operator sees that.
-func unreported(api cluster.API, lock cluster.Lock, holder cluster.Pod, pods ...string) error {
-	now, err := api.RereadLock(lock)
-	if err != nil || !slices.ContainsFunc(pods, now.RedisContradictsPod) {
+func checkContradictedPods(api cluster.API, lock cluster.Lock, holder cluster.Pod, pods ...string) error {
+	current, err := api.RereadLock(lock)
+	if err != nil || !slices.ContainsFunc(pods, current.RedisContradictsPod) {
 		return nil
 	}
-	return final{fmt.Errorf("the term of %s is over, but no pod reports that it has acquired %s. %s",
-		holder.Metadata.Name, lock.Metadata.Name, text.SanitizeLine(now.Condition("Degraded").Message))}
+	return permanentError{fmt.Errorf("the term of %s is over, but no pod reports that it has acquired %s. %s",
+		holder.Metadata.Name, lock.Metadata.Name, text.SanitizeLine(current.Condition("Degraded").Message))}
 }
 
-func removeRequest(out io.Writer, api cluster.API, holder cluster.Pod, lock string) {
+func removeHandOverRequest(out io.Writer, api cluster.API, holder cluster.Pod, lock string) {
 	if err := api.RemoveHandOverRequest(holder, lock); err != nil && !errors.Is(err, cluster.ErrPodGone) {
 		text.PrintLinef(out, "!! The request could not be removed. Run kubectl -n %s annotate pod %s resign.holdfast.dev/%s-",
 			holder.Metadata.Namespace, holder.Metadata.Name, lock)
@@ -253,7 +253,7 @@ func holdersAmong(pods []cluster.Pod, lock cluster.Lock) []cluster.Pod {
 	})
 }
 
-func names(pods []cluster.Pod) []string {
+func podNames(pods []cluster.Pod) []string {
 	var all []string
 	for _, pod := range pods {
 		all = append(all, pod.Metadata.Name)

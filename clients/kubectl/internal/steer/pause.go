@@ -17,33 +17,33 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// timeToAnswer is how long an operator that has processed a spec may say nothing about suspend.
-const timeToAnswer = 5 * time.Second
+// operatorResponseTimeout is how long an operator that has processed a spec may say nothing about suspend.
+const operatorResponseTimeout = 5 * time.Second
 
-var errOlderOperator = errors.New("the operator is too old to pause a lock; upgrade Holdfast")
+var errOperatorTooOld = errors.New("the operator is too old to pause a lock; upgrade Holdfast")
 
-// suspension carries out pause and resume.
-type suspension struct {
+// suspendCommand carries out pause and resume.
+type suspendCommand struct {
 	*cli.Session
-	patience
+	timeoutFlag
 }
 
-// Pause returns "kubectl holdfast pause".
-func Pause(session *cli.Session) *cobra.Command {
-	c := &suspension{Session: session}
+// NewPauseCommand returns "kubectl holdfast pause".
+func NewPauseCommand(session *cli.Session) *cobra.Command {
+	c := &suspendCommand{Session: session}
 	command := &cobra.Command{
 		Use:   "pause (LOCK... | -l SELECTOR)",
 		Short: "Let no pod hold a lock, until resume",
 		Long: `Sets spec.suspend of a lock, and returns when no pod holds it or can take it. Only the exit code 0 promises that.
 If clusters share the lock, it pauses in all of them. You need the right to patch DistributedLocks.`,
 	}
-	c.declare(command.Flags())
+	c.register(command.Flags())
 	return session.RunPerLock(command, c.pause)
 }
 
-func (c *suspension) pause(ctx context.Context, typed string) error {
+func (c *suspendCommand) pause(ctx context.Context, input string) error {
 	api, out := c.API, c.Out
-	s, lock, err := c.ReadLock(typed, survey.OperatorLease)
+	s, lock, err := c.ReadLock(input, survey.OperatorLease)
 	if err != nil {
 		return err
 	} else if lock.IsMutex() {
@@ -62,10 +62,10 @@ func (c *suspension) pause(ctx context.Context, typed string) error {
 	if holders := holderNames(stored); holders != "" {
 		text.PrintLinef(out, "Waiting for %s to release %s.", holders, lock.Metadata.Name)
 	}
-	err = c.until(ctx, c.Clock, c.proof(api, lock))
-	if errors.Is(err, final{errOlderOperator}) && !lock.Spec.Suspend {
+	err = c.pollUntil(ctx, c.Clock, c.newPauseCheck(api, lock))
+	if errors.Is(err, permanentError{errOperatorTooOld}) && !lock.Spec.Suspend {
 		// Otherwise the lock would pause at the next upgrade.
-		if _, undo := api.SetSuspend(lock, false); undo == nil {
+		if _, undoErr := api.SetSuspend(lock, false); undoErr == nil {
 			return fmt.Errorf("%s is NOT paused: %w", lock.Metadata.Name, err)
 		}
 	}
@@ -76,40 +76,40 @@ func (c *suspension) pause(ctx context.Context, typed string) error {
 	return nil
 }
 
-// proof returns a function that says what is missing for the pause.
-func (c *suspension) proof(api cluster.API, lock cluster.Lock) func() error {
-	var silentSince time.Time
+// newPauseCheck returns a function that says what is missing for the pause.
+func (c *suspendCommand) newPauseCheck(api cluster.API, lock cluster.Lock) func() error {
+	var unacknowledgedSince time.Time
 	return func() error {
-		now, err := reread(api, lock)
-		suspended, generation := now.Condition("Suspended"), now.Metadata.Generation
+		current, err := rereadLock(api, lock)
+		suspended, generation := current.Condition("Suspended"), current.Metadata.Generation
 		switch {
-		case err != nil || now.IsPaused():
+		case err != nil || current.IsPaused():
 			return err
-		case !now.Spec.Suspend:
-			return final{errors.New("somebody has removed spec.suspend; if a tool applies the lock from Git, set it there")}
+		case !current.Spec.Suspend:
+			return permanentError{errors.New("somebody has removed spec.suspend; if a tool applies the lock from Git, set it there")}
 		case suspended.ObservedGeneration >= generation:
-			return stillHeld(text.SanitizeLine(suspended.Message), now)
-		case now.Condition("Ready").ObservedGeneration < generation:
-			return stillHeld("the operator has not seen the request; see kubectl holdfast check -n "+lock.Metadata.Namespace, now)
-		case silentSince.IsZero():
-			silentSince = c.Clock.Now()
-		case c.Clock.Now().Sub(silentSince) >= timeToAnswer:
-			return final{errOlderOperator}
+			return stillHeldError(text.SanitizeLine(suspended.Message), current)
+		case current.Condition("Ready").ObservedGeneration < generation:
+			return stillHeldError("the operator has not seen the request; see kubectl holdfast check -n "+lock.Metadata.Namespace, current)
+		case unacknowledgedSince.IsZero():
+			unacknowledgedSince = c.Clock.Now()
+		case c.Clock.Now().Sub(unacknowledgedSince) >= operatorResponseTimeout:
+			return permanentError{errOperatorTooOld}
 		}
-		return stillHeld("the operator does not answer the request", now)
+		return stillHeldError("the operator does not answer the request", current)
 	}
 }
 
-func stillHeld(why string, lock cluster.Lock) error {
+func stillHeldError(why string, lock cluster.Lock) error {
 	if holders := holderNames(lock); !strings.Contains(why, holders) {
 		return fmt.Errorf("it is still held by %s; %s", holders, why)
 	}
 	return errors.New(why)
 }
 
-// Resume returns "kubectl holdfast resume".
-func Resume(session *cli.Session) *cobra.Command {
-	c := &suspension{Session: session}
+// NewResumeCommand returns "kubectl holdfast resume".
+func NewResumeCommand(session *cli.Session) *cobra.Command {
+	c := &suspendCommand{Session: session}
 	command := &cobra.Command{
 		Use:   "resume (LOCK... | -l SELECTOR)",
 		Short: "End the pause of a lock",
@@ -117,19 +117,19 @@ func Resume(session *cli.Session) *cobra.Command {
 has ended the pause. If clusters share the lock, it resumes in all of them, and fails while another one pauses it.
 You need the right to patch DistributedLocks.`,
 	}
-	c.declare(command.Flags())
+	c.register(command.Flags())
 	return session.RunPerLock(command, c.resume)
 }
 
-func (c *suspension) resume(ctx context.Context, typed string) error {
+func (c *suspendCommand) resume(ctx context.Context, input string) error {
 	api, out := c.API, c.Out
-	s, lock, err := c.ReadLock(typed)
+	s, lock, err := c.ReadLock(input)
 	if err != nil {
 		return err
 	}
 	name := lock.Metadata.Name
 	if !lock.Spec.Suspend && lock.Condition("Suspended").Type == "" {
-		if err := pausedElsewhere(lock); err != nil {
+		if err := pausedRemotelyError(lock); err != nil {
 			return err
 		} else if lock.IsRemoteStateUnknown() {
 			return fmt.Errorf("this cluster does not pause %s, and too few Redis nodes answer to say whether another cluster does; see kubectl holdfast status %v", name, lock)
@@ -146,24 +146,24 @@ func (c *suspension) resume(ctx context.Context, typed string) error {
 		text.PrintLinef(out, "Waiting for a pod to acquire %s.", name)
 	}
 	began := c.Clock.Now()
-	var now cluster.Lock
-	err = c.until(ctx, c.Clock, func() (err error) {
-		switch now, err = reread(api, lock); {
+	var current cluster.Lock
+	err = c.pollUntil(ctx, c.Clock, func() (err error) {
+		switch current, err = rereadLock(api, lock); {
 		case err != nil:
 			return err
-		case now.Spec.Suspend:
-			return final{errors.New("somebody has set spec.suspend again; if a tool applies the lock from Git, remove it there")}
-		case now.Condition("Ready").ObservedGeneration < now.Metadata.Generation:
+		case current.Spec.Suspend:
+			return permanentError{errors.New("somebody has set spec.suspend again; if a tool applies the lock from Git, remove it there")}
+		case current.Condition("Ready").ObservedGeneration < current.Metadata.Generation:
 			return errors.New("the operator has not seen the request")
-		case len(now.RemoteClustersPausing()) > 0:
-			return final{fmt.Errorf("this cluster's pause is over, but %w", pausedElsewhere(now))}
-		case len(now.Holders()) > 0:
+		case len(current.RemoteClustersPausing()) > 0:
+			return permanentError{fmt.Errorf("this cluster's pause is over, but %w", pausedRemotelyError(current))}
+		case len(current.Holders()) > 0:
 			return nil
-		case now.Condition("Suspended").Type != "":
-			return errors.New("the operator has not ended the pause: " + text.SanitizeLine(now.Condition("Suspended").Message))
-		case now.IsRemoteStateUnknown():
+		case current.Condition("Suspended").Type != "":
+			return errors.New("the operator has not ended the pause: " + text.SanitizeLine(current.Condition("Suspended").Message))
+		case current.IsRemoteStateUnknown():
 			return errors.New("the operator does not read a quorum of the Redis nodes")
-		case now.Status.Candidates > 0 || len(now.RemoteClustersWithCandidates()) > 0:
+		case current.Status.Candidates > 0 || len(current.RemoteClustersWithCandidates()) > 0:
 			return errors.New("the pause is over, but no pod has acquired the lock")
 		}
 		return nil
@@ -171,15 +171,15 @@ func (c *suspension) resume(ctx context.Context, typed string) error {
 	switch {
 	case err != nil:
 		return fmt.Errorf("%w\nSee kubectl holdfast status %v", err, lock)
-	case len(now.Holders()) == 0:
+	case len(current.Holders()) == 0:
 		text.PrintLinef(out, "%s is resumed. No pod campaigns for it now.", name)
 	default:
-		text.PrintLinef(out, "%s is resumed, and held by %s after %s.", name, holderNames(now), rules.FormatElapsed(began, c.Clock.Now()))
+		text.PrintLinef(out, "%s is resumed, and held by %s after %s.", name, holderNames(current), rules.FormatElapsed(began, c.Clock.Now()))
 	}
 	return nil
 }
 
-func (c *suspension) setSuspend(s *survey.Survey, lock cluster.Lock, suspend bool) (cluster.Lock, error) {
+func (c *suspendCommand) setSuspend(s *survey.Survey, lock cluster.Lock, suspend bool) (cluster.Lock, error) {
 	stored, err := c.API.SetSuspend(lock, suspend)
 	if cluster.IsRBACDenied(err) {
 		return stored, fmt.Errorf("you may not patch DistributedLocks in %s; ask for that right", s.ScopeDescription())
@@ -189,24 +189,24 @@ func (c *suspension) setSuspend(s *survey.Survey, lock cluster.Lock, suspend boo
 		if suspend {
 			effect = "end the pause of %s"
 		}
-		warnOfManifest(c.Out, tool, fmt.Sprintf("spec.suspend: %t", !suspend), fmt.Sprintf(effect, lock.Metadata.Name))
+		warnManifestConflict(c.Out, tool, fmt.Sprintf("spec.suspend: %t", !suspend), fmt.Sprintf(effect, lock.Metadata.Name))
 	}
 	return stored, err
 }
 
-func reread(api cluster.API, lock cluster.Lock) (cluster.Lock, error) {
-	now, err := api.RereadLock(lock)
+func rereadLock(api cluster.API, lock cluster.Lock) (cluster.Lock, error) {
+	current, err := api.RereadLock(lock)
 	if cluster.IsNotFound(err) || cluster.IsRBACDenied(err) {
-		return now, final{err}
+		return current, permanentError{err}
 	}
-	return now, err
+	return current, err
 }
 
 func holderNames(lock cluster.Lock) string {
 	var pods []string
-	for _, turn := range lock.Holders() {
-		if !slices.Contains(pods, turn.Pod) { // A pod may have several shards.
-			pods = append(pods, turn.Pod)
+	for _, term := range lock.Holders() {
+		if !slices.Contains(pods, term.Pod) { // A pod may have several shards.
+			pods = append(pods, term.Pod)
 		}
 	}
 	return text.AbbreviateList(pods)

@@ -20,13 +20,13 @@ import (
 const (
 	// defaultTimeout leaves the kubelet its minute to bring a changed Secret into a pod.
 	defaultTimeout = 2 * time.Minute
-	betweenLooks   = 500 * time.Millisecond
+	pollInterval   = 500 * time.Millisecond
 )
 
-// patience is the option --timeout.
-type patience struct{ timeout time.Duration }
+// timeoutFlag is the option --timeout.
+type timeoutFlag struct{ timeout time.Duration }
 
-func (p *patience) declare(flags *pflag.FlagSet) {
+func (p *timeoutFlag) register(flags *pflag.FlagSet) {
 	p.timeout = defaultTimeout
 	flags.Func("timeout", "Wait at most for this `duration` (default 2m)", func(value string) (err error) {
 		if p.timeout, err = time.ParseDuration(value); err != nil || p.timeout <= 0 {
@@ -36,36 +36,36 @@ func (p *patience) declare(flags *pflag.FlagSet) {
 	})
 }
 
-// final marks an error after which more waiting cannot help.
-type final struct{ error }
+// permanentError marks an error after which more waiting cannot help.
+type permanentError struct{ error }
 
-// until repeats look until it returns nil or a final error, ctx ends, or the timeout is over. Other errors say what is
+// pollUntil repeats look until it returns nil or a final error, ctx ends, or the timeout is over. Other errors say what is
 // still missing, so a short outage of the API server ends nothing.
-func (p patience) until(ctx context.Context, clock survey.Clock, look func() error) error {
+func (p timeoutFlag) pollUntil(ctx context.Context, clock survey.Clock, check func() error) error {
 	deadline := clock.Now().Add(p.timeout)
 	for {
-		err := look()
+		err := check()
 		switch {
-		case err == nil || errors.As(err, &final{}):
+		case err == nil || errors.As(err, &permanentError{}):
 			return err
 		case ctx.Err() != nil:
 			return cluster.ErrInterrupted
 		case !clock.Now().Before(deadline):
 			return fmt.Errorf("after %v: %w", p.timeout, err)
 		}
-		clock.Sleep(ctx, betweenLooks)
+		clock.Sleep(ctx, pollInterval)
 	}
 }
 
-// warnOfManifest says that a tool may undo the command, because its manifest sets the same field.
-func warnOfManifest(out io.Writer, tool, field, effect string) {
+// warnManifestConflict says that a tool may undo the command, because its manifest sets the same field.
+func warnManifestConflict(out io.Writer, tool, field, effect string) {
 	text.PrintLinef(out, "!! The manifest that %s applies sets %s, so its next apply may %s. Change or remove that in the manifest.", text.SanitizeLine(tool), field, effect)
 }
 
-// consent is the option --accept, with the word that upgrade has for the same harm.
-type consent struct{ isUnguardedAccepted bool }
+// acceptFlag is the option --accept, with the word that upgrade has for the same harm.
+type acceptFlag struct{ isUnguardedAccepted bool }
 
-func (c *consent) declare(flags *pflag.FlagSet) {
+func (c *acceptFlag) register(flags *pflag.FlagSet) {
 	flags.Func("accept", "With `unguarded`, also ask a WhenHeld pod; it hands over when its application next asks for the lock", func(word string) error {
 		if c.isUnguardedAccepted = word == "unguarded"; !c.isUnguardedAccepted {
 			return errors.New("write unguarded")
@@ -74,8 +74,8 @@ func (c *consent) declare(flags *pflag.FlagSet) {
 	})
 }
 
-// allowsLoss refuses to take a lock from an application that may never ask whether it still has it.
-func (c consent) allowsLoss(out io.Writer, holder cluster.Pod) error {
+// checkLockLossAccepted refuses to take a lock from an application that may never ask whether it still has it.
+func (c acceptFlag) checkLockLossAccepted(out io.Writer, holder cluster.Pod) error {
 	if rules.FailsJobOnLockLoss(holder) {
 		text.PrintLinef(out, "!! %s has holdfast.dev/on-lost: Stop, so it fails when it hands over, and its Job counts that.", holder.Metadata.Name)
 	}

@@ -11,37 +11,37 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// successor returns the wanted pod, or else the best one.
-func successor(s *survey.Survey, order rules.Succession, holder cluster.Pod, able []cluster.Pod, wanted string) (cluster.Pod, error) {
-	lock := order.Lock
+// chooseSuccessor returns the wanted pod, or else the best one.
+func chooseSuccessor(s *survey.Survey, succession rules.Succession, holder cluster.Pod, candidates []cluster.Pod, wanted string) (cluster.Pod, error) {
+	lock := succession.Lock
 	all := s.LockSnapshot(lock).Pods
-	index := slices.Index(names(all), wanted)
-	other, isOther := namedElsewhere(lock, wanted)
+	index := slices.Index(podNames(all), wanted)
+	other, isOther := parseRemoteCluster(lock, wanted)
 	switch {
-	case slices.Contains(names(able), wanted):
+	case slices.Contains(podNames(candidates), wanted):
 		return all[index], nil
 	case index >= 0:
 		return cluster.Pod{}, fmt.Errorf("%s cannot take %s over: %s", wanted, lock.Metadata.Name, text.SanitizeLine(rules.DiagnosePod(lock, all[index], s.Now).Why))
 	case isOther:
-		return cluster.Pod{}, fmt.Errorf("%s is no pod of this cluster; run %s", wanted, toCluster(lock, other))
-	case len(able) == 0 && len(lock.RemoteClustersWithCandidates()) > 0:
-		return cluster.Pod{}, fmt.Errorf("no other pod of this cluster can take %s over; run %s", lock.Metadata.Name, toCluster(lock, lock.RemoteClustersWithCandidates()[0]))
-	case len(able) == 0:
+		return cluster.Pod{}, fmt.Errorf("%s is no pod of this cluster; run %s", wanted, toClusterCommand(lock, other))
+	case len(candidates) == 0 && len(lock.RemoteClustersWithCandidates()) > 0:
+		return cluster.Pod{}, fmt.Errorf("no other pod of this cluster can take %s over; run %s", lock.Metadata.Name, toClusterCommand(lock, lock.RemoteClustersWithCandidates()[0]))
+	case len(candidates) == 0:
 		return cluster.Pod{}, fmt.Errorf("no other pod can take %s over; see kubectl holdfast status %v", lock.Metadata.Name, lock)
 	case wanted != "":
-		return cluster.Pod{}, fmt.Errorf("%s has no pod %q%s", lock.Metadata.Name, wanted, text.SuggestionSuffix(wanted, names(able)))
+		return cluster.Pod{}, fmt.Errorf("%s has no pod %q%s", lock.Metadata.Name, wanted, text.SuggestionSuffix(wanted, podNames(candidates)))
 	}
 	// Among equals, it takes a pod that outlives the holder's machine.
-	return slices.MinFunc(able, func(a, b cluster.Pod) int {
-		return cmp.Or(order.Compare(a, b), rules.CompareTrueFirst(a.Spec.NodeName != holder.Spec.NodeName, b.Spec.NodeName != holder.Spec.NodeName))
+	return slices.MinFunc(candidates, func(a, b cluster.Pod) int {
+		return cmp.Or(succession.Compare(a, b), rules.CompareTrueFirst(a.Spec.NodeName != holder.Spec.NodeName, b.Spec.NodeName != holder.Spec.NodeName))
 	}), nil
 }
 
-// warning says why the operator would not leave the lock with its next holder, or not give it to that pod. It is empty otherwise.
-func warning(order rules.Succession, next cluster.Pod, standbys []cluster.Pod) string {
+// successorWarning says why the operator would not leave the lock with its next holder, or not give it to that pod. It is empty otherwise.
+func successorWarning(succession rules.Succession, next cluster.Pod, standbys []cluster.Pod) string {
 	name := next.Metadata.Name
-	switch better, cause := order.PredictHandOver(next, standbys); {
-	case order.WouldYield(next):
+	switch better, cause := succession.PredictHandOver(next, standbys); {
+	case succession.WouldYield(next):
 		return name + " is idle: its application has never asked for the lock, so it hands over to a pod that waits."
 	case cause == rules.CauseUnready:
 		return fmt.Sprintf("The containers of %s are not ready. Unless they become ready, the operator moves the lock on, to a pod such as %s.",
@@ -52,8 +52,8 @@ func warning(order rules.Succession, next cluster.Pod, standbys []cluster.Pod) s
 		return fmt.Sprintf("%s has an old revision, so the operator moves the lock on, to a pod such as %s.", name, better.Metadata.Name)
 	case cause == rules.CausePreference:
 		return fmt.Sprintf("%s has rank %d, so the operator moves the lock back after 5 minutes, to a pod such as %s with rank %d. To keep it there, change spec.prefer.",
-			name, rules.PreferenceRank(order.Lock, next), better.Metadata.Name, rules.PreferenceRank(order.Lock, better))
-	case !order.CanTakeOver(next):
+			name, rules.PreferenceRank(succession.Lock, next), better.Metadata.Name, rules.PreferenceRank(succession.Lock, better))
+	case !succession.CanTakeOver(next):
 		return "The containers of " + name + " are not ready, so the operator would not choose it."
 	}
 	return ""

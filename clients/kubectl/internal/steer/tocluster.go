@@ -14,29 +14,29 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// requestTime has milliseconds, because the operator carries out each text only once.
-const requestTime = "2006-01-02T15:04:05.000Z"
+// requestTimeLayout has milliseconds, because the operator carries out each text only once.
+const requestTimeLayout = "2006-01-02T15:04:05.000Z"
 
 // moveToCluster lets the operators do the work, because only they reach across clusters.
-func (c *handOver) moveToCluster(ctx context.Context, api cluster.API, s *survey.Survey, lock cluster.Lock, out io.Writer) error {
+func (c *handOverCommand) moveToCluster(ctx context.Context, api cluster.API, s *survey.Survey, lock cluster.Lock, out io.Writer) error {
 	name, began := lock.Metadata.Name, c.Clock.Now()
 	if holders := lock.Holders(); lock.IsMultiCluster() && len(holders) > 0 && holders[0].Cluster == c.toCluster {
 		text.PrintLinef(out, "%s holds %s in cluster %s already.", holders[0].Pod, name, c.toCluster)
 		return nil
 	}
 	local := holdersAmong(s.LockSnapshot(lock).Pods, lock)
-	if err := c.allowsMove(lock, local); err != nil {
+	if err := c.validateClusterMove(lock, local); err != nil {
 		return err
 	}
 
-	request := c.toCluster + " " + began.UTC().Format(requestTime)
+	request := c.toCluster + " " + began.UTC().Format(requestTimeLayout)
 	if err := api.RequestHandOverToCluster(lock, request); cluster.IsRBACDenied(err) {
 		return fmt.Errorf("you may not patch DistributedLocks in %s, which --to-cluster needs; ask for that right", s.ScopeDescription())
 	} else if err != nil {
 		return fmt.Errorf("%s cannot be asked to move: %w", name, err)
 	}
 	if tool := lock.ToolRevertingHandOver(); tool != "" {
-		warnOfManifest(out, tool, "the annotation "+cluster.HandOverAnnotation, "move "+name+" again")
+		warnManifestConflict(out, tool, "the annotation "+cluster.HandOverAnnotation, "move "+name+" again")
 	}
 	withdraw := fmt.Sprintf("To withdraw the request, run kubectl -n %s annotate dlock %s %s-", lock.Metadata.Namespace, name, cluster.HandOverAnnotation)
 	if c.isUnguardedAccepted {
@@ -44,18 +44,18 @@ func (c *handOver) moveToCluster(ctx context.Context, api cluster.API, s *survey
 		if err := api.RequestHandOver(local[0], name, "."+c.toCluster); err != nil {
 			return fmt.Errorf("%s cannot be asked to hand over: %w\n%s", local[0].Metadata.Name, err, withdraw)
 		}
-		defer removeRequest(out, api, local[0], name)
+		defer removeHandOverRequest(out, api, local[0], name)
 	}
 	text.PrintLinef(out, "%s hands %s over to cluster %s. The holder keeps the lock until the validity that its application was given ends.", holderNames(lock), name, c.toCluster)
-	var now cluster.Lock
-	err := c.until(ctx, c.Clock, func() (err error) {
-		if now, err = reread(api, lock); err != nil {
+	var current cluster.Lock
+	err := c.pollUntil(ctx, c.Clock, func() (err error) {
+		if current, err = rereadLock(api, lock); err != nil {
 			return err
 		}
-		return missingForMove(now, request)
+		return checkClusterMoveDone(current, request)
 	})
-	switch holders := now.Holders(); {
-	case errors.As(err, &final{}):
+	switch holders := current.Holders(); {
+	case errors.As(err, &permanentError{}):
 		return fmt.Errorf("%w\nSee kubectl holdfast status %v", err, lock)
 	case err != nil:
 		return fmt.Errorf("%w\nThe hand-over may still happen. %s", err, withdraw)
@@ -67,8 +67,8 @@ func (c *handOver) moveToCluster(ctx context.Context, api cluster.API, s *survey
 	return nil
 }
 
-// allowsMove also refuses a request that would wait, and move the lock when nobody expects it any more.
-func (c *handOver) allowsMove(lock cluster.Lock, local []cluster.Pod) error {
+// validateClusterMove also refuses a request that would wait, and move the lock when nobody expects it any more.
+func (c *handOverCommand) validateClusterMove(lock cluster.Lock, local []cluster.Pod) error {
 	name, clusters := lock.Metadata.Name, lock.ClusterNames()
 	switch index := slices.Index(clusters, c.toCluster); {
 	case !lock.IsMultiCluster():
@@ -82,47 +82,47 @@ func (c *handOver) allowsMove(lock cluster.Lock, local []cluster.Pod) error {
 	case lock.Status.Clusters[index].Candidates == 0:
 		return fmt.Errorf("no pod of cluster %s can take %s over; with its context, see kubectl holdfast --context CONTEXT status %v", c.toCluster, name, lock)
 	case len(local) > 0:
-		return c.allowsLoss(c.Out, local[0])
+		return c.checkLockLossAccepted(c.Out, local[0])
 	case c.isUnguardedAccepted:
 		return fmt.Errorf("--accept unguarded needs the holder's pod; run the command with the --context of cluster %s", text.SanitizeLine(lock.Holders()[0].Cluster))
 	}
 	return nil
 }
 
-// missingForMove ignores the condition until it is about this request. An earlier one may have left it True.
-func missingForMove(lock cluster.Lock, request string) error {
+// checkClusterMoveDone ignores the condition until it is about this request. An earlier one may have left it True.
+func checkClusterMoveDone(lock cluster.Lock, request string) error {
 	switch done := lock.Condition("HandedOver"); {
 	case lock.Status.HandOver.Request == request && done.Status == cluster.True:
 		return nil
 	case lock.Metadata.Annotations[cluster.HandOverAnnotation] != request:
-		return final{errors.New("somebody has changed the annotation " + cluster.HandOverAnnotation + "; if a tool applies the lock from Git, set it there")}
+		return permanentError{errors.New("somebody has changed the annotation " + cluster.HandOverAnnotation + "; if a tool applies the lock from Git, set it there")}
 	case lock.Status.HandOver.Request != request:
 		return errors.New("the operator has not seen the request; see kubectl holdfast check -n " + lock.Metadata.Namespace)
 	case slices.Contains([]cluster.Reason{cluster.HandOverFailed, cluster.UnknownCluster, cluster.NotAcrossClusters}, done.Reason):
-		return final{errors.New(text.SanitizeLine(done.Message))}
+		return permanentError{errors.New(text.SanitizeLine(done.Message))}
 	default:
 		return errors.New(text.SanitizeLine(done.Message))
 	}
 }
 
-// heldElsewhere says what to run in a cluster without the holder.
-func heldElsewhere(lock cluster.Lock, holder cluster.Term) error {
+// remoteHolderError says what to run in a cluster without the holder.
+func remoteHolderError(lock cluster.Lock, holder cluster.Term) error {
 	return fmt.Errorf("%s holds %s in cluster %s, and this is cluster %s\nTo move it here, run %s\nTo move it within %[3]s, run the command with the --context of that cluster",
-		text.SanitizeLine(holder.Pod), lock.Metadata.Name, text.SanitizeLine(holder.Cluster), text.SanitizeLine(lock.Status.Cluster), toCluster(lock, lock.Status.Cluster))
+		text.SanitizeLine(holder.Pod), lock.Metadata.Name, text.SanitizeLine(holder.Cluster), text.SanitizeLine(lock.Status.Cluster), toClusterCommand(lock, lock.Status.Cluster))
 }
 
-// namedElsewhere returns the other cluster that a person has named in place of a pod, or as in pod.cluster.
-func namedElsewhere(lock cluster.Lock, wanted string) (string, bool) {
+// parseRemoteCluster returns the other cluster that a person has named in place of a pod, or as in pod.cluster.
+func parseRemoteCluster(lock cluster.Lock, wanted string) (string, bool) {
 	name := wanted[strings.LastIndex(wanted, ".")+1:]
 	return name, name != lock.Status.Cluster && slices.Contains(lock.ClusterNames(), name)
 }
 
-func toCluster(lock cluster.Lock, name string) string {
+func toClusterCommand(lock cluster.Lock, name string) string {
 	return fmt.Sprintf("kubectl holdfast hand-over %v --to-cluster %s", lock, text.SanitizeLine(name))
 }
 
-// pausedElsewhere is nil unless another cluster pauses the lock.
-func pausedElsewhere(lock cluster.Lock) error {
+// pausedRemotelyError is nil unless another cluster pauses the lock.
+func pausedRemotelyError(lock cluster.Lock) error {
 	if by := lock.RemoteClustersPausing(); len(by) > 0 {
 		return fmt.Errorf("%s is paused by %s; with its context, run kubectl holdfast --context CONTEXT resume %v", lock.Metadata.Name, text.SanitizeLine(rules.FormatClusters(by)), lock)
 	}
