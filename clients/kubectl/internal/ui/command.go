@@ -58,10 +58,10 @@ func serve(ctx context.Context, session *cli.Session, port int, opensBrowser boo
 	if err != nil {
 		return fmt.Errorf("%w; choose another --port, or leave it out", err)
 	}
-	handler := server{"/" + rand.Text() + "/", session.API.GetStream, selector, connection{session.ClusterName(), session.ConnectionFlags()}}
-	front := &http.Server{Handler: handler, ReadHeaderTimeout: 10 * time.Second}
-	context.AfterFunc(ctx, func() { front.Close() })
-	address := "http://" + listener.Addr().String() + handler.prefix
+	handler := pageServer{"/" + rand.Text() + "/", session.API.GetStream, selector, connectionInfo{session.ClusterName(), session.ConnectionFlags()}}
+	httpServer := &http.Server{Handler: handler, ReadHeaderTimeout: 10 * time.Second}
+	context.AfterFunc(ctx, func() { httpServer.Close() })
+	address := "http://" + listener.Addr().String() + handler.secretPrefix
 	if !scope.All {
 		address += "#ns=" + scope.Namespace
 	}
@@ -69,7 +69,7 @@ func serve(ctx context.Context, session *cli.Session, port int, opensBrowser boo
 	if opensBrowser && openBrowser(address) != nil {
 		fmt.Fprintln(session.Out, "No browser could be started. Open the address yourself.")
 	}
-	if err := front.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+	if err := httpServer.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}
 	return nil

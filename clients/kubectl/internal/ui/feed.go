@@ -14,68 +14,68 @@ import (
 )
 
 const (
-	holdfastAPI  = "/apis/holdfast.dev/v1alpha1"
-	betweenPolls = 15 * time.Second
-	// afterAChange lets one poll serve several changes. The operator records an Event just before it changes a lock.
-	afterAChange = time.Second
+	holdfastAPIPath = "/apis/holdfast.dev/v1alpha1"
+	pollInterval    = 15 * time.Second
+	// pollDebounceDelay lets one poll serve several changes. The operator records an Event just before it changes a lock.
+	pollDebounceDelay = time.Second
 )
 
-// A feed knows one namespace, or all, for one tab of the browser. It watches locks and pods. It polls node sets, Events and
+// A snapshotSource knows one namespace, or all, for one tab of the browser. It watches locks and pods. It polls node sets, Events and
 // the operator's Lease when a lock changes, and every 15 seconds.
-type feed struct {
-	api *apiServer
+type snapshotSource struct {
+	api *apiClient
 	// namespace is empty for all.
 	namespace string
 	// changed and lockChanged each hold at most one signal.
 	changed, lockChanged chan struct{}
-	// forbidden has the paths that a poll may not list. Each refusal is a line in the cluster's audit log, so it asks once.
-	forbidden sync.Map
+	// forbiddenByPath has the paths that a poll may not list. Each refusal is a line in the cluster's audit log, so it asks once.
+	forbiddenByPath sync.Map
 
 	// mutex guards the fields below.
 	mutex             sync.Mutex
-	locks             mirror[cluster.Lock]
-	pods              mirror[cluster.Pod]
+	locks             objectCache[cluster.Lock]
+	pods              objectCache[cluster.Pod]
 	nodeSets          []cluster.NodeSet
 	events            []cluster.ObjectEvent
-	lacksEvents       bool
-	operatorAwaySince time.Time
+	eventsForbidden   bool
+	operatorDownSince time.Time
 	hasPolled         bool
-	// now is the time of the last picture that was live.
-	now time.Time
+	// lastLiveTime is the time of the last picture that was live.
+	lastLiveTime time.Time
 }
 
-// startFeed returns a feed that reads until ctx ends. The selector is for locks, and may be empty.
-func startFeed(ctx context.Context, get getter, namespace, selector string) *feed {
-	f := &feed{api: &apiServer{get: get}, namespace: namespace, changed: make(chan struct{}, 1), lockChanged: make(chan struct{}, 1), now: time.Now()}
+// startSnapshotSource returns a feed that reads until ctx ends. The selector is for locks, and may be empty.
+func startSnapshotSource(ctx context.Context, get getStreamFunc, namespace, selector string) *snapshotSource {
+	f := &snapshotSource{api: &apiClient{get: get}, namespace: namespace, changed: make(chan struct{}, 1), lockChanged: make(chan struct{}, 1), lastLiveTime: time.Now()}
 	go watcher[cluster.Lock]{
-		api: f.api, of: resource{path: f.path(holdfastAPI, "distributedlocks"), labels: selector},
+		api: f.api, target: listTarget{path: f.resourcePath(holdfastAPIPath, "distributedlocks"), labels: selector},
 		metadata: func(lock cluster.Lock) cluster.Metadata { return lock.Metadata },
-		mirror:   &f.locks, update: f.update, changed: f.lockChanged,
+		cache:    &f.locks, update: f.update, changed: f.lockChanged,
 	}.run(ctx)
 	go watcher[cluster.Pod]{
-		api: f.api, of: resource{path: f.path("/api/v1", "pods"), labels: cluster.InjectLabel + "=true"},
+		api: f.api, target: listTarget{path: f.resourcePath("/api/v1", "pods"), labels: cluster.InjectLabel + "=true"},
 		metadata: func(pod cluster.Pod) cluster.Metadata { return pod.Metadata },
-		mirror:   &f.pods, update: f.update,
+		cache:    &f.pods, update: f.update,
 	}.run(ctx)
 	go f.poll(ctx)
 	return f
 }
 
-func (f *feed) path(group, kind string) string {
+func (f *snapshotSource) resourcePath(group, kind string) string {
 	if f.namespace == "" {
 		return group + "/" + kind
 	}
 	return group + "/namespaces/" + f.namespace + "/" + kind
 }
 
-func (f *feed) update(change func()) {
+func (f *snapshotSource) update(change func()) {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
 	change()
-	signal(f.changed)
+	trySignal(f.changed)
 }
 
-func signal(channel chan struct{}) {
+func trySignal(channel chan struct{}) {
 	select {
 	case channel <- struct{}{}:
 	default:
@@ -83,7 +83,7 @@ func signal(channel chan struct{}) {
 }
 
 // poll begins after the first list of locks. After a failure, the last response stays, and the watches report the failure.
-func (f *feed) poll(ctx context.Context) {
+func (f *snapshotSource) poll(ctx context.Context) {
 	select {
 	case <-ctx.Done():
 	case <-f.lockChanged:
@@ -93,82 +93,82 @@ func (f *feed) poll(ctx context.Context) {
 		f.update(func() { f.hasPolled = true })
 		select {
 		case <-ctx.Done():
-		case <-time.After(betweenPolls):
+		case <-time.After(pollInterval):
 		case <-f.lockChanged:
-			survey.SystemClock{}.Sleep(ctx, afterAChange)
+			survey.SystemClock{}.Sleep(ctx, pollDebounceDelay)
 		}
 	}
 }
 
-func listUnlessForbidden[T any](ctx context.Context, f *feed, of resource) ([]T, *failure) {
-	if refused, isKnown := f.forbidden.Load(of.path); isKnown {
-		return nil, refused.(*failure)
+func listUnlessForbidden[T any](ctx context.Context, f *snapshotSource, target listTarget) ([]T, *apiFailure) {
+	if refused, isKnown := f.forbiddenByPath.Load(target.path); isKnown {
+		return nil, refused.(*apiFailure)
 	}
-	items, _, failed := list[T](ctx, f.api, of)
+	items, _, failed := list[T](ctx, f.api, target)
 	if failed.isForbidden() {
-		f.forbidden.Store(of.path, failed)
+		f.forbiddenByPath.Store(target.path, failed)
 	}
 	return items, failed
 }
 
 // pollNodeSets tries all namespaces first, because the cluster's Redis is in the operator's. Many people may not read that.
-func (f *feed) pollNodeSets(ctx context.Context) {
-	sets, failed := listUnlessForbidden[cluster.NodeSet](ctx, f, resource{path: holdfastAPI + "/redisnodesets"})
+func (f *snapshotSource) pollNodeSets(ctx context.Context) {
+	sets, failed := listUnlessForbidden[cluster.NodeSet](ctx, f, listTarget{path: holdfastAPIPath + "/redisnodesets"})
 	if failed.isForbidden() {
-		sets, failed = listUnlessForbidden[cluster.NodeSet](ctx, f, resource{path: f.path(holdfastAPI, "redisnodesets")})
+		sets, failed = listUnlessForbidden[cluster.NodeSet](ctx, f, listTarget{path: f.resourcePath(holdfastAPIPath, "redisnodesets")})
 	}
 	if failed == nil || failed.isForbidden() {
 		f.update(func() { f.nodeSets = sets })
 	}
 }
 
-func (f *feed) pollEvents(ctx context.Context) {
+func (f *snapshotSource) pollEvents(ctx context.Context) {
 	f.mutex.Lock()
 	areNeeded := slices.ContainsFunc(slices.Collect(maps.Values(f.locks.byUID)), func(lock cluster.Lock) bool {
 		return !lock.IsMutex() && lock.Status.Transitions > 0 && !rules.HasCurrentHistory(lock)
 	})
 	f.mutex.Unlock()
 	if !areNeeded {
-		f.update(func() { f.lacksEvents = false })
+		f.update(func() { f.eventsForbidden = false })
 		return
 	}
 	events, failed := listUnlessForbidden[cluster.ObjectEvent](ctx, f,
-		resource{path: f.path("/api/v1", "events"), fields: "involvedObject.kind=" + cluster.LockKind})
+		listTarget{path: f.resourcePath("/api/v1", "events"), fields: "involvedObject.kind=" + cluster.LockKind})
 	if failed == nil || failed.isForbidden() {
-		f.update(func() { f.events, f.lacksEvents = events, failed != nil })
+		f.update(func() { f.events, f.eventsForbidden = events, failed != nil })
 	}
 }
 
-func (f *feed) pollLease(ctx context.Context) {
+func (f *snapshotSource) pollLease(ctx context.Context) {
 	leases, failed := listUnlessForbidden[cluster.Lease](ctx, f,
-		resource{path: "/apis/coordination.k8s.io/v1/leases", fields: "metadata.name=holdfast-operator"})
+		listTarget{path: "/apis/coordination.k8s.io/v1/leases", fields: "metadata.name=holdfast-operator"})
 	if failed != nil && !failed.isForbidden() {
 		return
 	}
 	var awaySince time.Time
 	if len(leases) > 0 {
 		newest := slices.MaxFunc(leases, func(a, b cluster.Lease) int { return a.Spec.RenewTime.Compare(b.Spec.RenewTime) })
-		if (&survey.Survey{Now: f.api.now()}).IsLeaseStale(newest) {
+		if (&survey.Survey{Now: f.api.serverTime()}).IsLeaseStale(newest) {
 			awaySince = newest.Spec.RenewTime
 		}
 	}
-	f.update(func() { f.operatorAwaySince = awaySince })
+	f.update(func() { f.operatorDownSince = awaySince })
 }
 
-// picture applies the rules to what the feed knows. With awaitsPoll, it has no locks before the first poll has ended.
-func (f *feed) picture(awaitsPoll bool) picture {
+// snapshot applies the rules to what the feed knows. With awaitsPoll, it has no locks before the first poll has ended.
+func (f *snapshotSource) snapshot(awaitsPoll bool) snapshot {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
 	// A refusal only leaves a part out.
-	isBroken := func(failed *failure) bool { return failed != nil && !failed.isForbidden() }
-	isOld := isBroken(f.locks.failed) || isBroken(f.pods.failed)
+	isBroken := func(failed *apiFailure) bool { return failed != nil && !failed.isForbidden() }
+	isStale := isBroken(f.locks.lastFailure) || isBroken(f.pods.lastFailure)
 	// An old picture keeps its time. Otherwise it would claim that the holders still hold.
-	if !isOld {
-		f.now = f.api.now()
+	if !isStale {
+		f.lastLiveTime = f.api.serverTime()
 	}
-	result := picture{Now: f.now, Old: isOld, Notes: f.notes(), OperatorAwaySince: f.operatorAwaySince}
+	result := snapshot{Now: f.lastLiveTime, Old: isStale, Notes: f.warnings(), OperatorAwaySince: f.operatorDownSince}
 	// Locks without their pods would seem faulty.
-	if f.locks.byUID == nil || f.pods.byUID == nil && f.pods.failed == nil || awaitsPoll && !f.hasPolled {
+	if f.locks.byUID == nil || f.pods.byUID == nil && f.pods.lastFailure == nil || awaitsPoll && !f.hasPolled {
 		return result
 	}
 	known := survey.Survey{NodeSets: f.nodeSets}
@@ -177,24 +177,24 @@ func (f *feed) picture(awaitsPoll bool) picture {
 	for _, event := range f.events {
 		events[event.InvolvedObject.UID] = append(events[event.InvolvedObject.UID], event)
 	}
-	result.Locks = map[string]*shownLock{}
+	result.Locks = map[string]*lockView{}
 	for uid, lock := range f.locks.byUID {
-		situation := known.LockSnapshot(lock)
-		situation.PodsUnknown = f.pods.byUID == nil
-		result.Locks[lock.String()] = show(situation, events[uid], f.now)
+		lockSnapshot := known.LockSnapshot(lock)
+		lockSnapshot.PodsUnknown = f.pods.byUID == nil
+		result.Locks[lock.String()] = newLockView(lockSnapshot, events[uid], f.lastLiveTime)
 	}
 	return result
 }
 
-// notes say what is missing from the picture, or why the picture is old.
-func (f *feed) notes() (notes []string) {
-	switch isRefused := f.locks.failed.isForbidden() && f.locks.byUID == nil; {
+// warnings say what is missing from the picture, or why the picture is old.
+func (f *snapshotSource) warnings() (notes []string) {
+	switch isRefused := f.locks.lastFailure.isForbidden() && f.locks.byUID == nil; {
 	case isRefused && f.namespace == "":
 		return []string{"You may not list the locks of all namespaces. Enter one namespace above."}
 	case isRefused:
 		return []string{"You may not list the locks of namespace " + f.namespace + ". Enter another namespace above, or ask for the role view."}
 	}
-	explain := func(kind string, failed *failure, isListed bool) {
+	explain := func(kind string, failed *apiFailure, isListed bool) {
 		switch {
 		case failed == nil:
 		case failed.Code == http.StatusUnauthorized:
@@ -207,9 +207,9 @@ func (f *feed) notes() (notes []string) {
 			notes = append(notes, "You may not list pods here, so the page cannot say why a pod does not hold its lock.")
 		}
 	}
-	explain("locks", f.locks.failed, f.locks.byUID != nil)
-	explain("pods", f.pods.failed, f.pods.byUID != nil)
-	if f.lacksEvents {
+	explain("locks", f.locks.lastFailure, f.locks.byUID != nil)
+	explain("pods", f.pods.lastFailure, f.pods.byUID != nil)
+	if f.eventsForbidden {
 		notes = append(notes, "You may not list Events here, so some locks show only their present holders.")
 	}
 	return slices.Compact(notes)

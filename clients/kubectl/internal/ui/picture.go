@@ -12,17 +12,17 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/rules"
 )
 
-// A picture is all that the page draws at one instant. page/picture.js describes each field, for this file and for
+// A snapshot is all that the page draws at one instant. page/picture.js describes each field, for this file and for
 // ./holdfast local.
-type picture struct {
-	Now               time.Time             `json:"now"`
-	Old               bool                  `json:"old,omitempty"`
-	Notes             []string              `json:"notes,omitempty"`
-	OperatorAwaySince time.Time             `json:"operatorAwaySince,omitzero"`
-	Locks             map[string]*shownLock `json:"locks,omitzero"`
+type snapshot struct {
+	Now               time.Time            `json:"now"`
+	Old               bool                 `json:"old,omitempty"`
+	Notes             []string             `json:"notes,omitempty"`
+	OperatorAwaySince time.Time            `json:"operatorAwaySince,omitzero"`
+	Locks             map[string]*lockView `json:"locks,omitzero"`
 }
 
-type shownLock struct {
+type lockView struct {
 	Namespace     string    `json:"namespace"`
 	Name          string    `json:"name"`
 	Created       time.Time `json:"created"`
@@ -34,10 +34,10 @@ type shownLock struct {
 
 	rules.Assessment
 	// Pods hides the field of the Assessment.
-	Pods        []shownPod `json:"pods"`
-	PodsUnknown bool       `json:"podsUnknown,omitempty"`
-	ForJobs     bool       `json:"forJobs,omitempty"`
-	Preferred   string     `json:"preferred,omitempty"`
+	Pods        []podView `json:"pods"`
+	PodsUnknown bool      `json:"podsUnknown,omitempty"`
+	ForJobs     bool      `json:"forJobs,omitempty"`
+	Preferred   string    `json:"preferred,omitempty"`
 
 	Holders       []cluster.Term      `json:"holders"`
 	HolderUnknown bool                `json:"holderUnknown,omitempty"`
@@ -46,55 +46,55 @@ type shownLock struct {
 	Turns         []rules.TermWithGap `json:"turns"`
 	Transitions   int                 `json:"transitions"`
 
-	Redis   redis    `json:"redis"`
-	Sharing *sharing `json:"sharing,omitempty"`
+	Redis   redisView         `json:"redis"`
+	Sharing *multiClusterView `json:"sharing,omitempty"`
 }
 
-type shownPod struct {
+type podView struct {
 	rules.PodVerdict
 	Node     string `json:"node,omitempty"`
 	RankText string `json:"rankText,omitempty"`
 	HandOver string `json:"handOver,omitempty"`
 }
 
-type redis struct {
-	NodeSet string      `json:"nodeSet,omitempty"`
-	Votes   string      `json:"votes,omitempty"`
-	Quorum  int         `json:"quorum,omitempty"`
-	Nodes   []redisNode `json:"nodes,omitempty"`
+type redisView struct {
+	NodeSet string          `json:"nodeSet,omitempty"`
+	Votes   string          `json:"votes,omitempty"`
+	Quorum  int             `json:"quorum,omitempty"`
+	Nodes   []redisNodeView `json:"nodes,omitempty"`
 }
 
-type redisNode struct {
+type redisNodeView struct {
 	Name   string `json:"name"`
 	State  string `json:"state"`
 	Reason string `json:"reason,omitempty"`
 }
 
-type sharing struct {
-	Here            string   `json:"here"`
-	Clusters        []share  `json:"clusters"`
-	Blind           bool     `json:"blind,omitempty"`
-	PausedElsewhere bool     `json:"pausedElsewhere,omitempty"`
-	Faults          []string `json:"faults,omitempty"`
-	PendingHandOver *string  `json:"pendingHandOver,omitempty"`
+type multiClusterView struct {
+	Here            string        `json:"here"`
+	Clusters        []clusterView `json:"clusters"`
+	Blind           bool          `json:"blind,omitempty"`
+	PausedElsewhere bool          `json:"pausedElsewhere,omitempty"`
+	Faults          []string      `json:"faults,omitempty"`
+	PendingHandOver *string       `json:"pendingHandOver,omitempty"`
 }
 
-type share struct {
+type clusterView struct {
 	cluster.ClusterStatus
 	Role     string `json:"role"`
 	HandOver string `json:"handOver,omitempty"`
 }
 
-func show(situation rules.LockSnapshot, events []cluster.ObjectEvent, now time.Time) *shownLock {
-	lock := situation.Lock
-	shown := &shownLock{
+func newLockView(lockSnapshot rules.LockSnapshot, events []cluster.ObjectEvent, now time.Time) *lockView {
+	lock := lockSnapshot.Lock
+	shown := &lockView{
 		Namespace: lock.Metadata.Namespace, Name: lock.Metadata.Name, Created: lock.Metadata.CreationTimestamp,
 		Mode: lock.Spec.Mode, Slots: cmp.Or(lock.Spec.Holders, 1), Suspend: lock.Spec.Suspend,
 		LeaseDuration: lock.Spec.LeaseDuration, LockDelay: lock.Spec.LockDelay,
-		Assessment: rules.Assess(situation, now), Pods: []shownPod{}, PodsUnknown: situation.PodsUnknown, Preferred: rules.FormatPreferredCondition(lock),
+		Assessment: rules.Assess(lockSnapshot, now), Pods: []podView{}, PodsUnknown: lockSnapshot.PodsUnknown, Preferred: rules.FormatPreferredCondition(lock),
 		Holders: append([]cluster.Term{}, lock.Holders()...), FreeSince: lock.FreeSince(),
 		Turns: rules.TermHistory(lock, events), Transitions: lock.Status.Transitions,
-		Redis: redis{NodeSet: lock.Spec.NodeSet, Votes: lock.Condition("NodeSetReady").Message},
+		Redis: redisView{NodeSet: lock.Spec.NodeSet, Votes: lock.Condition("NodeSetReady").Message},
 	}
 	shown.HolderUnknown = lock.IsRemoteStateUnknown() && !lock.IsPaused() || len(shown.Holders) == 0 && lock.Condition("Degraded").Reason == cluster.PodNotReporting
 	if lock.IsPaused() {
@@ -104,34 +104,34 @@ func show(situation rules.LockSnapshot, events []cluster.ObjectEvent, now time.T
 		shown.Next = "kubectl holdfast keys " + shown.Name + " -n " + shown.Namespace
 	}
 	nodeOf := map[string]string{}
-	for _, pod := range situation.Pods {
+	for _, pod := range lockSnapshot.Pods {
 		nodeOf[pod.Metadata.Name] = pod.Spec.NodeName
 		shown.ForJobs = shown.ForJobs || slices.ContainsFunc(pod.Metadata.OwnerReferences, func(owner cluster.OwnerReference) bool { return owner.Kind == "Job" })
 	}
 	for _, verdict := range shown.Assessment.Pods {
-		pod := shownPod{PodVerdict: verdict, Node: nodeOf[verdict.Pod], HandOver: handOverToPod(lock, verdict)}
+		pod := podView{PodVerdict: verdict, Node: nodeOf[verdict.Pod], HandOver: handOverToPodCommand(lock, verdict)}
 		if verdict.Rank != nil {
 			pod.RankText = rules.FormatRank(lock, *verdict.Rank)
 		}
 		shown.Pods = append(shown.Pods, pod)
 	}
-	if set := situation.NodeSet; set != nil {
+	if set := lockSnapshot.NodeSet; set != nil {
 		shown.Redis.Quorum = set.Status.Quorum
 		for _, node := range set.Status.Nodes {
-			shown.Redis.Nodes = append(shown.Redis.Nodes, redisNode{node.Name, string(node.State), node.Reason})
+			shown.Redis.Nodes = append(shown.Redis.Nodes, redisNodeView{node.Name, string(node.State), node.Reason})
 		}
 	}
 	if lock.IsMultiCluster() {
-		shown.Sharing = newSharing(lock, situation.NodeSet, shown.Why)
+		shown.Sharing = newMultiClusterView(lock, lockSnapshot.NodeSet, shown.Why)
 	}
 	return shown
 }
 
-// newSharing leaves out the faults that the lock's reason names already.
-func newSharing(lock cluster.Lock, set *cluster.NodeSet, why string) *sharing {
-	s := &sharing{Here: lock.Status.Cluster, Clusters: []share{}, Blind: lock.IsRemoteStateUnknown(), PausedElsewhere: len(lock.RemoteClustersPausing()) > 0}
+// newMultiClusterView leaves out the faults that the lock's reason names already.
+func newMultiClusterView(lock cluster.Lock, set *cluster.NodeSet, why string) *multiClusterView {
+	s := &multiClusterView{Here: lock.Status.Cluster, Clusters: []clusterView{}, Blind: lock.IsRemoteStateUnknown(), PausedElsewhere: len(lock.RemoteClustersPausing()) > 0}
 	for _, each := range lock.Status.Clusters {
-		s.Clusters = append(s.Clusters, share{each, rules.ClusterRole(lock, each), handOverToCluster(lock, each)})
+		s.Clusters = append(s.Clusters, clusterView{each, rules.ClusterRole(lock, each), handOverToClusterCommand(lock, each)})
 	}
 	s.Faults = slices.DeleteFunc([]string{rules.NoStandbyMessage(lock), rules.ClusterDisagreement(set)}, func(fault string) bool { return strings.Contains(why, fault) })
 	if move := lock.Condition("HandedOver"); move.Status == cluster.False {
@@ -143,8 +143,8 @@ func newSharing(lock cluster.Lock, set *cluster.NodeSet, why string) *sharing {
 // isShellSafe guards the commands that people copy into a shell. Whoever may change a pod or a status has written their words.
 var isShellSafe = regexp.MustCompile(`^[\w.:/-]*$`).MatchString
 
-// handOverToPod returns a command with the holder's token, so an old copy does nothing. It is empty if no hand-over would work.
-func handOverToPod(lock cluster.Lock, to rules.PodVerdict) string {
+// handOverToPodCommand returns a command with the holder's token, so an old copy does nothing. It is empty if no hand-over would work.
+func handOverToPodCommand(lock cluster.Lock, to rules.PodVerdict) string {
 	holders, name, namespace := lock.Holders(), lock.Metadata.Name, lock.Metadata.Namespace
 	_, isElsewhere := lock.RemoteHolder()
 	if lock.IsSharded() || len(holders) != 1 || isElsewhere || !to.CanTakeOver || !isShellSafe(name+namespace+to.Pod+holders[0].Pod) {
@@ -153,7 +153,7 @@ func handOverToPod(lock cluster.Lock, to rules.PodVerdict) string {
 	return fmt.Sprintf(`kubectl -n %s annotate --overwrite pod %s resign.holdfast.dev/%s="%d %s"`, namespace, holders[0].Pod, name, holders[0].FencingToken, to.Pod)
 }
 
-func handOverToCluster(lock cluster.Lock, to cluster.ClusterStatus) string {
+func handOverToClusterCommand(lock cluster.Lock, to cluster.ClusterStatus) string {
 	holders, name, namespace := lock.Holders(), lock.Metadata.Name, lock.Metadata.Namespace
 	isSuspended := lock.Spec.Suspend || len(lock.RemoteClustersPausing()) > 0
 	if len(holders) == 0 || holders[0].Cluster == to.Name || to.Candidates == 0 || isSuspended || !isShellSafe(name+namespace+to.Name) {

@@ -17,13 +17,13 @@ import (
 )
 
 //go:embed page
-var page embed.FS
+var pageFiles embed.FS
 
 const (
-	// betweenPictures is the longest pause of a stream. Verdicts change with time, and the page takes its time from the pictures.
-	betweenPictures = time.Second
-	// settling lets one picture show a hand-over, which changes a lock and two pods.
-	settling = 100 * time.Millisecond
+	// maxSnapshotInterval is the longest pause of a stream. Verdicts change with time, and the page takes its time from the pictures.
+	maxSnapshotInterval = time.Second
+	// snapshotDebounceDelay lets one picture show a hand-over, which changes a lock and two pods.
+	snapshotDebounceDelay = 100 * time.Millisecond
 )
 
 var (
@@ -33,23 +33,23 @@ var (
 	contentTypes = map[string]string{".html": "text/html", ".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml"}
 )
 
-// server answers the browser.
-type server struct {
-	// prefix begins each path. It is a secret, because all users of a computer reach its ports.
-	prefix string
-	get    getter
+// pageServer answers the browser.
+type pageServer struct {
+	// secretPrefix begins each path. It is a secret, because all users of a computer reach its ports.
+	secretPrefix string
+	get          getStreamFunc
 	// selector is the label selector for locks.
 	selector   string
-	connection connection
+	connection connectionInfo
 }
 
-// connection is the content of the page's module connection.js.
-type connection struct {
+// connectionInfo is the content of the page's module connection.js.
+type connectionInfo struct {
 	Cluster string `json:"cluster"`
 	Options string `json:"options"`
 }
 
-func (s server) ServeHTTP(out http.ResponseWriter, request *http.Request) {
+func (s pageServer) ServeHTTP(out http.ResponseWriter, request *http.Request) {
 	out.Header().Set("Cache-Control", "no-store")
 	out.Header().Set("X-Content-Type-Options", "nosniff")
 	// The page has the rest of its policy in itself. This part works only as a header.
@@ -59,27 +59,27 @@ func (s server) ServeHTTP(out http.ResponseWriter, request *http.Request) {
 	switch {
 	case !isLocalHost(request.Host):
 		// A foreign page can make its own name lead to this computer.
-		refuse(out, http.StatusForbidden, "open the page with the name 127.0.0.1 or localhost")
+		writeError(out, http.StatusForbidden, "open the page with the name 127.0.0.1 or localhost")
 	case request.Method != http.MethodGet || request.Header.Get("Upgrade") != "":
-		refuse(out, http.StatusForbidden, "the page only reads")
-	case len(sent) < len(s.prefix) || subtle.ConstantTimeCompare([]byte(sent[:len(s.prefix)]), []byte(s.prefix)) != 1:
-		refuse(out, http.StatusNotFound, "open the whole address that kubectl holdfast ui has printed; it is new at each start")
+		writeError(out, http.StatusForbidden, "the page only reads")
+	case len(sent) < len(s.secretPrefix) || subtle.ConstantTimeCompare([]byte(sent[:len(s.secretPrefix)]), []byte(s.secretPrefix)) != 1:
+		writeError(out, http.StatusNotFound, "open the whole address that kubectl holdfast ui has printed; it is new at each start")
 	default:
-		s.serve(out, request, sent[len(s.prefix)-1:])
+		s.serve(out, request, sent[len(s.secretPrefix)-1:])
 	}
 }
 
-func (s server) serve(out http.ResponseWriter, request *http.Request, wanted string) {
+func (s pageServer) serve(out http.ResponseWriter, request *http.Request, wanted string) {
 	if wanted == "/pictures" {
-		s.stream(out, request)
+		s.streamSnapshots(out, request)
 		return
 	}
 	if wanted == "/" {
 		wanted = "/index.html"
 	}
-	content, err := page.ReadFile("page" + wanted)
+	content, err := pageFiles.ReadFile("page" + wanted)
 	if err != nil {
-		refuse(out, http.StatusForbidden, "this address serves only the page, and the pictures that it draws")
+		writeError(out, http.StatusForbidden, "this address serves only the page, and the pictures that it draws")
 		return
 	}
 	if wanted == "/connection.js" {
@@ -90,20 +90,20 @@ func (s server) serve(out http.ResponseWriter, request *http.Request, wanted str
 	out.Write(content)
 }
 
-// stream writes a picture as a line of JSON after each change, until the browser closes the connection. Of the request, only
+// streamSnapshots writes a picture as a line of JSON after each change, until the browser closes the connection. Of the request, only
 // the namespace reaches the API server. No header does, and Impersonate-User would be one.
-func (s server) stream(out http.ResponseWriter, request *http.Request) {
+func (s pageServer) streamSnapshots(out http.ResponseWriter, request *http.Request) {
 	ctx, namespace := request.Context(), request.URL.Query().Get("namespace")
 	if namespace != "" && !isNamespace(namespace) {
-		refuse(out, http.StatusBadRequest, "this is no name of a namespace")
+		writeError(out, http.StatusBadRequest, "this is no name of a namespace")
 		return
 	}
 	out.Header().Set("Content-Type", "application/x-ndjson")
-	source, began := startFeed(ctx, s.get, namespace, s.selector), time.Now()
-	var sent map[string]*shownLock
+	source, began := startSnapshotSource(ctx, s.get, namespace, s.selector), time.Now()
+	var sent map[string]*lockView
 	for ctx.Err() == nil {
 		// A tab that returns has node sets and Events already. A short wait for the new ones avoids a flicker.
-		next := source.picture(time.Since(began) < betweenPictures)
+		next := source.snapshot(time.Since(began) < maxSnapshotInterval)
 		all := maps.Clone(next.Locks)
 		for key, lock := range all {
 			if reflect.DeepEqual(lock, sent[key]) {
@@ -116,15 +116,15 @@ func (s server) stream(out http.ResponseWriter, request *http.Request) {
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(betweenPictures):
+		case <-time.After(maxSnapshotInterval):
 		case <-source.changed:
-			survey.SystemClock{}.Sleep(ctx, settling)
+			survey.SystemClock{}.Sleep(ctx, snapshotDebounceDelay)
 		}
 	}
 }
 
-// refuse writes a message that the page shows.
-func refuse(out http.ResponseWriter, code int, message string) {
+// writeError writes a message that the page shows.
+func writeError(out http.ResponseWriter, code int, message string) {
 	out.Header().Set("Content-Type", "application/json")
 	out.WriteHeader(code)
 	json.NewEncoder(out).Encode(map[string]any{"kind": "Status", "code": code, "message": message})

@@ -23,18 +23,18 @@ import (
 	"time"
 )
 
-// recorder stands for the API server. Its watches report nothing until their timeout.
-type recorder struct {
+// fakeAPIServer stands for the API server. Its watches report nothing until their timeout.
+type fakeAPIServer struct {
 	// lists has the items of each kind as JSON. Other lists are empty.
 	lists map[string]string
 
 	mutex   sync.Mutex
 	targets []string
-	// refusals has a status for each kind and verb that fails, as in "watch pods". With 0, the server does not respond.
-	refusals map[string]int
+	// failureStatuses has a status for each kind and verb that fails, as in "watch pods". With 0, the server does not respond.
+	failureStatuses map[string]int
 }
 
-func (r *recorder) get(ctx context.Context, target string) (*http.Response, error) {
+func (r *fakeAPIServer) get(ctx context.Context, target string) (*http.Response, error) {
 	address, _ := url.Parse(target)
 	kind, verb := path.Base(address.Path), "list "
 	if address.Query().Has("watch") {
@@ -47,7 +47,7 @@ func (r *recorder) get(ctx context.Context, target string) (*http.Response, erro
 	respond := func(code int, body string) (*http.Response, error) {
 		return &http.Response{StatusCode: code, Body: io.NopCloser(strings.NewReader(body))}, nil
 	}
-	if code, fails := r.refusals[verb+kind]; fails && code == 0 {
+	if code, fails := r.failureStatuses[verb+kind]; fails && code == 0 {
 		return nil, errors.New("connection refused")
 	} else if fails {
 		return respond(code, "a proxy says no\n")
@@ -55,13 +55,13 @@ func (r *recorder) get(ctx context.Context, target string) (*http.Response, erro
 		return respond(http.StatusOK, `{"metadata":{"resourceVersion":"7"},"items":[`+r.lists[kind]+`]}`)
 	}
 	body, end := io.Pipe()
-	time.AfterFunc(watchTimeout, func() { end.Close() })
+	time.AfterFunc(watchServerTimeout, func() { end.Close() })
 	context.AfterFunc(ctx, func() { end.CloseWithError(ctx.Err()) })
 	return &http.Response{StatusCode: http.StatusOK, Body: body}, nil
 }
 
-// ask puts the secret in the place of ~/, and closes the tab after a minute. Ask for a stream only in fake time.
-func (r *recorder) ask(line string, headers ...string) *http.Response {
+// requestPage puts the secret in the place of ~/, and closes the tab after a minute. Ask for a stream only in fake time.
+func (r *fakeAPIServer) requestPage(line string, headers ...string) *http.Response {
 	ctx, closeTab := context.WithTimeout(context.Background(), time.Minute)
 	defer closeTab()
 	method, target, _ := strings.Cut(strings.Replace(line, "~/", "/secret/", 1), " ")
@@ -71,7 +71,7 @@ func (r *recorder) ask(line string, headers ...string) *http.Response {
 		request.Header.Set(name, value)
 	}
 	request.Host = cmp.Or(request.Header.Get("Host"), "localhost")
-	server{prefix: "/secret/", get: r.get, selector: "team=a"}.ServeHTTP(response, request)
+	pageServer{secretPrefix: "/secret/", get: r.get, selector: "team=a"}.ServeHTTP(response, request)
 	return response.Result()
 }
 
@@ -80,7 +80,7 @@ func TestServesTheFilesOfThePage(t *testing.T) {
 	for _, file := range append(files, "page/") {
 		name := file[len("page/"):]
 		want, _ := os.ReadFile("page/" + cmp.Or(name, "index.html"))
-		answer := new(recorder).ask("GET ~/" + name)
+		answer := new(fakeAPIServer).requestPage("GET ~/" + name)
 		got, _ := io.ReadAll(answer.Body)
 		if kind := answer.Header.Get("Content-Type"); len(got) == 0 || bytes.Equal(got, want) == (name == "connection.js") || !strings.Contains(kind, "/") {
 			t.Errorf("%s: %s, of type %s", file, answer.Status, kind)
@@ -88,11 +88,11 @@ func TestServesTheFilesOfThePage(t *testing.T) {
 	}
 }
 
-// pictures returns those of one minute of fake time. synctest fails if a list or a watch outlives the tab.
-func (r *recorder) pictures(t *testing.T, query string) (all []picture) {
+// collectSnapshots returns those of one minute of fake time. synctest fails if a list or a watch outlives the tab.
+func (r *fakeAPIServer) collectSnapshots(t *testing.T, query string) (all []snapshot) {
 	synctest.Test(t, func(t *testing.T) {
-		for lines := json.NewDecoder(r.ask("GET ~/pictures" + query).Body); lines.More(); {
-			var next picture
+		for lines := json.NewDecoder(r.requestPage("GET ~/pictures" + query).Body); lines.More(); {
+			var next snapshot
 			if err := lines.Decode(&next); err != nil {
 				t.Fatal(err)
 			}
@@ -102,22 +102,22 @@ func (r *recorder) pictures(t *testing.T, query string) (all []picture) {
 	return all
 }
 
-// newLock was created 30 s before the start of fake time. Its history is missing, so the plugin needs its Events.
-var newLock = map[string]string{"distributedlocks": `{"metadata":{"namespace":"shop","name":"pay","uid":"1","creationTimestamp":"1999-12-31T23:59:30Z"},
+// recentLockList was created 30 s before the start of fake time. Its history is missing, so the plugin needs its Events.
+var recentLockList = map[string]string{"distributedlocks": `{"metadata":{"namespace":"shop","name":"pay","uid":"1","creationTimestamp":"1999-12-31T23:59:30Z"},
 	"status":{"transitions":1}}`}
 
 func TestListsHaveTheServersSelectorsAndEndWithTheirTab(t *testing.T) {
-	api := &recorder{lists: newLock}
-	api.pictures(t, "?namespace=exec&labelSelector=&fieldSelector=x&resourceVersion=1")
+	api := &fakeAPIServer{lists: recentLockList}
+	api.collectSnapshots(t, "?namespace=exec&labelSelector=&fieldSelector=x&resourceVersion=1")
 	const watch = "&resourceVersion=7&timeoutSeconds=30&watch=true"
 	want := []string{
 		"/api/v1/namespaces/exec/events?fieldSelector=involvedObject.kind=DistributedLock",
 		"/api/v1/namespaces/exec/pods?allowWatchBookmarks=true&labelSelector=holdfast.dev/inject=true" + watch,
 		"/api/v1/namespaces/exec/pods?labelSelector=holdfast.dev/inject=true",
 		"/apis/coordination.k8s.io/v1/leases?fieldSelector=metadata.name=holdfast-operator",
-		holdfastAPI + "/namespaces/exec/distributedlocks?allowWatchBookmarks=true&labelSelector=team=a" + watch,
-		holdfastAPI + "/namespaces/exec/distributedlocks?labelSelector=team=a",
-		holdfastAPI + "/redisnodesets?",
+		holdfastAPIPath + "/namespaces/exec/distributedlocks?allowWatchBookmarks=true&labelSelector=team=a" + watch,
+		holdfastAPIPath + "/namespaces/exec/distributedlocks?labelSelector=team=a",
+		holdfastAPIPath + "/redisnodesets?",
 	}
 	if got := slices.Compact(slices.Sorted(slices.Values(api.targets))); !slices.Equal(got, want) {
 		t.Errorf("the API server got\n%s", strings.Join(got, "\n"))
@@ -125,10 +125,10 @@ func TestListsHaveTheServersSelectorsAndEndWithTheirTab(t *testing.T) {
 }
 
 func TestAVerdictChangesWithTimeAloneAndIsSentOnce(t *testing.T) {
-	all := (&recorder{lists: newLock}).pictures(t, "")
+	all := (&fakeAPIServer{lists: recentLockList}).collectSnapshots(t, "")
 	var reasons []string
 	for i, each := range all[1:] {
-		if each.Now.Sub(all[i].Now) > betweenPictures+settling {
+		if each.Now.Sub(all[i].Now) > maxSnapshotInterval+snapshotDebounceDelay {
 			t.Errorf("no picture came between %v and %v", all[i].Now, each.Now)
 		}
 	}
@@ -153,7 +153,7 @@ func TestAPictureSaysWhatIsMissingAndAnOldOneKeepsItsTime(t *testing.T) {
 		"This picture is old, and the page tries again: a proxy says no":             {"watch pods": 503},
 		"This picture is old, and the page tries again: the API server does not res": {"list distributedlocks": 0},
 	} {
-		all := (&recorder{lists: newLock, refusals: refusals}).pictures(t, "?namespace=shop")
+		all := (&fakeAPIServer{lists: recentLockList, failureStatuses: refusals}).collectSnapshots(t, "?namespace=shop")
 		last, isOld := all[len(all)-1], strings.Contains(note, "is old")
 		if len(last.Notes) != 1 || !strings.HasPrefix(last.Notes[0], note) || last.Old != isOld || last.Now.Sub(all[0].Now) < time.Second != isOld {
 			t.Errorf("%v gives %+v", refusals, last)
@@ -162,15 +162,15 @@ func TestAPictureSaysWhatIsMissingAndAnOldOneKeepsItsTime(t *testing.T) {
 }
 
 func TestAPollAsksOnlyOnceForAForbiddenList(t *testing.T) {
-	api := &recorder{refusals: map[string]int{"list leases": 403}}
-	api.pictures(t, "")
+	api := &fakeAPIServer{failureStatuses: map[string]int{"list leases": 403}}
+	api.collectSnapshots(t, "")
 	if all := strings.Join(api.targets, " "); strings.Count(all, "/leases") != 1 || strings.Count(all, "/redisnodesets") < 4 {
 		t.Errorf("the API server got %s", all)
 	}
 }
 
 func TestRefusesAllElse(t *testing.T) {
-	api := &recorder{}
+	api := &fakeAPIServer{}
 	for _, request := range []string{
 		"GET ~/api/v1/pods", "GET ~/pictures/../api/v1/pods", "GET ~/%70ictures", "GET ~/api/v1/secrets", "GET ~/api/v1/namespaces/shop/secrets", "GET ~/api/v1/namespaces/shop/pods/a",
 		"GET ~/api/v1/namespaces/shop/pods/a/log", "GET ~/api/v1/namespaces/shop/pods/a/exec", "GET ~/api/v1/pods/../secrets",
@@ -181,12 +181,12 @@ func TestRefusesAllElse(t *testing.T) {
 		"GET ~/pictures|Connection: Upgrade|Upgrade: websocket",
 	} {
 		parts := strings.Split(request, "|")
-		if answer := api.ask(parts[0], parts[1:]...); answer.StatusCode != 403 {
+		if answer := api.requestPage(parts[0], parts[1:]...); answer.StatusCode != 403 {
 			t.Errorf("%s gives %s", request, answer.Status)
 		}
 	}
 	for _, request := range []string{"GET /", "GET /pictures", "GET /" + strings.Repeat("0", 32) + "/pictures"} {
-		if answer := api.ask(request); answer.StatusCode != 404 {
+		if answer := api.requestPage(request); answer.StatusCode != 404 {
 			t.Errorf("%s gives %s without the secret", request, answer.Status)
 		}
 	}
@@ -203,8 +203,8 @@ func TestNoNamespaceLeadsToAnythingButAList(t *testing.T) {
 		for range 1 + random.Intn(3) {
 			namespace += words[random.Intn(len(words))]
 		}
-		api, code := &recorder{}, 0
-		synctest.Test(t, func(*testing.T) { code = api.ask("GET ~/pictures?namespace=" + namespace).StatusCode })
+		api, code := &fakeAPIServer{}, 0
+		synctest.Test(t, func(*testing.T) { code = api.requestPage("GET ~/pictures?namespace=" + namespace).StatusCode })
 		isName := strings.Trim(namespace, "abcdefghijklmnopqrstuvwxyz-") == "" && strings.Trim(namespace, "-") == namespace
 		if isName && code == http.StatusOK {
 			accepted++

@@ -23,85 +23,87 @@ import (
 const (
 	listTimeout = 30 * time.Second
 	// HTTP/1.1 has no ping, so a watch that the API server has not ended in time shows a dead connection.
-	watchTimeout = 30 * time.Second
+	watchServerTimeout = 30 * time.Second
 	// With HTTP/2, client-go has dropped such a connection after 45 s.
-	watchDeadline = 50 * time.Second
-	// smallestSkew allows for the header Date, which has whole seconds, and for the time that a response needs.
-	smallestSkew = 3 * time.Second
-	firstPause   = 250 * time.Millisecond
-	longestPause = 15 * time.Second
+	watchClientTimeout = 50 * time.Second
+	// minClockSkew allows for the header Date, which has whole seconds, and for the time that a response needs.
+	minClockSkew  = 3 * time.Second
+	minRetryDelay = 250 * time.Millisecond
+	maxRetryDelay = 15 * time.Second
 )
 
-// getter is cluster.API.Get.
-type getter func(ctx context.Context, target string) (*http.Response, error)
+// getStreamFunc is cluster.API.Get.
+type getStreamFunc func(ctx context.Context, target string) (*http.Response, error)
 
-// apiServer lists and watches objects, and learns the API server's time from the responses.
-type apiServer struct {
-	get  getter
-	skew atomic.Int64
+// apiClient lists and watches objects, and learns the API server's time from the responses.
+type apiClient struct {
+	get            getStreamFunc
+	clockSkewNanos atomic.Int64
 }
 
-// resource is a list of the API server. Its selectors may be empty.
-type resource struct{ path, labels, fields string }
+// listTarget is a list of the API server. Its selectors may be empty.
+type listTarget struct{ path, labels, fields string }
 
-// failure says why a list or a watch has failed. It has the fields of a Status of Kubernetes.
-type failure struct {
+// apiFailure says why a list or a watch has failed. It has the fields of a Status of Kubernetes.
+type apiFailure struct {
 	Code    int
 	Message string
 }
 
-func (f *failure) isForbidden() bool { return f != nil && f.Code == http.StatusForbidden }
+func (f *apiFailure) isForbidden() bool { return f != nil && f.Code == http.StatusForbidden }
 
-// now is the time by the API server's clock, which wrote the times that the page shows.
-func (a *apiServer) now() time.Time { return time.Now().Add(time.Duration(a.skew.Load())) }
+// serverTime is the time by the API server's clock, which wrote the times that the page shows.
+func (a *apiClient) serverTime() time.Time {
+	return time.Now().Add(time.Duration(a.clockSkewNanos.Load()))
+}
 
-func (a *apiServer) open(ctx context.Context, of resource, query url.Values) (io.ReadCloser, *failure) {
-	for name, selector := range map[string]string{"labelSelector": of.labels, "fieldSelector": of.fields} {
+func (a *apiClient) open(ctx context.Context, target listTarget, query url.Values) (io.ReadCloser, *apiFailure) {
+	for name, selector := range map[string]string{"labelSelector": target.labels, "fieldSelector": target.fields} {
 		if selector != "" {
 			query.Set(name, selector)
 		}
 	}
-	response, err := a.get(ctx, of.path+"?"+query.Encode())
+	response, err := a.get(ctx, target.path+"?"+query.Encode())
 	if err != nil {
-		return nil, unanswered(err)
+		return nil, transportFailure(err)
 	} else if response.StatusCode != http.StatusOK {
 		defer response.Body.Close()
-		return nil, refusal(response)
+		return nil, failureFromResponse(response)
 	}
 	date, err := http.ParseTime(response.Header.Get("Date"))
-	if skew := time.Until(date); err == nil && skew.Abs() > smallestSkew {
-		a.skew.Store(int64(skew))
+	if skew := time.Until(date); err == nil && skew.Abs() > minClockSkew {
+		a.clockSkewNanos.Store(int64(skew))
 	} else {
-		a.skew.Store(0)
+		a.clockSkewNanos.Store(0)
 	}
 	return response.Body, nil
 }
 
-func unanswered(err error) *failure {
+func transportFailure(err error) *apiFailure {
 	if errors.Is(err, context.DeadlineExceeded) {
-		return &failure{http.StatusGatewayTimeout, "the API server does not answer"}
+		return &apiFailure{http.StatusGatewayTimeout, "the API server does not answer"}
 	}
-	return &failure{http.StatusBadGateway, "the API server does not respond: " + err.Error()}
+	return &apiFailure{http.StatusBadGateway, "the API server does not respond: " + err.Error()}
 }
 
-func unreadable(err error) *failure {
-	return &failure{http.StatusBadGateway, "the response cannot be read: " + err.Error()}
+func decodeFailure(err error) *apiFailure {
+	return &apiFailure{http.StatusBadGateway, "the response cannot be read: " + err.Error()}
 }
 
-// refusal reads a Status of Kubernetes, or the sentence of a proxy.
-func refusal(response *http.Response) *failure {
+// failureFromResponse reads a Status of Kubernetes, or the sentence of a proxy.
+func failureFromResponse(response *http.Response) *apiFailure {
 	body, _ := io.ReadAll(io.LimitReader(response.Body, 1<<16))
 	var status struct{ Message string }
 	if json.Unmarshal(body, &status) != nil {
 		status.Message = fmt.Sprintf("%.300s", strings.TrimSpace(string(body)))
 	}
-	return &failure{response.StatusCode, cmp.Or(status.Message, "status "+strconv.Itoa(response.StatusCode))}
+	return &apiFailure{response.StatusCode, cmp.Or(status.Message, "status "+strconv.Itoa(response.StatusCode))}
 }
 
-func list[T any](ctx context.Context, api *apiServer, of resource) (items []T, version string, _ *failure) {
+func list[T any](ctx context.Context, api *apiClient, target listTarget) (items []T, version string, _ *apiFailure) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	body, failed := api.open(ctx, of, url.Values{})
+	body, failed := api.open(ctx, target, url.Values{})
 	if failed != nil {
 		return nil, "", failed
 	}
@@ -111,59 +113,59 @@ func list[T any](ctx context.Context, api *apiServer, of resource) (items []T, v
 		Items    []T
 	}
 	if content, err := io.ReadAll(body); err != nil {
-		return nil, "", unanswered(err)
+		return nil, "", transportFailure(err)
 	} else if err := json.Unmarshal(content, &all); err != nil {
-		return nil, "", unreadable(err)
+		return nil, "", decodeFailure(err)
 	}
 	return all.Items, all.Metadata.ResourceVersion, nil
 }
 
 // A watcher keeps a copy of the objects of one list up to date.
 type watcher[T any] struct {
-	api      *apiServer
-	of       resource
+	api      *apiClient
+	target   listTarget
 	metadata func(T) cluster.Metadata
-	mirror   *mirror[T]
+	cache    *objectCache[T]
 	// update runs a change of the mirror while nobody reads the mirror.
 	update func(change func())
 	// changed gets a signal after each change of the objects. It may be nil.
 	changed chan struct{}
-	// version is empty if the next attempt must begin with a list.
-	version string
+	// resourceVersion is empty if the next attempt must begin with a list.
+	resourceVersion string
 }
 
-// A mirror is the copy that a watcher keeps.
-type mirror[T any] struct {
+// A objectCache is the copy that a watcher keeps.
+type objectCache[T any] struct {
 	// byUID is nil until the first list has succeeded.
-	byUID  map[string]T
-	failed *failure
+	byUID       map[string]T
+	lastFailure *apiFailure
 }
 
 // run tries again after each failure, until ctx ends.
 func (w watcher[T]) run(ctx context.Context) {
-	for pause := firstPause; ctx.Err() == nil; pause = min(2*pause, longestPause) {
+	for delay := minRetryDelay; ctx.Err() == nil; delay = min(2*delay, maxRetryDelay) {
 		began := time.Now()
-		if failed := w.attempt(ctx); failed != nil {
+		if failed := w.listAndWatch(ctx); failed != nil {
 			// A list would only add to the load of an API server that is busy or slow.
-			if failed.Code != http.StatusTooManyRequests && (time.Since(began) < watchTimeout || failed.Code == http.StatusGone) {
-				w.version = ""
+			if failed.Code != http.StatusTooManyRequests && (time.Since(began) < watchServerTimeout || failed.Code == http.StatusGone) {
+				w.resourceVersion = ""
 			}
 			// With Gone, the API server has forgotten the version. That is normal, and a new list repairs it.
 			if failed.Code != http.StatusGone {
-				w.update(func() { w.mirror.failed = failed })
+				w.update(func() { w.cache.lastFailure = failed })
 			}
 		}
 		// Only attempts that end quickly lengthen the pause.
 		if time.Since(began) > 5*time.Second {
-			pause = firstPause
+			delay = minRetryDelay
 		}
-		survey.SystemClock{}.Sleep(ctx, pause-rand.N(pause/2))
+		survey.SystemClock{}.Sleep(ctx, delay-rand.N(delay/2))
 	}
 }
 
-func (w *watcher[T]) attempt(ctx context.Context) *failure {
-	if w.version == "" {
-		items, version, failed := list[T](ctx, w.api, w.of)
+func (w *watcher[T]) listAndWatch(ctx context.Context) *apiFailure {
+	if w.resourceVersion == "" {
+		items, version, failed := list[T](ctx, w.api, w.target)
 		if failed != nil {
 			return failed
 		}
@@ -171,60 +173,60 @@ func (w *watcher[T]) attempt(ctx context.Context) *failure {
 		for _, item := range items {
 			byUID[w.metadata(item).UID] = item
 		}
-		w.version = version
-		w.update(func() { w.mirror.byUID = byUID })
-		signal(w.changed)
+		w.resourceVersion = version
+		w.update(func() { w.cache.byUID = byUID })
+		trySignal(w.changed)
 	}
-	ctx, cancel := context.WithTimeout(ctx, watchDeadline)
+	ctx, cancel := context.WithTimeout(ctx, watchClientTimeout)
 	defer cancel()
-	body, failed := w.api.open(ctx, w.of, url.Values{"watch": {"true"}, "allowWatchBookmarks": {"true"},
-		"timeoutSeconds": {fmt.Sprint(watchTimeout.Seconds())}, "resourceVersion": {w.version}})
+	body, failed := w.api.open(ctx, w.target, url.Values{"watch": {"true"}, "allowWatchBookmarks": {"true"},
+		"timeoutSeconds": {fmt.Sprint(watchServerTimeout.Seconds())}, "resourceVersion": {w.resourceVersion}})
 	if failed != nil {
 		return failed
 	}
 	defer body.Close()
-	w.update(func() { w.mirror.failed = nil })
+	w.update(func() { w.cache.lastFailure = nil })
 	for lines := bufio.NewReader(body); ; {
 		line, err := lines.ReadBytes('\n')
 		if ctx.Err() != nil {
-			return unanswered(ctx.Err())
+			return transportFailure(ctx.Err())
 		} else if err != nil {
 			return nil // The next watch resumes after the last whole line, and fails if the API server is gone.
-		} else if failed := w.apply(line); failed != nil {
+		} else if failed := w.applyEvent(line); failed != nil {
 			return failed
 		}
 	}
 }
 
-func (w *watcher[T]) apply(line []byte) *failure {
+func (w *watcher[T]) applyEvent(line []byte) *apiFailure {
 	var event struct {
 		Type   string
 		Object json.RawMessage
 	}
 	if err := json.Unmarshal(line, &event); err != nil {
-		return unreadable(err)
+		return decodeFailure(err)
 	}
 	if event.Type == "ERROR" {
-		failed := &failure{}
+		failed := &apiFailure{}
 		if err := json.Unmarshal(event.Object, failed); err != nil {
-			return unreadable(err)
+			return decodeFailure(err)
 		}
 		return failed
 	}
 	var object T
 	if err := json.Unmarshal(event.Object, &object); err != nil {
-		return unreadable(err)
+		return decodeFailure(err)
 	}
 	metadata := w.metadata(object)
-	w.version = metadata.ResourceVersion
+	w.resourceVersion = metadata.ResourceVersion
 	switch event.Type {
 	case "ADDED", "MODIFIED":
-		w.update(func() { w.mirror.byUID[metadata.UID] = object })
+		w.update(func() { w.cache.byUID[metadata.UID] = object })
 	case "DELETED":
-		w.update(func() { delete(w.mirror.byUID, metadata.UID) })
+		w.update(func() { delete(w.cache.byUID, metadata.UID) })
 	default: // A bookmark has only a version.
 		return nil
 	}
-	signal(w.changed)
+	trySignal(w.changed)
 	return nil
 }

@@ -15,24 +15,24 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// forgetful is a listener whose open connections can go silent, as behind a load balancer that has forgotten them.
-type forgetful struct {
+// blackholeListener is a listener whose open connections can go silent, as behind a load balancer that has forgotten them.
+type blackholeListener struct {
 	net.Listener
 	generation atomic.Int32
 }
 
-type forgettable struct {
+type blackholeConn struct {
 	net.Conn
 	isForgotten func() bool
 }
 
-func (l *forgetful) Accept() (net.Conn, error) {
+func (l *blackholeListener) Accept() (net.Conn, error) {
 	connection, err := l.Listener.Accept()
 	generation := l.generation.Load()
-	return &forgettable{connection, func() bool { return l.generation.Load() != generation }}, err
+	return &blackholeConn{connection, func() bool { return l.generation.Load() != generation }}, err
 }
 
-func (c *forgettable) Write(data []byte) (int, error) {
+func (c *blackholeConn) Write(data []byte) (int, error) {
 	if c.isForgotten() {
 		return len(data), nil
 	}
@@ -44,7 +44,7 @@ func TestASilentWatchResumesOnANewConnectionWithoutAList(t *testing.T) {
 		t.Run(fmt.Sprint("HTTP2=", usesHTTP2), func(t *testing.T) {
 			t.Parallel()
 			var lists atomic.Int32
-			var network forgetful
+			var network blackholeListener
 			server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				if !r.URL.Query().Has("watch") {
 					lists.Add(1)
@@ -64,13 +64,13 @@ func TestASilentWatchResumesOnANewConnectionWithoutAList(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			var pods mirror[cluster.Pod]
+			var pods objectCache[cluster.Pod]
 			saidOld := false
-			watcher[cluster.Pod]{api: &apiServer{get: api.GetStream}, of: resource{path: "/api/v1/pods"}, mirror: &pods,
+			watcher[cluster.Pod]{api: &apiClient{get: api.GetStream}, target: listTarget{path: "/api/v1/pods"}, cache: &pods,
 				metadata: func(pod cluster.Pod) cluster.Metadata { return pod.Metadata },
 				update: func(change func()) {
 					change()
-					if saidOld = saidOld || pods.failed != nil; len(pods.byUID) > 0 {
+					if saidOld = saidOld || pods.lastFailure != nil; len(pods.byUID) > 0 {
 						stop()
 					}
 				}}.run(ctx)
