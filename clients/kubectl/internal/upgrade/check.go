@@ -11,26 +11,26 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/rules"
 )
 
-// checksAtOnce bounds the load on a registry.
-const checksAtOnce = 10
+// maxConcurrentChecks bounds the load on a registry.
+const maxConcurrentChecks = 10
 
-// A check starts an image in a pod of its own, beside a pod that will get or has that image.
-type check struct {
-	beside cluster.Pod
-	image  string
+// A imageCheck starts an image in a pod of its own, beside a pod that will get or has that image.
+type imageCheck struct {
+	modelPod cluster.Pod
+	image    string
 }
 
-// checksFor returns a check of the new image for each machine and each way to pull it there, because the kubelet ends
+// planImageChecks returns a check of the new image for each machine and each way to pull it there, because the kubelet ends
 // the old sidecar before it looks for the new image. It adds one check for each old image that may have to save leases.
 // Pods that use shared memory get checks of their own, because an image may resume in one kind of pod only.
-func checksFor(pods []cluster.Pod, image string) []check {
-	type way struct {
-		usage
+func planImageChecks(pods []cluster.Pod, image string) []imageCheck {
+	type pullConfig struct {
+		imageVariant
 		machine, pullPolicy, secrets string
 	}
-	var checks []check
-	seen := map[way]bool{}
-	add := func(w way, c check) {
+	var checks []imageCheck
+	seen := map[pullConfig]bool{}
+	add := func(w pullConfig, c imageCheck) {
 		if !seen[w] {
 			seen[w] = true
 			checks = append(checks, c)
@@ -42,9 +42,9 @@ func checksFor(pods []cluster.Pod, image string) []check {
 			secrets += pod.Metadata.Namespace
 		}
 		shared := usesSharedMemory(pod)
-		add(way{usage{image, shared}, pod.Spec.NodeName, sidecar.ImagePullPolicy, secrets}, check{pod, image})
-		if savesState(pod) && pod.SidecarStatus().Started {
-			add(way{usage: usage{sidecar.Image, shared}}, check{pod, sidecar.Image})
+		add(pullConfig{imageVariant{image, shared}, pod.Spec.NodeName, sidecar.ImagePullPolicy, secrets}, imageCheck{pod, image})
+		if canSaveLeases(pod) && pod.SidecarStatus().Started {
+			add(pullConfig{imageVariant: imageVariant{sidecar.Image, shared}}, imageCheck{pod, sidecar.Image})
 		}
 	}
 	return checks
@@ -52,8 +52,8 @@ func checksFor(pods []cluster.Pod, image string) []check {
 
 // manifest returns a pod that every rule admits which has admitted the pod beside it. Its sidecar takes no lock, as in
 // a copy by kubectl debug.
-func (c check) manifest(name string, seconds int) cluster.Object {
-	pod, sidecar := c.beside, c.beside.Sidecar()
+func (c imageCheck) manifest(name string, seconds int) cluster.Object {
+	pod, sidecar := c.modelPod, c.modelPod.Sidecar()
 	env := []cluster.Object{{"name": "HOLDFAST_POD", "value": name}, {"name": "HOLDFAST_INJECT_LABEL", "value": "false"}}
 	if usesSharedMemory(pod) { // Only an image that resumes from there accepts this value.
 		env = append(env, cluster.Object{"name": "HOLDFAST_START", "value": "Immediately"})
@@ -98,10 +98,10 @@ func (c check) manifest(name string, seconds int) cluster.Object {
 	}
 }
 
-// verdict reads the pod of a check. Every release that runs without locks also resumes leases from a volume, and
+// imageCheckResult reads the pod of a check. Every release that runs without locks also resumes leases from a volume, and
 // every release that accepts HOLDFAST_START=Immediately also resumes them from shared memory. Earlier ones exit with
 // code 2 and name HOLDFAST_LOCKS or HOLDFAST_START, which proves as well that they start.
-func verdict(pod cluster.Pod) (resumes bool, err error) {
+func imageCheckResult(pod cluster.Pod) (resumes bool, err error) {
 	var status cluster.ContainerStatus
 	for _, each := range pod.Status.ContainerStatuses {
 		if each.Name == "check" {
@@ -118,9 +118,9 @@ func verdict(pod cluster.Pod) (resumes bool, err error) {
 	case refuses("HOLDFAST_LOCKS") || refuses("HOLDFAST_START"):
 		return false, nil
 	case pod.Status.Phase == cluster.PodFailed && pod.Status.Message != "":
-		return false, final{errors.New(pod.Status.Message)}
+		return false, permanentError{errors.New(pod.Status.Message)}
 	case ended != nil || status.State.CannotStart():
-		return false, final{errors.New(status.State.String())}
+		return false, permanentError{errors.New(status.State.String())}
 	case status.State.Running != nil:
 		return false, errors.New("it runs, but does not answer as a sidecar does")
 	}
@@ -128,73 +128,73 @@ func verdict(pod cluster.Pod) (resumes bool, err error) {
 }
 
 // checkImages fails unless all checks pass. It records which images cannot resume in which kind of pod.
-func (u *upgrade) checkImages(ctx context.Context, pods []cluster.Pod) error {
-	checks := checksFor(pods, u.rules.image)
-	u.say("", "starting %s to try the image", rules.FormatCount(len(checks), "pod"))
-	return first(inParallel(ctx, checksAtOnce, checks, func(ctx context.Context, c check) error {
-		resumes, err := u.runCheck(ctx, c)
+func (u *upgrader) checkImages(ctx context.Context, pods []cluster.Pod) error {
+	checks := planImageChecks(pods, u.planner.image)
+	u.printLine("", "starting %s to try the image", rules.FormatCount(len(checks), "pod"))
+	return firstError(inParallel(ctx, maxConcurrentChecks, checks, func(ctx context.Context, c imageCheck) error {
+		resumes, err := u.runImageCheck(ctx, c)
 		if err != nil {
 			return fmt.Errorf("%s does not start in namespace %s on Kubernetes node %s: %w\n"+
 				"Correct the image, its pull secret or what refuses the pod. If you know that the image starts, use --skip-image-check",
-				c.image, c.beside.Metadata.Namespace, c.beside.Spec.NodeName, err)
+				c.image, c.modelPod.Metadata.Namespace, c.modelPod.Spec.NodeName, err)
 		}
 		u.mutex.Lock()
 		defer u.mutex.Unlock()
-		tried := usage{c.image, usesSharedMemory(c.beside)}
-		u.rules.cannotResume[tried] = u.rules.cannotResume[tried] || !resumes
+		tried := imageVariant{c.image, usesSharedMemory(c.modelPod)}
+		u.planner.cannotResume[tried] = u.planner.cannotResume[tried] || !resumes
 		return nil
 	}))
 }
 
-func (u *upgrade) runCheck(ctx context.Context, c check) (resumes bool, err error) {
+func (u *upgrader) runImageCheck(ctx context.Context, c imageCheck) (resumes bool, err error) {
 	// The name is known beforehand, so the pod is deleted even if the response to its creation is lost.
-	namespace, name := c.beside.Metadata.Namespace, checkName()
+	namespace, name := c.modelPod.Metadata.Namespace, newCheckPodName()
 	defer func() {
 		if err := u.api.DeletePodByName(namespace, name); err != nil {
-			u.say("!!", "%v; run kubectl -n %s delete pod %s", err, namespace, name)
+			u.printLine("!!", "%v; run kubectl -n %s delete pod %s", err, namespace, name)
 		}
 	}()
 	var pod cluster.Pod
-	err = u.until(ctx, func() (err error) {
+	err = u.pollUntil(ctx, func() (err error) {
 		pod, err = u.api.CreatePod(namespace, c.manifest(name, int(u.timeout.Seconds())+60), false)
 		// A quota may have room again when another check has ended.
 		if err != nil && !strings.Contains(err.Error(), "exceeded quota") && !strings.Contains(err.Error(), "resourcequotas") {
-			return final{err}
+			return permanentError{err}
 		}
 		return err
 	})
 	if err != nil {
 		return false, err
 	}
-	err = u.until(ctx, func() error {
-		now, err := u.api.RereadPod(pod)
+	err = u.pollUntil(ctx, func() error {
+		current, err := u.api.RereadPod(pod)
 		if errors.Is(err, cluster.ErrPodGone) {
-			return final{errors.New("something has deleted the pod that tried the image")}
+			return permanentError{errors.New("something has deleted the pod that tried the image")}
 		} else if err == nil {
-			resumes, err = verdict(now)
+			resumes, err = imageCheckResult(current)
 		}
 		return err
 	})
 	return resumes, err
 }
 
-func checkName() string {
+func newCheckPodName() string {
 	return fmt.Sprintf("holdfast-image-check-%08x", rand.Uint32())
 }
 
 // injectedImage asks the webhook which image a new pod gets, in a dry run. That needs no right outside the namespace,
 // and sees what other webhooks make of the image. It tries a few pods, because a lock may be gone or a quota full.
-func (u *upgrade) injectedImage(groups [][]cluster.Pod) (string, error) {
+func (u *upgrader) injectedImage(groups [][]cluster.Pod) (string, error) {
 	var err error
 	for _, group := range groups[:min(len(groups), 5)] {
-		like := group[0]
-		manifest := check{like, like.Sidecar().Image}.manifest(checkName(), 1)
+		model := group[0]
+		manifest := imageCheck{model, model.Sidecar().Image}.manifest(newCheckPodName(), 1)
 		metadata := manifest["metadata"].(cluster.Object)
 		metadata["labels"].(cluster.Object)[cluster.InjectLabel] = "true"
-		metadata["annotations"].(cluster.Object)[cluster.LocksAnnotation] = like.Metadata.Annotations[cluster.LocksAnnotation]
+		metadata["annotations"].(cluster.Object)[cluster.LocksAnnotation] = model.Metadata.Annotations[cluster.LocksAnnotation]
 
 		var pod cluster.Pod
-		if pod, err = u.api.CreatePod(like.Metadata.Namespace, manifest, true); err != nil {
+		if pod, err = u.api.CreatePod(model.Metadata.Namespace, manifest, true); err != nil {
 			continue
 		}
 		if pod.HasSidecar() {

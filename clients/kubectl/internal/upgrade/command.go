@@ -27,12 +27,12 @@ type options struct {
 	parallel                            int
 	timeout                             time.Duration
 	dryRun, keepHolders, skipImageCheck bool
-	accepted                            []harm
+	acceptedRisks                       []risk
 }
 
-// Command returns "kubectl holdfast upgrade". After an interrupt, it finishes the pods that it has begun, and deletes those
+// NewCommand returns "kubectl holdfast upgrade". After an interrupt, it finishes the pods that it has begun, and deletes those
 // that it has created.
-func Command(session *cli.Session) *cobra.Command {
+func NewCommand(session *cli.Session) *cobra.Command {
 	var o options
 	command := &cobra.Command{
 		Use:   "upgrade [-n NAMESPACE | -A] [-l SELECTOR]",
@@ -59,20 +59,20 @@ Exit codes: 0 all pods have the image; 1 it failed or was interrupted; 3 it skip
 	flags.Func("accept", "Also upgrade the pods that are skipped because of these `harms`, with commas between:"+`
   gap        a lock has no holder for some seconds, and gets a new token
   keys       the application loses the keys that it holds
-  unguarded  a WhenHeld application runs on without its lock, beside the next holder`, o.accept)
+  unguarded  a WhenHeld application runs on without its lock, beside the next holder`, o.parseAcceptFlag)
 	command.RunE = session.WithConnection(func(ctx context.Context, _ []string) error {
 		o.scope, o.selector = session.Scope, selector.String()
-		return newUpgrade(o, session.API, session.Clock, session.Out).run(ctx)
+		return newUpgrader(o, session.API, session.Clock, session.Out).run(ctx)
 	})
 	return command
 }
 
-func (o *options) accept(words string) error {
+func (o *options) parseAcceptFlag(words string) error {
 	for word := range strings.SplitSeq(words, ",") {
-		if !slices.Contains([]harm{gap, lostKeys, unguarded}, harm(word)) {
+		if !slices.Contains([]risk{riskGap, riskLostKeys, riskUnguarded}, risk(word)) {
 			return errors.New("write gap, keys or unguarded")
 		}
-		o.accepted = append(o.accepted, harm(word))
+		o.acceptedRisks = append(o.acceptedRisks, risk(word))
 	}
 	return nil
 }
@@ -89,11 +89,11 @@ func (o *options) validate() error {
 	return nil
 }
 
-// skippedPods is the result of an upgrade that did all it may do.
-type skippedPods int
+// skippedPodsError is the result of an upgrade that did all it may do.
+type skippedPodsError int
 
-func (s skippedPods) Error() string {
+func (s skippedPodsError) Error() string {
 	return fmt.Sprintf("%s skipped; the lines with !! say what to do", rules.FormatCount(int(s), "pod"))
 }
 
-func (skippedPods) ExitCode() int { return 3 }
+func (skippedPodsError) ExitCode() int { return 3 }

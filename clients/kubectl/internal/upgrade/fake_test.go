@@ -48,7 +48,7 @@ func newFake(all ...cluster.Pod) *fake {
 func (f *fake) upgrade(ctx context.Context, o options) (string, error) {
 	var out strings.Builder
 	o.parallel, o.timeout = 1, time.Minute
-	u := newUpgrade(o, f, f, &out)
+	u := newUpgrader(o, f, f, &out)
 	err := u.run(ctx)
 	u.mutex.Lock()
 	defer u.mutex.Unlock()
@@ -122,8 +122,8 @@ func (f *fake) RereadPod(p cluster.Pod) (cluster.Pod, error) {
 	defer f.locked()()
 	if check, ok := f.checks[p.Metadata.Name]; ok {
 		return check, nil
-	} else if now := f.find(p.Metadata.Name); now != nil {
-		return *now, nil
+	} else if current := f.find(p.Metadata.Name); current != nil {
+		return *current, nil
 	}
 	return cluster.Pod{}, cluster.ErrPodGone
 }

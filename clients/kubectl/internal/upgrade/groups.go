@@ -7,13 +7,13 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
-// groups returns the pods that must change one at a time: those of a workload, and those of all workloads that compete
+// groupPods returns the pods that must change one at a time: those of a workload, and those of all workloads that compete
 // with it for a Leader lock. It leaves out pods that end or have no sidecar.
-func groups(pods []cluster.Pod, locks []cluster.Lock) [][]cluster.Pod {
+func groupPods(pods []cluster.Pod, locks []cluster.Lock) [][]cluster.Pod {
 	type key struct{ namespace, kind, name string }
-	joined := map[key]key{}
+	parent := map[key]key{}
 	root := func(k key) key {
-		for next, ok := joined[k]; ok; next, ok = joined[k] {
+		for next, ok := parent[k]; ok; next, ok = parent[k] {
 			k = next
 		}
 		return k
@@ -32,21 +32,21 @@ func groups(pods []cluster.Pod, locks []cluster.Lock) [][]cluster.Pod {
 		for _, name := range pod.LockNames() {
 			lock := key{pod.Metadata.Namespace, "", name}
 			if !isMutex[lock] && rootOf(pod) != root(lock) {
-				joined[rootOf(pod)] = root(lock)
+				parent[rootOf(pod)] = root(lock)
 			}
 		}
 	}
 
 	var all [][]cluster.Pod
-	places := map[key]int{}
+	indexByRoot := map[key]int{}
 	for _, pod := range pods {
-		place, ok := places[rootOf(pod)]
+		index, ok := indexByRoot[rootOf(pod)]
 		if !ok {
-			place = len(all)
-			places[rootOf(pod)] = place
+			index = len(all)
+			indexByRoot[rootOf(pod)] = index
 			all = append(all, nil)
 		}
-		all[place] = append(all[place], pod)
+		all[index] = append(all[index], pod)
 	}
 	return all
 }

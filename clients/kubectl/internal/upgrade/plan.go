@@ -11,78 +11,78 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/rules"
 )
 
-// shortestLease outlasts the restart of a sidecar, also on a busy machine.
-const shortestLease = 10 * time.Second
+// minResumableLease outlasts the restart of a sidecar, also on a busy machine.
+const minResumableLease = 10 * time.Second
 
-// firstKubelet is the first minor version whose kubelet restarts a sidecar when its image changes.
-const firstKubelet = 32
+// minKubeletMinorVersion is the first minor version whose kubelet restarts a sidecar when its image changes.
+const minKubeletMinorVersion = 32
 
-// A harm is a reason to skip a pod that the user can accept.
-type harm string
+// A risk is a reason to skip a pod that the user can accept.
+type risk string
 
 const (
-	gap       harm = "gap"
-	lostKeys  harm = "keys"
-	unguarded harm = "unguarded"
+	riskGap       risk = "gap"
+	riskLostKeys  risk = "keys"
+	riskUnguarded risk = "unguarded"
 )
 
 type action int
 
 const (
-	// restart changes the sidecar's image, after the step's hand-overs.
-	restart action = iota
-	// replace deletes a pod in which nothing has started, so that its controller creates one with the new sidecar.
-	replace
-	// await waits for a sidecar that has the image but does not work, as after a run that was killed.
-	await
-	skip
+	// actionRestart changes the sidecar's image, after the step's hand-overs.
+	actionRestart action = iota
+	// actionReplace deletes a pod in which nothing has started, so that its controller creates one with the new sidecar.
+	actionReplace
+	// actionAwait waits for a sidecar that has the image but does not work, as after a run that was killed.
+	actionAwait
+	actionSkip
 )
 
 // A step is what happens to one pod.
 type step struct {
 	pod       cluster.Pod
 	action    action
-	handOvers []handOver
-	// keeps has the locks that the pod must hold afterwards with the same token, and loses those that it gives up.
-	keeps, loses []string
+	handOvers []plannedHandOver
+	// keptLocks has the locks that the pod must hold afterwards with the same token, and loses those that it gives up.
+	keptLocks, lostLocks []string
 	// notes say what users will notice. For a skipped pod, they say why, and what to do.
 	notes []string
 }
 
-type handOver struct{ lock, successor string }
+type plannedHandOver struct{ lock, successor string }
 
 // A planner has all that a plan depends on, apart from pods and locks.
 type planner struct {
 	image string
-	// injected is the image that new pods get, or "" if that is unknown.
-	injected string
+	// injectedImage is the image that new pods get, or "" if that is unknown.
+	injectedImage string
 	// cannotResume has the images that are known to ignore a saved state, for each kind of pod.
-	cannotResume map[usage]bool
-	kubelets     map[string]string
-	// cordoned and outdated are those of rules.Succession.
-	cordoned, outdated []string
-	keepHolders        bool
-	accepted           []harm
+	cannotResume    map[imageVariant]bool
+	kubeletVersions map[string]string
+	// cordonedNodes and outdated are those of rules.Succession.
+	cordonedNodes, outdatedPods []string
+	keepHolders                 bool
+	acceptedRisks               []risk
 }
 
-// A usage is an image in a kind of pod. Some images resume from a volume, but not from shared memory.
-type usage struct {
+// A imageVariant is an image in a kind of pod. Some images resume from a volume, but not from shared memory.
+type imageVariant struct {
 	image        string
 	sharedMemory bool
 }
 
-// A member is a pod, as it will be after the steps that are planned so far.
-type member struct {
+// A plannedPod is a pod, as it will be after the steps that are planned so far.
+type plannedPod struct {
 	cluster.Pod
-	hasImage         bool
+	hasTargetImage   bool
 	holds, campaigns map[string]bool
 }
 
 // plan returns the steps for the pods of a group that are due, in their order. The other pods may take over locks.
 func (r planner) plan(pods []cluster.Pod, locks []cluster.Lock, isDue func(cluster.Pod) bool) []step {
-	var members, due []*member
+	var members, due []*plannedPod
 	for _, pod := range pods {
-		m := &member{pod, pod.Sidecar().Image == r.image, map[string]bool{}, map[string]bool{}}
+		m := &plannedPod{pod, pod.Sidecar().Image == r.image, map[string]bool{}, map[string]bool{}}
 		for _, lock := range pod.LockNames() {
 			m.campaigns[lock] = pod.IsCampaigning(lock)
 			if pod.FencingToken(lock) != "" {
@@ -90,94 +90,94 @@ func (r planner) plan(pods []cluster.Pod, locks []cluster.Lock, isDue func(clust
 			}
 		}
 		members = append(members, m)
-		if isDue(pod) && (!m.hasImage || isUnwell(pod)) {
+		if isDue(pod) && (!m.hasTargetImage || isSidecarFailing(pod)) {
 			due = append(due, m)
 		}
 	}
 	var steps []step
 	for len(due) > 0 {
-		next := slices.MinFunc(due, inTurn)
-		due = slices.DeleteFunc(due, func(m *member) bool { return m == next })
-		s := r.decide(next, members, locks)
-		s.applyTo(next, members)
+		next := slices.MinFunc(due, compareUpgradeOrder)
+		due = slices.DeleteFunc(due, func(m *plannedPod) bool { return m == next })
+		s := r.planStep(next, members, locks)
+		s.simulate(next, members)
 		steps = append(steps, s)
 	}
 	return steps
 }
 
-// inTurn puts broken sidecars first, so that two are never down at once, and holders last.
-func inTurn(a, b *member) int {
+// compareUpgradeOrder puts broken sidecars first, so that two are never down at once, and holders last.
+func compareUpgradeOrder(a, b *plannedPod) int {
 	return cmp.Or(
-		rules.CompareTrueFirst(isUnwell(a.Pod), isUnwell(b.Pod)),
+		rules.CompareTrueFirst(isSidecarFailing(a.Pod), isSidecarFailing(b.Pod)),
 		cmp.Compare(len(a.holds), len(b.holds)),
 		cmp.Compare(a.Metadata.Name, b.Metadata.Name))
 }
 
-// isUnwell reports whether the sidecar has failed or restarted, and does not work yet. A new pod is not unwell.
-func isUnwell(pod cluster.Pod) bool {
+// isSidecarFailing reports whether the sidecar has failed or restarted, and does not work yet. A new pod is not unwell.
+func isSidecarFailing(pod cluster.Pod) bool {
 	status := pod.SidecarStatus()
 	works := pod.IsSidecarRunning() && (status.Started || pod.StartsWhenHeld())
 	return !works && (status.RestartCount > 0 || status.State.Terminated != nil || status.State.CannotStart())
 }
 
-func (s step) applyTo(changed *member, members []*member) {
-	if s.action == skip {
+func (s step) simulate(changed *plannedPod, members []*plannedPod) {
+	if s.action == actionSkip {
 		return
 	}
-	changed.hasImage = true
+	changed.hasTargetImage = true
 	for _, each := range s.handOvers {
-		successor := members[slices.IndexFunc(members, func(m *member) bool { return m.Metadata.Name == each.successor })]
+		successor := members[slices.IndexFunc(members, func(m *plannedPod) bool { return m.Metadata.Name == each.successor })]
 		delete(changed.holds, each.lock)
 		successor.holds[each.lock] = true
 		changed.campaigns[each.lock], successor.campaigns[each.lock] = true, false
 	}
 }
 
-func (r planner) decide(m *member, members []*member, locks []cluster.Lock) step {
+func (r planner) planStep(m *plannedPod, members []*plannedPod, locks []cluster.Lock) step {
 	switch {
-	case m.hasImage:
-		return step{pod: m.Pod, action: await}
+	case m.hasTargetImage:
+		return step{pod: m.Pod, action: actionAwait}
 	case m.SidecarEnv("HOLDFAST_LOCKS") == "":
-		return skipped(m, "a later sidecar cannot read the configuration of this pod; "+recreate(m.Pod))
-	case isUnwell(m.Pod) && !m.IsSidecarRunning():
-		return step{pod: m.Pod, action: restart, notes: []string{"its sidecar does not run now"}}
-	case m.StartsWhenHeld() && m.IsSidecarRunning() && (!m.SidecarStatus().Started || m.HasWaitContainer()) && !m.ApplicationHasStarted() && !holdsAll(m):
-		return r.decideForWaiting(m)
+		return skipStep(m, "a later sidecar cannot read the configuration of this pod; "+recreateAdvice(m.Pod))
+	case isSidecarFailing(m.Pod) && !m.IsSidecarRunning():
+		return step{pod: m.Pod, action: actionRestart, notes: []string{"its sidecar does not run now"}}
+	case m.StartsWhenHeld() && m.IsSidecarRunning() && (!m.SidecarStatus().Started || m.HasWaitContainer()) && !m.ApplicationHasStarted() && !holdsAllLocks(m):
+		return r.planStepForWaitingPod(m)
 	case m.SidecarEnv("HOLDFAST_STOP_WITHIN") != "":
-		return skipped(m, "it has holdfast.dev/on-lost: Stop, so a slow restart of its sidecar would end its work; "+recreate(m.Pod))
-	case m.StartsWhenHeld() && m.IsSidecarRunning() && m.ApplicationHasStarted() && !holdsAll(m):
-		return skipped(m, "its application runs without its lock; "+recreate(m.Pod))
+		return skipStep(m, "it has holdfast.dev/on-lost: Stop, so a slow restart of its sidecar would end its work; "+recreateAdvice(m.Pod))
+	case m.StartsWhenHeld() && m.IsSidecarRunning() && m.ApplicationHasStarted() && !holdsAllLocks(m):
+		return skipStep(m, "its application runs without its lock; "+recreateAdvice(m.Pod))
 	case !m.IsSidecarRunning() || !m.SidecarStatus().Started:
-		return skipped(m, "it is starting; run this again when it runs")
-	case isBefore(r.kubelets[m.Spec.NodeName], firstKubelet):
-		return skipped(m, fmt.Sprintf("its Kubernetes node has version %s, and an upgrade in place needs 1.%d; %s",
-			r.kubelets[m.Spec.NodeName], firstKubelet, recreate(m.Pod)))
+		return skipStep(m, "it is starting; run this again when it runs")
+	case isMinorVersionBelow(r.kubeletVersions[m.Spec.NodeName], minKubeletMinorVersion):
+		return skipStep(m, fmt.Sprintf("its Kubernetes node has version %s, and an upgrade in place needs 1.%d; %s",
+			r.kubeletVersions[m.Spec.NodeName], minKubeletMinorVersion, recreateAdvice(m.Pod)))
 	}
-	return r.decideForRunning(m, members, locks)
+	return r.planStepForRunningPod(m, members, locks)
 }
 
-// decideForWaiting never patches. The kubelet ignores a new image until the startup probe has passed, so it would end
+// planStepForWaitingPod never patches. The kubelet ignores a new image until the startup probe has passed, so it would end
 // the sidecar at the moment when the application starts.
-func (r planner) decideForWaiting(m *member) step {
+func (r planner) planStepForWaitingPod(m *plannedPod) step {
 	const why = "it waits for its lock, and Kubernetes does not restart such a sidecar; "
 	switch {
 	case !slices.Contains([]string{"Deployment", "ReplicaSet", "StatefulSet", "DaemonSet"}, m.Workload().Kind):
 		// A Job would count the deletion as a failure.
-		return skipped(m, why+"let it run with the sidecar that it has, or create it again")
-	case r.injected != r.image:
-		return skipped(m, why+"set the chart's sidecar.image to this image, and run this again")
+		return skipStep(m, why+"let it run with the sidecar that it has, or create it again")
+	case r.injectedImage != r.image:
+		return skipStep(m, why+"set the chart's sidecar.image to this image, and run this again")
 	}
-	return step{pod: m.Pod, action: replace}
+	return step{pod: m.Pod, action: actionReplace}
 }
 
-func (r planner) decideForRunning(m *member, members []*member, locks []cluster.Lock) step {
-	s := step{pod: m.Pod, action: restart}
-	var refusals []string
-	risk := func(h harm, what string) {
-		if slices.Contains(r.accepted, h) {
+func (r planner) planStepForRunningPod(m *plannedPod, members []*plannedPod, locks []cluster.Lock) step {
+	s := step{pod: m.Pod, action: actionRestart}
+	var skipReasons []string
+	addRisk := func(h risk, what string) {
+		if slices.Contains(r.acceptedRisks, h) {
 			s.notes = append(s.notes, what)
 		} else {
-			refusals = append(refusals, fmt.Sprintf("%s; %s, or use --accept %s", what, recreate(m.Pod), h))
+			skipReasons = append(skipReasons, fmt.Sprintf("%s; %s, or use --accept %s", what, recreateAdvice(m.Pod), h))
 		}
 	}
 	for _, name := range m.LockNames() {
@@ -185,7 +185,7 @@ func (r planner) decideForRunning(m *member, members []*member, locks []cluster.
 			return lock.Metadata.Name == name && lock.Metadata.Namespace == m.Metadata.Namespace
 		})
 		if index < 0 {
-			return skipped(m, "its lock "+name+" does not exist; apply the lock, or delete the pod")
+			return skipStep(m, "its lock "+name+" does not exist; apply the lock, or delete the pod")
 		}
 		lock := locks[index]
 		obstacle := r.obstacleToResuming(m.Pod, lock)
@@ -193,35 +193,35 @@ func (r planner) decideForRunning(m *member, members []*member, locks []cluster.
 		switch {
 		case lock.IsMutex():
 			if obstacle != "" {
-				risk(lostKeys, fmt.Sprintf("it loses any keys of %s, because %s", name, obstacle))
+				addRisk(riskLostKeys, fmt.Sprintf("it loses any keys of %s, because %s", name, obstacle))
 			}
 		case lock.RedisContradictsPod(m.Metadata.Name):
-			return skipped(m, fmt.Sprintf("it may hold %s, because Redis contradicts its last report; see kubectl holdfast status %v", name, lock))
+			return skipStep(m, fmt.Sprintf("it may hold %s, because Redis contradicts its last report; see kubectl holdfast status %v", name, lock))
 		case m.LockCondition(name).Status == "":
-			return skipped(m, "its sidecar has not said whether it holds "+name+"; run this again, or read the sidecar's log")
+			return skipStep(m, "its sidecar has not said whether it holds "+name+"; run this again, or read the sidecar's log")
 		case lock.IsSharded() && m.LockCondition(name).Status == cluster.True:
 			s.notes = append(s.notes, "its shards of "+name+" may move to other pods")
 		case !m.holds[name]:
 		case successor != nil && (obstacle != "" || lock.IsExposed() && !r.keepHolders):
-			s.handOvers = append(s.handOvers, handOver{name, successor.Metadata.Name})
+			s.handOvers = append(s.handOvers, plannedHandOver{name, successor.Metadata.Name})
 		case obstacle == "":
-			s.keeps = append(s.keeps, name)
+			s.keptLocks = append(s.keptLocks, name)
 			if lock.IsExposed() {
 				s.notes = append(s.notes, "no Service reaches this holder of "+name+" for some seconds")
 			}
 		case m.StartsWhenHeld():
-			s.loses = append(s.loses, name)
-			risk(unguarded, fmt.Sprintf("its application runs on without %s, because %s", name, obstacle))
+			s.lostLocks = append(s.lostLocks, name)
+			addRisk(riskUnguarded, fmt.Sprintf("its application runs on without %s, because %s", name, obstacle))
 		case len(lock.RemoteClustersWithCandidates()) > 0:
-			s.loses = append(s.loses, name)
-			risk(gap, fmt.Sprintf("%s moves to another cluster, because %s and no pod of this one can take over", name, obstacle))
+			s.lostLocks = append(s.lostLocks, name)
+			addRisk(riskGap, fmt.Sprintf("%s moves to another cluster, because %s and no pod of this one can take over", name, obstacle))
 		default:
-			s.loses = append(s.loses, name)
-			risk(gap, fmt.Sprintf("%s has no holder for some seconds, because %s and no pod can take over", name, obstacle))
+			s.lostLocks = append(s.lostLocks, name)
+			addRisk(riskGap, fmt.Sprintf("%s has no holder for some seconds, because %s and no pod can take over", name, obstacle))
 		}
 	}
-	if len(refusals) > 0 {
-		return skipped(m, refusals...)
+	if len(skipReasons) > 0 {
+		return skipStep(m, skipReasons...)
 	}
 	return s
 }
@@ -229,9 +229,9 @@ func (r planner) decideForRunning(m *member, members []*member, locks []cluster.
 // obstacleToResuming says why the pod's next sidecar cannot go on with a lease. It is empty if it can.
 func (r planner) obstacleToResuming(pod cluster.Pod, lock cluster.Lock) string {
 	shared := usesSharedMemory(pod)
-	cannotSave, cannotResume := r.cannotResume[usage{pod.Sidecar().Image, shared}], r.cannotResume[usage{r.image, shared}]
+	cannotSave, cannotResume := r.cannotResume[imageVariant{pod.Sidecar().Image, shared}], r.cannotResume[imageVariant{r.image, shared}]
 	switch {
-	case !savesState(pod):
+	case !canSaveLeases(pod):
 		// The pod is older than the volume, or was created with the chart's sidecar.resume: false.
 		return "the pod has nowhere to save leases"
 	case cannotSave && shared:
@@ -244,8 +244,8 @@ func (r planner) obstacleToResuming(pod cluster.Pod, lock cluster.Lock) string {
 		return "the new image resumes no leases"
 	case mayRunInGVisor(pod):
 		return fmt.Sprintf("its RuntimeClass %s may be gVisor, where leases do not resume", *pod.Spec.RuntimeClassName)
-	case lock.LeaseDuration() < shortestLease:
-		return fmt.Sprintf("a restart may outlast a lease below %v", shortestLease)
+	case lock.LeaseDuration() < minResumableLease:
+		return fmt.Sprintf("a restart may outlast a lease below %v", minResumableLease)
 	}
 	return ""
 }
@@ -257,11 +257,11 @@ func mayRunInGVisor(pod cluster.Pod) bool {
 	return name != nil && (pod.StartsWhenHeld() || strings.Contains(*name, "gvisor") || strings.Contains(*name, "runsc"))
 }
 
-func (r planner) imageFor(pod cluster.Pod) cluster.TargetImage {
-	return cluster.TargetImage{Name: r.image, CannotResume: savesState(pod) && r.cannotResume[usage{r.image, usesSharedMemory(pod)}]}
+func (r planner) targetImageFor(pod cluster.Pod) cluster.TargetImage {
+	return cluster.TargetImage{Name: r.image, CannotResume: canSaveLeases(pod) && r.cannotResume[imageVariant{r.image, usesSharedMemory(pod)}]}
 }
 
-func savesState(pod cluster.Pod) bool {
+func canSaveLeases(pod cluster.Pod) bool {
 	return pod.SidecarEnv("HOLDFAST_STATE") != "" || usesSharedMemory(pod)
 }
 
@@ -272,47 +272,47 @@ func usesSharedMemory(pod cluster.Pod) bool {
 
 // successorOf returns the pod that can best take a lock over, or nil. With WhenHeld, a holder's application would run on
 // without the lock, and a successor's would start.
-func (r planner) successorOf(holder *member, lock cluster.Lock, members []*member) *member {
-	order := rules.Succession{Lock: lock, Cordoned: r.cordoned, Outdated: r.outdated}
+func (r planner) successorOf(holder *plannedPod, lock cluster.Lock, members []*plannedPod) *plannedPod {
+	succession := rules.Succession{Lock: lock, Cordoned: r.cordonedNodes, Outdated: r.outdatedPods}
 	for _, m := range members {
-		order.Pods = append(order.Pods, m.Pod)
+		succession.Pods = append(succession.Pods, m.Pod)
 	}
-	able := slices.DeleteFunc(slices.Clone(members), func(m *member) bool {
+	candidates := slices.DeleteFunc(slices.Clone(members), func(m *plannedPod) bool {
 		// For these causes, the operator would return the lock at once.
-		_, cause := order.PredictHandOver(m.Pod, []cluster.Pod{holder.Pod})
-		return !m.campaigns[lock.Metadata.Name] || lock.RedisContradictsPod(m.Metadata.Name) || !order.IsFitToHold(m.Pod) || m.StartsWhenHeld() ||
+		_, cause := succession.PredictHandOver(m.Pod, []cluster.Pod{holder.Pod})
+		return !m.campaigns[lock.Metadata.Name] || lock.RedisContradictsPod(m.Metadata.Name) || !succession.IsFitToHold(m.Pod) || m.StartsWhenHeld() ||
 			cause == rules.CauseCordon || cause == rules.CauseRollout
 	})
-	if len(able) == 0 || holder.StartsWhenHeld() {
+	if len(candidates) == 0 || holder.StartsWhenHeld() {
 		return nil
 	}
 	// The lock need not move again from a pod that has the image. Nor must a rollout move it, from the same workload.
-	return slices.MinFunc(able, func(a, b *member) int {
+	return slices.MinFunc(candidates, func(a, b *plannedPod) int {
 		return cmp.Or(
-			order.Compare(a.Pod, b.Pod),
-			rules.CompareTrueFirst(a.hasImage, b.hasImage),
+			succession.Compare(a.Pod, b.Pod),
+			rules.CompareTrueFirst(a.hasTargetImage, b.hasTargetImage),
 			rules.CompareTrueFirst(a.Workload() == holder.Workload(), b.Workload() == holder.Workload()),
 			cmp.Compare(a.Metadata.Name, b.Metadata.Name))
 	})
 }
 
-func holdsAll(m *member) bool {
+func holdsAllLocks(m *plannedPod) bool {
 	return len(m.holds) == len(m.LockNames())
 }
 
-// isBefore is false for a version that is unknown.
-func isBefore(version string, minor int) bool {
+// isMinorVersionBelow is false for a version that is unknown.
+func isMinorVersionBelow(version string, minor int) bool {
 	var found int
 	_, err := fmt.Sscanf(version, "v1.%d", &found)
 	return err == nil && found < minor
 }
 
-func skipped(m *member, reasons ...string) step {
-	return step{pod: m.Pod, action: skip, notes: reasons}
+func skipStep(m *plannedPod, reasons ...string) step {
+	return step{pod: m.Pod, action: actionSkip, notes: reasons}
 }
 
-// recreate says how the pod gets the new sidecar in the usual way.
-func recreate(pod cluster.Pod) string {
+// recreateAdvice says how the pod gets the new sidecar in the usual way.
+func recreateAdvice(pod cluster.Pod) string {
 	switch workload := pod.Workload(); workload.Kind {
 	case "Deployment", "StatefulSet", "DaemonSet":
 		return fmt.Sprintf("run kubectl -n %s rollout restart %s/%s", pod.Metadata.Namespace, strings.ToLower(workload.Kind), workload.Name)
@@ -329,16 +329,16 @@ func (s step) String() string {
 		parts = append(parts, "hand "+each.lock+" over to "+each.successor)
 	}
 	switch s.action {
-	case restart:
+	case actionRestart:
 		parts = append(parts, "restart its sidecar")
-	case replace:
+	case actionReplace:
 		parts = append(parts, "replace the pod, which waits for its lock and runs no application")
-	case await:
+	case actionAwait:
 		parts = append(parts, "wait for its sidecar, which has the image but does not work")
-	case skip:
+	case actionSkip:
 	}
-	if len(s.keeps) > 0 {
-		parts = append(parts, "it keeps "+strings.Join(s.keeps, ", "))
+	if len(s.keptLocks) > 0 {
+		parts = append(parts, "it keeps "+strings.Join(s.keptLocks, ", "))
 	}
 	return s.pod.String() + ": " + strings.Join(append(parts, s.notes...), "; ")
 }

@@ -18,7 +18,7 @@ func planned(r planner, group pods, locks []cluster.Lock) []string {
 	var lines []string
 	for _, s := range r.plan(group, locks, func(p cluster.Pod) bool { return !strings.HasSuffix(p.Metadata.Name, "unselected") }) {
 		line := strings.TrimPrefix(s.String(), "shop/")
-		if s.action == skip {
+		if s.action == actionSkip {
 			line = "SKIP " + line
 		}
 		lines = append(lines, line)
@@ -28,10 +28,10 @@ func planned(r planner, group pods, locks []cluster.Lock) []string {
 
 func TestAPodOfShardsHasRecoveredWhenItTakesPartAgain(t *testing.T) {
 	without, with := pod("a-1", "shards"), pod("a-1", "shards", hasShards)
-	if err := errors.Join(step{pod: without}.missing(with), step{pod: with}.missing(without)); err != nil {
+	if err := errors.Join(step{pod: without}.checkRecovered(with), step{pod: with}.checkRecovered(without)); err != nil {
 		t.Error(err)
 	}
-	assertError(t, step{pod: with}.missing(pod("a-1", "shards", reports("shards", "NotHeld", ""))), "neither holds shards nor campaigns")
+	assertError(t, step{pod: with}.checkRecovered(pod("a-1", "shards", reports("shards", "NotHeld", ""))), "neither holds shards nor campaigns")
 }
 
 func TestWithoutWhenHeldOnlyTheNamesOfGVisorCount(t *testing.T) {
@@ -107,7 +107,7 @@ func TestPlan(t *testing.T) {
 			},
 		},
 		"a released holder without a successor is skipped": {
-			rules: planner{accepted: []harm{lostKeys, unguarded}},
+			rules: planner{acceptedRisks: []risk{riskLostKeys, riskUnguarded}},
 			pods:  pods{pod("a-1", "plain", released, holds("plain"))},
 			want: []string{"SKIP a-1: plain has no holder for some seconds, " + noPlace + " and no pod can take over; " +
 				rollOut + ", or use --accept gap"},
@@ -117,23 +117,23 @@ func TestPlan(t *testing.T) {
 			want: []string{"SKIP a-1: it has holdfast.dev/on-lost: Stop, so a slow restart of its sidecar would end its work; " + rollOut},
 		},
 		"a gap can be accepted": {
-			rules: planner{accepted: []harm{gap}},
+			rules: planner{acceptedRisks: []risk{riskGap}},
 			pods:  pods{pod("a-1", "short", holds("short"))},
 			want: []string{"a-1: restart its sidecar; short has no holder for some seconds, " +
 				"because a restart may outlast a lease below 10s and no pod can take over"},
 		},
 		"a rollback to an image that cannot resume hands over": {
-			rules: planner{cannotResume: map[usage]bool{{image: "v2"}: true}},
+			rules: planner{cannotResume: map[imageVariant]bool{{image: "v2"}: true}},
 			pods:  pods{pod("a-1", "plain", holds("plain")), pod("a-2", "plain", image("v2"))},
 			want:  []string{"a-1: hand plain over to a-2; restart its sidecar"},
 		},
 		"so does the upgrade after it": {
-			rules: planner{cannotResume: map[usage]bool{{image: "v1"}: true}},
+			rules: planner{cannotResume: map[imageVariant]bool{{image: "v1"}: true}},
 			pods:  pods{pod("a-1", "plain", holds("plain")), pod("a-2", "plain", image("v2"))},
 			want:  []string{"a-1: hand plain over to a-2; restart its sidecar"},
 		},
 		"only a released pod loses its keys": {
-			rules: planner{accepted: []harm{gap, unguarded}},
+			rules: planner{acceptedRisks: []risk{riskGap, riskUnguarded}},
 			pods:  pods{pod("a-1", "keys", released), pod("a-2", "keys")},
 			want: []string{
 				"SKIP a-1: it loses any keys of keys, " + noPlace + "; " + rollOut + ", or use --accept keys",
@@ -145,7 +145,7 @@ func TestPlan(t *testing.T) {
 			want: []string{"a-1: restart its sidecar; it keeps service; no Service reaches this holder of service for some seconds"},
 		},
 		"a released one is skipped": {
-			rules: planner{accepted: []harm{gap, lostKeys}},
+			rules: planner{acceptedRisks: []risk{riskGap, riskLostKeys}},
 			pods:  pods{pod("a-1", "plain", released, whenHeld, ofJob, holds("plain")), pod("b-1", "plain", image("v2"))},
 			want:  []string{"SKIP a-1: its application runs on without plain, " + noPlace + "; let its Job end, or use --accept unguarded"},
 		},
@@ -159,7 +159,7 @@ func TestPlan(t *testing.T) {
 			want: []string{"SKIP a-1: its application runs without its lock; " + rollOut},
 		},
 		"a waiting pod is replaced, unless a Job would count that": {
-			rules: planner{injected: "v2"},
+			rules: planner{injectedImage: "v2"},
 			pods:  pods{pod("a-1", "plain", waiting), pod("b-1", "plain", waiting, ofJob)},
 			want: []string{
 				"a-1: replace the pod, which waits for its lock and runs no application",
@@ -167,12 +167,12 @@ func TestPlan(t *testing.T) {
 			},
 		},
 		"a waiting pod stays if a new one would not get the image": {
-			rules: planner{injected: "v1"},
+			rules: planner{injectedImage: "v1"},
 			pods:  pods{pod("a-1", "plain", waiting)},
 			want:  []string{"SKIP a-1: " + waits + "set the chart's sidecar.image to this image, and run this again"},
 		},
 		"a pod that has just got its lock is not replaced": {
-			rules: planner{injected: "v2"},
+			rules: planner{injectedImage: "v2"},
 			pods:  pods{pod("a-1", "plain", waiting, holds("plain"))},
 			want:  []string{"SKIP a-1: it is starting; run this again when it runs"},
 		},
@@ -188,7 +188,7 @@ func TestPlan(t *testing.T) {
 			},
 		},
 		"an old kubelet would ignore the patch": {
-			rules: planner{kubelets: map[string]string{"node1": "v1.31.9-eks-1", "node2": "v1.32.0"}},
+			rules: planner{kubeletVersions: map[string]string{"node1": "v1.31.9-eks-1", "node2": "v1.32.0"}},
 			pods:  pods{pod("a-1", "plain"), pod("a-2", "plain", on("node2"))},
 			want:  []string{"SKIP a-1: its Kubernetes node has version v1.31.9-eks-1, and an upgrade in place needs 1.32; " + rollOut, "a-2: restart its sidecar"},
 		},
@@ -221,13 +221,13 @@ func TestPlanForPodsThatReleasedVersionsInjected(t *testing.T) {
 	for i, name := range format1.LockNames() {
 		read("6b8e1d52/resources/DistributedLock."+name+".json", &locks[i])
 	}
-	r := planner{image: "v2", accepted: []harm{gap, lostKeys}}
+	r := planner{image: "v2", acceptedRisks: []risk{riskGap, riskLostKeys}}
 	all := func(cluster.Pod) bool { return true }
 
-	if s := r.plan(pods{format0}, locks, all)[0]; s.action != skip || !strings.Contains(s.String(), "cannot read the configuration") {
+	if s := r.plan(pods{format0}, locks, all)[0]; s.action != actionSkip || !strings.Contains(s.String(), "cannot read the configuration") {
 		t.Errorf("a pod of 8c2a253 gets: %v", s)
 	}
-	assertLines(t, r.plan(pods{format1}, locks, all)[0].loses, "reports", "workers")
+	assertLines(t, r.plan(pods{format1}, locks, all)[0].lostLocks, "reports", "workers")
 	assertLines(t, []string{format1.FencingToken("reports"), format1.Workload().Name}, "1798014644275448", "keeper")
 }
 
@@ -236,7 +236,7 @@ func TestGroupsJoinWorkloadsThatShareALeaderLock(t *testing.T) {
 	ends := func(p *cluster.Pod) { p.Metadata.DeletionTimestamp = &start }
 	bare := func(p *cluster.Pod) { p.Spec.InitContainers = nil }
 	var got []string
-	for _, group := range groups(pods{
+	for _, group := range groupPods(pods{
 		pod("a-1", "plain"), pod("b-1", "other"), pod("c-1", "other,plain"), pod("a-2", "gate"),
 		pod("d-1", "keys"), pod("d-2", "keys"), pod("e-1", "keys"),
 		pod("a-3", "plain", elsewhere), pod("f-1", "short", ends), pod("g-1", "short", bare),

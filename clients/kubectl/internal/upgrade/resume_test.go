@@ -32,7 +32,7 @@ func TestHolderKeepsItsLockOnlyIfBothImagesResumeInItsKindOfPod(t *testing.T) {
 
 			want, wantErr, wantCalls := "it still holds plain with token 7", error(nil), []string{"patch a-1 " + test.to}
 			if test.obstacle != "" {
-				want, wantErr, wantCalls = "its application runs on without plain, because "+test.obstacle+";", skippedPods(1), nil
+				want, wantErr, wantCalls = "its application runs on without plain, because "+test.obstacle+";", skippedPodsError(1), nil
 			}
 			assertLines(t, f.calls, wantCalls...)
 			if err != wantErr || !strings.Contains(out, want) {

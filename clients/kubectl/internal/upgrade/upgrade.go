@@ -13,11 +13,11 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/survey"
 )
 
-// mostTries bounds how often a pod is planned again, because it has changed or a lock has returned to it.
-const mostTries = 10
+// maxAttemptsPerPod bounds how often a pod is planned again, because it has changed or a lock has returned to it.
+const maxAttemptsPerPod = 10
 
-// api has the calls of cluster.API that an upgrade makes.
-type api interface {
+// clusterAPI has the calls of cluster.API that an upgrade makes.
+type clusterAPI interface {
 	LabelledPods(scope cluster.Scope, selector string) ([]cluster.Pod, error)
 	Locks(scope cluster.Scope) ([]cluster.Lock, error)
 	KubeletVersions() (map[string]string, error)
@@ -34,26 +34,26 @@ type api interface {
 	DeletePodByName(namespace, name string) error
 }
 
-// An upgrade is one run of the command. It stores nothing, so the next run goes on wherever this one ends.
-type upgrade struct {
+// An upgrader is one run of the command. It stores nothing, so the next run goes on wherever this one ends.
+type upgrader struct {
 	options
-	api   api
+	api   clusterAPI
 	clock survey.Clock
-	// rules and locks do not change once the first pod does.
-	rules planner
-	locks []cluster.Lock
+	// planner and locks do not change once the first pod does.
+	planner planner
+	locks   []cluster.Lock
 
-	mutex             sync.Mutex
-	out               io.Writer
-	upgraded, skipped int
+	mutex                       sync.Mutex
+	out                         io.Writer
+	upgradedCount, skippedCount int
 }
 
-func newUpgrade(o options, api api, clock survey.Clock, out io.Writer) *upgrade {
-	r := planner{image: o.image, cannotResume: map[usage]bool{}, keepHolders: o.keepHolders, accepted: o.accepted}
-	return &upgrade{options: o, api: api, clock: clock, rules: r, out: out}
+func newUpgrader(o options, api clusterAPI, clock survey.Clock, out io.Writer) *upgrader {
+	r := planner{image: o.image, cannotResume: map[imageVariant]bool{}, keepHolders: o.keepHolders, acceptedRisks: o.acceptedRisks}
+	return &upgrader{options: o, api: api, clock: clock, planner: r, out: out}
 }
 
-func (u *upgrade) run(ctx context.Context) error {
+func (u *upgrader) run(ctx context.Context) error {
 	plans, err := u.prepare(ctx)
 	switch {
 	case ctx.Err() != nil:
@@ -61,77 +61,77 @@ func (u *upgrade) run(ctx context.Context) error {
 	case err != nil:
 		return fmt.Errorf("%w\nNo pod was changed", err)
 	case u.dryRun:
-		u.print(plans)
+		u.printPlans(plans)
 	case len(plans) > 0:
-		defer context.AfterFunc(ctx, func() { u.say("!!", "interrupted; finishing the pods that have begun") })()
-		err = inParallel(ctx, u.parallel, plans, u.carryOut)
-		u.say("", "%s upgraded", rules.FormatCount(u.upgraded, "pod"))
+		defer context.AfterFunc(ctx, func() { u.printLine("!!", "interrupted; finishing the pods that have begun") })()
+		err = inParallel(ctx, u.parallel, plans, u.upgradeGroup)
+		u.printLine("", "%s upgraded", rules.FormatCount(u.upgradedCount, "pod"))
 	}
 	switch {
 	case errors.Is(err, context.Canceled):
 		return errors.New("interrupted; run the command again to go on")
 	case err != nil:
 		return fmt.Errorf("%w\nThe upgrade has stopped. Run the command again to go on", err)
-	case u.skipped > 0:
-		return skippedPods(u.skipped)
+	case u.skippedCount > 0:
+		return skippedPodsError(u.skippedCount)
 	}
 	return nil
 }
 
 // prepare returns a plan for each group that needs one, once nothing is known to stand in its way.
-func (u *upgrade) prepare(ctx context.Context) ([][]step, error) {
-	all, isSelected, err := u.read()
+func (u *upgrader) prepare(ctx context.Context) ([][]step, error) {
+	all, isSelected, err := u.readSelectedGroups()
 	if err != nil {
 		return nil, err
 	}
 	if len(all) == 0 {
-		u.say("--", "no pod with a sidecar is selected; choose pods with -n, -A and -l")
+		u.printLine("--", "no pod with a sidecar is selected; choose pods with -n, -A and -l")
 		return nil, nil
 	}
 	// With --image, the webhook's answer only decides about pods that wait.
-	if u.rules.injected, err = u.injectedImage(all); u.image == "" {
+	if u.planner.injectedImage, err = u.injectedImage(all); u.image == "" {
 		if err != nil {
 			return nil, fmt.Errorf("the webhook did not say which image new pods get: %w\nCheck that the operator runs, or use --image", err)
 		}
-		u.rules.image = u.rules.injected
+		u.planner.image = u.planner.injectedImage
 	}
-	u.say("", "image: %s", u.rules.image)
+	u.printLine("", "image: %s", u.planner.image)
 
 	var plans [][]step
 	var restarted, samples []cluster.Pod
 	cordoned := u.api.CordonedNodes()
 	for _, group := range all {
-		steps := u.plan(group, cordoned, isSelected)
+		steps := u.planGroup(group, cordoned, isSelected)
 		if len(steps) > 0 {
 			plans = append(plans, steps)
 		}
 		for _, s := range steps {
-			if s.action == restart {
+			if s.action == actionRestart {
 				restarted = append(restarted, s.pod)
 			}
 		}
-		if i := slices.IndexFunc(steps, func(s step) bool { return s.action == restart }); i >= 0 {
+		if i := slices.IndexFunc(steps, func(s step) bool { return s.action == actionRestart }); i >= 0 {
 			samples = append(samples, steps[i].pod)
 		}
 	}
 	if len(plans) == 0 {
-		u.say("ok", "all selected pods have this image")
+		u.printLine("ok", "all selected pods have this image")
 	}
-	err = first(inParallel(ctx, checksAtOnce, samples, u.checkPatch))
+	err = firstError(inParallel(ctx, maxConcurrentChecks, samples, u.dryRunPatch))
 	if err == nil && len(restarted) > 0 && !u.dryRun && !u.skipImageCheck {
 		err = u.checkImages(ctx, restarted)
 	}
 	return plans, err
 }
 
-func (u *upgrade) plan(group []cluster.Pod, cordoned []string, isDue func(cluster.Pod) bool) []step {
-	now := u.rules
-	now.cordoned, now.outdated = cordoned, u.api.OutdatedPods(group)
-	return now.plan(group, u.locks, isDue)
+func (u *upgrader) planGroup(group []cluster.Pod, cordoned []string, isDue func(cluster.Pod) bool) []step {
+	groupPlanner := u.planner
+	groupPlanner.cordonedNodes, groupPlanner.outdatedPods = cordoned, u.api.OutdatedPods(group)
+	return groupPlanner.plan(group, u.locks, isDue)
 }
 
-// read returns the groups that have a selected pod.
-func (u *upgrade) read() (all [][]cluster.Pod, isSelected func(cluster.Pod) bool, err error) {
+// readSelectedGroups returns the groups that have a selected pod.
+func (u *upgrader) readSelectedGroups() (all [][]cluster.Pod, isSelected func(cluster.Pod) bool, err error) {
 	pods, err := u.api.LabelledPods(u.scope, u.selector)
 	if err != nil || len(pods) == 0 {
 		return nil, nil, err
@@ -149,29 +149,29 @@ func (u *upgrade) read() (all [][]cluster.Pod, isSelected func(cluster.Pod) bool
 	if u.locks, err = u.api.Locks(u.scope); err != nil {
 		return nil, nil, err
 	}
-	if u.rules.kubelets, err = u.api.KubeletVersions(); err != nil && !cluster.IsRBACDenied(err) {
+	if u.planner.kubeletVersions, err = u.api.KubeletVersions(); err != nil && !cluster.IsRBACDenied(err) {
 		return nil, nil, err
 	}
-	all = slices.DeleteFunc(groups(pods, u.locks), func(group []cluster.Pod) bool { return !slices.ContainsFunc(group, isSelected) })
+	all = slices.DeleteFunc(groupPods(pods, u.locks), func(group []cluster.Pod) bool { return !slices.ContainsFunc(group, isSelected) })
 	return all, isSelected, nil
 }
 
-// checkPatch lets the API server judge the patch, before a lock is handed over for nothing.
-func (u *upgrade) checkPatch(_ context.Context, pod cluster.Pod) error {
-	if err := u.api.SetSidecarImage(pod, u.rules.imageFor(pod), true); err != nil && !errors.Is(err, cluster.ErrPodGone) {
+// dryRunPatch lets the API server judge the patch, before a lock is handed over for nothing.
+func (u *upgrader) dryRunPatch(_ context.Context, pod cluster.Pod) error {
+	if err := u.api.SetSidecarImage(pod, u.planner.targetImageFor(pod), true); err != nil && !errors.Is(err, cluster.ErrPodGone) {
 		return fmt.Errorf("%v cannot be patched: %w\nYou need the right to patch pods, and the cluster's policies must allow the image", pod, err)
 	}
 	return nil
 }
 
-func (u *upgrade) print(plans [][]step) {
+func (u *upgrader) printPlans(plans [][]step) {
 	for _, steps := range plans {
 		fmt.Fprintln(u.out)
 		for _, s := range steps {
-			if s.action == skip {
-				u.skip(s)
+			if s.action == actionSkip {
+				u.reportSkipped(s)
 			} else {
-				u.say("", "%v", s)
+				u.printLine("", "%v", s)
 			}
 		}
 	}
@@ -181,14 +181,14 @@ func (u *upgrade) print(plans [][]step) {
 	}
 }
 
-// carryOut upgrades one group. It plans again before each step, because locks move and pods end.
-func (u *upgrade) carryOut(ctx context.Context, planned []step) error {
+// upgradeGroup upgrades one group. It plans again before each step, because locks move and pods end.
+func (u *upgrader) upgradeGroup(ctx context.Context, planned []step) error {
 	scope := cluster.Scope{Namespace: planned[0].pod.Metadata.Namespace}
 	// Only for these pods has the image been checked.
 	due := map[string]bool{}
 	for _, s := range planned {
-		if s.action == skip {
-			u.skip(s)
+		if s.action == actionSkip {
+			u.reportSkipped(s)
 		} else {
 			due[s.pod.Metadata.UID] = true
 		}
@@ -197,13 +197,13 @@ func (u *upgrade) carryOut(ctx context.Context, planned []step) error {
 	tries := map[string]int{}
 	for len(due) > 0 && ctx.Err() == nil {
 		var pods []cluster.Pod
-		if err := u.until(ctx, func() (err error) { pods, err = u.api.LabelledPods(scope, ""); return err }); err != nil {
+		if err := u.pollUntil(ctx, func() (err error) { pods, err = u.api.LabelledPods(scope, ""); return err }); err != nil {
 			return err
 		}
 		var steps []step
-		for _, group := range groups(pods, u.locks) {
+		for _, group := range groupPods(pods, u.locks) {
 			if slices.ContainsFunc(group, isDue) {
-				steps = append(steps, u.plan(group, u.api.CordonedNodes(), isDue)...)
+				steps = append(steps, u.planGroup(group, u.api.CordonedNodes(), isDue)...)
 			}
 		}
 		if len(steps) == 0 || ctx.Err() != nil {
@@ -211,10 +211,10 @@ func (u *upgrade) carryOut(ctx context.Context, planned []step) error {
 		}
 		s := steps[0]
 		uid := s.pod.Metadata.UID
-		if tries[uid]++; tries[uid] > mostTries {
+		if tries[uid]++; tries[uid] > maxAttemptsPerPod {
 			return fmt.Errorf("%v changes all the time, or its lock returns to it; wait for the end of its rollout", s.pod)
 		}
-		isDone, err := u.take(ctx, s, pods)
+		isDone, err := u.executeStep(ctx, s, pods)
 		if err != nil {
 			return err
 		}
@@ -225,62 +225,62 @@ func (u *upgrade) carryOut(ctx context.Context, planned []step) error {
 	return ctx.Err()
 }
 
-// take does the next thing that a step asks for, and reports whether the pod needs no more.
-func (u *upgrade) take(ctx context.Context, s step, pods []cluster.Pod) (isDone bool, err error) {
+// executeStep does the next thing that a step asks for, and reports whether the pod needs no more.
+func (u *upgrader) executeStep(ctx context.Context, s step, pods []cluster.Pod) (isDone bool, err error) {
 	began := u.clock.Now()
 	switch {
-	case s.action == skip:
-		u.skip(s)
+	case s.action == actionSkip:
+		u.reportSkipped(s)
 		return true, nil
 	case len(s.handOvers) > 0:
-		if err = u.handOver(ctx, s, pods); err == nil {
+		if err = u.handOverLocks(ctx, s, pods); err == nil {
 			return false, nil
 		}
-	case s.action == restart:
-		err = u.restart(s)
-	case s.action == replace:
-		err = u.replace(ctx, s, pods)
-	case s.action == await:
-		err = u.await(ctx, s)
+	case s.action == actionRestart:
+		err = u.restartSidecar(s)
+	case s.action == actionReplace:
+		err = u.replacePod(ctx, s, pods)
+	case s.action == actionAwait:
+		err = u.awaitSidecar(ctx, s)
 	}
 	switch {
 	case errors.Is(err, cluster.ErrPodChanged):
 		return false, nil
 	case errors.Is(err, cluster.ErrPodGone):
-		u.say("--", "%v has ended", s.pod)
+		u.printLine("--", "%v has ended", s.pod)
 		return true, nil
 	case err != nil:
 		return false, err
 	}
 	kept := ""
-	for _, lock := range s.keeps {
+	for _, lock := range s.keptLocks {
 		kept += fmt.Sprintf("; it still holds %s with token %s", lock, s.pod.FencingToken(lock))
 	}
-	u.say("ok", "%v: upgraded in %.0f s%s", s.pod, u.clock.Now().Sub(began).Seconds(), kept)
+	u.printLine("ok", "%v: upgraded in %.0f s%s", s.pod, u.clock.Now().Sub(began).Seconds(), kept)
 	u.mutex.Lock()
 	defer u.mutex.Unlock()
-	u.upgraded++
+	u.upgradedCount++
 	return true, nil
 }
 
-// handOver returns when each of the step's locks has a new token. Another pod than the successor may have taken it.
-func (u *upgrade) handOver(ctx context.Context, s step, before []cluster.Pod) error {
+// handOverLocks returns when each of the step's locks has a new token. Another pod than the successor may have taken it.
+func (u *upgrader) handOverLocks(ctx context.Context, s step, before []cluster.Pod) error {
 	for _, each := range s.handOvers {
-		u.say("", "%v: hand %s over to %s", s.pod, each.lock, each.successor)
+		u.printLine("", "%v: hand %s over to %s", s.pod, each.lock, each.successor)
 		if err := u.api.RequestHandOver(s.pod, each.lock, each.successor); err != nil {
 			return fmt.Errorf("%v cannot be asked to hand %s over: %w", s.pod, each.lock, err)
 		}
-		defer u.removeRequest(s.pod, each.lock)
+		defer u.removeHandOverRequest(s.pod, each.lock)
 	}
-	err := u.until(ctx, func() error {
+	err := u.pollUntil(ctx, func() error {
 		pods, err := u.api.LabelledPods(cluster.Scope{Namespace: s.pod.Metadata.Namespace}, "")
 		if err != nil {
 			return err
 		}
 		for _, each := range s.handOvers {
-			old, now := tokens(before, each.lock), tokens(pods, each.lock)
-			hasNew := slices.ContainsFunc(now, func(token string) bool { return !slices.Contains(old, token) })
-			if slices.Contains(now, s.pod.FencingToken(each.lock)) || !hasNew && !u.hasLeftCluster(s.pod, each.lock) {
+			old, current := fencingTokens(before, each.lock), fencingTokens(pods, each.lock)
+			hasNew := slices.ContainsFunc(current, func(token string) bool { return !slices.Contains(old, token) })
+			if slices.Contains(current, s.pod.FencingToken(each.lock)) || !hasNew && !u.movedToRemoteCluster(s.pod, each.lock) {
 				return fmt.Errorf("%s has no new holder", each.lock)
 			}
 		}
@@ -292,8 +292,8 @@ func (u *upgrade) handOver(ctx context.Context, s step, before []cluster.Pod) er
 	return nil
 }
 
-// hasLeftCluster reports whether a pod of another cluster was faster than the successor.
-func (u *upgrade) hasLeftCluster(holder cluster.Pod, name string) bool {
+// movedToRemoteCluster reports whether a pod of another cluster was faster than the successor.
+func (u *upgrader) movedToRemoteCluster(holder cluster.Pod, name string) bool {
 	key := holder.Metadata.Namespace + "/" + name
 	if !slices.ContainsFunc(u.locks, func(lock cluster.Lock) bool { return lock.String() == key && lock.IsMultiCluster() }) {
 		return false
@@ -304,13 +304,13 @@ func (u *upgrade) hasLeftCluster(holder cluster.Pod, name string) bool {
 	})
 }
 
-func (u *upgrade) removeRequest(pod cluster.Pod, lock string) {
+func (u *upgrader) removeHandOverRequest(pod cluster.Pod, lock string) {
 	if err := u.api.RemoveHandOverRequest(pod, lock); err != nil && !errors.Is(err, cluster.ErrPodGone) {
-		u.say("!!", "%v; run kubectl -n %s annotate pod %s resign.holdfast.dev/%s-", err, pod.Metadata.Namespace, pod.Metadata.Name, lock)
+		u.printLine("!!", "%v; run kubectl -n %s annotate pod %s resign.holdfast.dev/%s-", err, pod.Metadata.Namespace, pod.Metadata.Name, lock)
 	}
 }
 
-func tokens(pods []cluster.Pod, lock string) []string {
+func fencingTokens(pods []cluster.Pod, lock string) []string {
 	var all []string
 	for _, pod := range pods {
 		if token := pod.FencingToken(lock); token != "" {
@@ -320,12 +320,12 @@ func tokens(pods []cluster.Pod, lock string) []string {
 	return all
 }
 
-// replace returns when the pod ends, and a new pod of the workload runs its sidecar.
-func (u *upgrade) replace(ctx context.Context, s step, before []cluster.Pod) error {
+// replacePod returns when the pod ends, and a new pod of the workload runs its sidecar.
+func (u *upgrader) replacePod(ctx context.Context, s step, before []cluster.Pod) error {
 	if err := u.api.DeletePod(s.pod); err != nil {
 		return fmt.Errorf("%v cannot be deleted: %w", s.pod, err)
 	}
-	u.say("", "%v", s)
+	u.printLine("", "%v", s)
 	isReplacement := func(pod cluster.Pod) bool {
 		return pod.Workload() == s.pod.Workload() && pod.IsSidecarRunning() &&
 			!slices.ContainsFunc(before, func(old cluster.Pod) bool { return old.Metadata.UID == pod.Metadata.UID })
@@ -334,7 +334,7 @@ func (u *upgrade) replace(ctx context.Context, s step, before []cluster.Pod) err
 	stays := func(pod cluster.Pod) bool {
 		return pod.Metadata.UID == s.pod.Metadata.UID && !pod.IsTerminatingOrFinished()
 	}
-	err := u.until(ctx, func() error {
+	err := u.pollUntil(ctx, func() error {
 		switch pods, err := u.api.LabelledPods(cluster.Scope{Namespace: s.pod.Metadata.Namespace}, ""); {
 		case err != nil:
 			return err
@@ -351,23 +351,23 @@ func (u *upgrade) replace(ctx context.Context, s step, before []cluster.Pod) err
 	return nil
 }
 
-func (u *upgrade) await(ctx context.Context, s step) error {
-	u.say("", "%v", s)
-	if err := u.watch(ctx, s.pod, sidecarMissing); err != nil {
+func (u *upgrader) awaitSidecar(ctx context.Context, s step) error {
+	u.printLine("", "%v", s)
+	if err := u.awaitStable(ctx, s.pod, checkSidecarStarted); err != nil {
 		return fmt.Errorf("%v has the image, but %w\nDelete the pod, or go back with --image", s.pod, err)
 	}
 	return nil
 }
 
-func (u *upgrade) skip(s step) {
-	u.say("!!", "skipped %v", s)
+func (u *upgrader) reportSkipped(s step) {
+	u.printLine("!!", "skipped %v", s)
 	u.mutex.Lock()
 	defer u.mutex.Unlock()
-	u.skipped++
+	u.skippedCount++
 }
 
-// say prints a line. The mark !! means that it needs a person.
-func (u *upgrade) say(mark, format string, arguments ...any) {
+// printLine prints a line. The mark !! means that it needs a person.
+func (u *upgrader) printLine(mark, format string, arguments ...any) {
 	u.mutex.Lock()
 	defer u.mutex.Unlock()
 	fmt.Fprintf(u.out, "%-2s  %s\n", mark, fmt.Sprintf(format, arguments...))

@@ -223,11 +223,11 @@ func TestDryRunAndSkippedPods(t *testing.T) {
 	out, err := f.upgrade(background, options{dryRun: true})
 
 	assertLines(t, f.calls)
-	if err != skippedPods(1) || !strings.Contains(out, "!!  skipped shop/a-1") || !strings.Contains(out, "shop/b-1: restart its sidecar") {
+	if err != skippedPodsError(1) || !strings.Contains(out, "!!  skipped shop/a-1") || !strings.Contains(out, "shop/b-1: restart its sidecar") {
 		t.Error(out, err)
 	}
 	f.before = func(string) error { return nil }
-	if _, err = f.upgrade(background, options{}); err != skippedPods(1) {
+	if _, err = f.upgrade(background, options{}); err != skippedPodsError(1) {
 		t.Error(err)
 	}
 	assertLines(t, f.calls, "patch b-1 v2")
@@ -240,11 +240,11 @@ func TestImageIsTriedOnEachMachineWithEachPullSecret(t *testing.T) {
 		}
 	}
 	var got []string
-	for _, c := range checksFor(pods{
+	for _, c := range planImageChecks(pods{
 		pod("a-1", "", released, image("v0")), pod("a-2", ""), pod("a-3", "", on("node2")),
 		pod("b-1", "", secret("x")), pod("b-2", "", secret("x")), pod("c-1", "", secret("y")),
 	}, "v2") {
-		got = append(got, c.image+" beside "+c.beside.Metadata.Name)
+		got = append(got, c.image+" beside "+c.modelPod.Metadata.Name)
 	}
 	assertLines(t, got, "v2 beside a-1", "v1 beside a-2", "v2 beside a-3", "v2 beside b-1", "v2 beside c-1")
 }

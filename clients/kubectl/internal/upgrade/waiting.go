@@ -8,22 +8,22 @@ import (
 	"time"
 )
 
-// pause lies between two looks at a pod.
-const pause = 500 * time.Millisecond
+// pollInterval lies between two looks at a pod.
+const pollInterval = 500 * time.Millisecond
 
-// final marks an error after which more waiting cannot help.
-type final struct{ error }
+// permanentError marks an error after which more waiting cannot help.
+type permanentError struct{ error }
 
-// errSettling means that nothing is missing, but not for long enough. That wait does not count against the timeout.
-var errSettling = errors.New("the sidecar has only just started")
+// errNotYetStable means that nothing is missing, but not for long enough. That wait does not count against the timeout.
+var errNotYetStable = errors.New("the sidecar has only just started")
 
-// until repeats look until it returns nil or a final error, ctx ends, or the timeout is over. Other errors say what is
+// pollUntil repeats look until it returns nil or a final error, ctx ends, or the timeout is over. Other errors say what is
 // still missing, so a short outage of the API server ends nothing.
-func (u *upgrade) until(ctx context.Context, look func() error) error {
+func (u *upgrader) pollUntil(ctx context.Context, check func() error) error {
 	deadline := u.clock.Now().Add(u.timeout)
 	for {
-		err := look()
-		var end final
+		err := check()
+		var end permanentError
 		switch {
 		case err == nil:
 			return nil
@@ -31,10 +31,10 @@ func (u *upgrade) until(ctx context.Context, look func() error) error {
 			return ctx.Err()
 		case errors.As(err, &end):
 			return end.error
-		case !u.clock.Now().Before(deadline) && !errors.Is(err, errSettling):
+		case !u.clock.Now().Before(deadline) && !errors.Is(err, errNotYetStable):
 			return fmt.Errorf("after %v, %w", u.timeout, err)
 		}
-		u.clock.Sleep(ctx, pause)
+		u.clock.Sleep(ctx, pollInterval)
 	}
 }
 
@@ -44,10 +44,10 @@ func inParallel[T any](ctx context.Context, limit int, items []T, work func(cont
 	inner, stop := context.WithCancel(ctx)
 	defer stop()
 	errs := make([]error, len(items))
-	places := make(chan struct{}, limit)
+	semaphore := make(chan struct{}, limit)
 	var running sync.WaitGroup
 	for i, item := range items {
-		places <- struct{}{}
+		semaphore <- struct{}{}
 		if inner.Err() != nil {
 			break
 		}
@@ -58,7 +58,7 @@ func inParallel[T any](ctx context.Context, limit int, items []T, work func(cont
 				errs[i] = err
 				stop()
 			}
-			<-places
+			<-semaphore
 		}()
 	}
 	running.Wait()
@@ -68,8 +68,8 @@ func inParallel[T any](ctx context.Context, limit int, items []T, work func(cont
 	return ctx.Err()
 }
 
-// first returns the first of several errors, for those that likely have one cause.
-func first(err error) error {
+// firstError returns the first of several errors, for those that likely have one cause.
+func firstError(err error) error {
 	if joined, ok := err.(interface{ Unwrap() []error }); ok {
 		return joined.Unwrap()[0]
 	}
