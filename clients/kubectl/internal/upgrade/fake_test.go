@@ -12,40 +12,40 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
-// fake is a cluster with faults that a real one does not have on demand. Its kubelet takes one step whenever the
+// fakeCluster is a cluster with faults that a real one does not have on demand. Its kubelet takes one step whenever the
 // upgrade sleeps. The name of an image says how it behaves: missing, unpullable, deaf, crashing, or forgetful of its leases.
 // The image late-crashing seems to have started, as it may from Kubernetes 1.35 on, and then crashes.
 // The image volume-only is like that of 538a5c76, which resumes from a volume but ignores shared memory.
-type fake struct {
+type fakeCluster struct {
 	mutex sync.Mutex
 	now   time.Time
 	pods  pods
-	// kubelet has the steps that are still to come, for each pod.
-	kubelet  map[string][]change
-	checks   map[string]cluster.Pod
-	warnings []cluster.PodEvent
+	// pendingKubeletSteps has the steps that are still to come, for each pod.
+	pendingKubeletSteps map[string][]podChange
+	checkPods           map[string]cluster.Pod
+	warnings            []cluster.PodEvent
 	// calls has what has changed the cluster.
 	calls []string
 	// cannotResume has the pods that were told that their next image resumes nothing.
 	cannotResume []string
-	// before runs before each such call, and can refuse it.
-	before func(call string) error
-	// afterPatch is the answer to a patch that has arrived.
-	afterPatch error
-	locks      []cluster.Lock
-	// isOutrun lets a pod of another cluster take each lock that is handed over.
-	isOutrun bool
-	cordoned []string
+	// beforeCall runs before each such call, and can refuse it.
+	beforeCall func(call string) error
+	// patchResponseErr is the answer to a patch that has arrived.
+	patchResponseErr error
+	locks            []cluster.Lock
+	// remoteClusterWins lets a pod of another cluster take each lock that is handed over.
+	remoteClusterWins bool
+	cordoned          []string
 }
 
-func newFake(all ...cluster.Pod) *fake {
-	return &fake{
-		now: start, pods: all, kubelet: map[string][]change{}, checks: map[string]cluster.Pod{},
-		before: func(string) error { return nil }, locks: locks(),
+func newFakeCluster(all ...cluster.Pod) *fakeCluster {
+	return &fakeCluster{
+		now: startTime, pods: all, pendingKubeletSteps: map[string][]podChange{}, checkPods: map[string]cluster.Pod{},
+		beforeCall: func(string) error { return nil }, locks: testLocks(),
 	}
 }
 
-func (f *fake) upgrade(ctx context.Context, o options) (string, error) {
+func (f *fakeCluster) runUpgrade(ctx context.Context, o options) (string, error) {
 	var out strings.Builder
 	o.parallel, o.timeout = 1, time.Minute
 	u := newUpgrader(o, f, f, &out)
@@ -55,22 +55,22 @@ func (f *fake) upgrade(ctx context.Context, o options) (string, error) {
 	return out.String(), err
 }
 
-func (f *fake) locked() func() {
+func (f *fakeCluster) locked() func() {
 	f.mutex.Lock()
 	return f.mutex.Unlock
 }
 
-func (f *fake) call(format string, arguments ...any) error {
+func (f *fakeCluster) recordCall(format string, arguments ...any) error {
 	call := fmt.Sprintf(format, arguments...)
-	if err := f.before(call); err != nil {
+	if err := f.beforeCall(call); err != nil {
 		return err
 	}
 	f.calls = append(f.calls, call)
 	return nil
 }
 
-// share makes this the cluster dub, which shares all locks with fra.
-func (f *fake) share(holder *cluster.Term) *fake {
+// shareWithRemoteCluster makes this the cluster dub, which shares all locks with fra.
+func (f *fakeCluster) shareWithRemoteCluster(holder *cluster.Term) *fakeCluster {
 	for i := range f.locks {
 		status := &f.locks[i].Status
 		status.Cluster, status.Holder = "dub", holder
@@ -79,136 +79,136 @@ func (f *fake) share(holder *cluster.Term) *fake {
 	return f
 }
 
-func (f *fake) find(name string) *cluster.Pod {
+func (f *fakeCluster) findPod(name string) *cluster.Pod {
 	if i := slices.IndexFunc(f.pods, func(p cluster.Pod) bool { return p.Metadata.Name == name }); i >= 0 {
 		return &f.pods[i]
 	}
 	return nil
 }
 
-func (f *fake) Now() time.Time {
+func (f *fakeCluster) Now() time.Time {
 	defer f.locked()()
 	return f.now
 }
 
-func (f *fake) Sleep(_ context.Context, d time.Duration) {
+func (f *fakeCluster) Sleep(_ context.Context, d time.Duration) {
 	defer f.locked()()
 	f.now = f.now.Add(d)
-	for name, steps := range f.kubelet {
-		if p := f.find(name); p != nil && len(steps) > 0 {
-			f.kubelet[name] = steps[1:]
+	for name, steps := range f.pendingKubeletSteps {
+		if p := f.findPod(name); p != nil && len(steps) > 0 {
+			f.pendingKubeletSteps[name] = steps[1:]
 			steps[0](p)
 		}
 	}
 }
 
-func (f *fake) LabelledPods(cluster.Scope, string) ([]cluster.Pod, error) {
+func (f *fakeCluster) LabelledPods(cluster.Scope, string) ([]cluster.Pod, error) {
 	defer f.locked()()
 	return slices.Clone(f.pods), nil
 }
 
-func (f *fake) Locks(cluster.Scope) ([]cluster.Lock, error) {
+func (f *fakeCluster) Locks(cluster.Scope) ([]cluster.Lock, error) {
 	defer f.locked()()
 	return slices.Clone(f.locks), nil
 }
 
-func (f *fake) KubeletVersions() (map[string]string, error) { return nil, nil }
+func (f *fakeCluster) KubeletVersions() (map[string]string, error) { return nil, nil }
 
-func (f *fake) CordonedNodes() []string { return f.cordoned }
+func (f *fakeCluster) CordonedNodes() []string { return f.cordoned }
 
-func (f *fake) OutdatedPods([]cluster.Pod) []string { return nil }
+func (f *fakeCluster) OutdatedPods([]cluster.Pod) []string { return nil }
 
-func (f *fake) RereadPod(p cluster.Pod) (cluster.Pod, error) {
+func (f *fakeCluster) RereadPod(p cluster.Pod) (cluster.Pod, error) {
 	defer f.locked()()
-	if check, ok := f.checks[p.Metadata.Name]; ok {
+	if check, ok := f.checkPods[p.Metadata.Name]; ok {
 		return check, nil
-	} else if current := f.find(p.Metadata.Name); current != nil {
+	} else if current := f.findPod(p.Metadata.Name); current != nil {
 		return *current, nil
 	}
 	return cluster.Pod{}, cluster.ErrPodGone
 }
 
-func (f *fake) SidecarWarnings(cluster.Pod) ([]cluster.PodEvent, error) {
+func (f *fakeCluster) SidecarWarnings(cluster.Pod) ([]cluster.PodEvent, error) {
 	defer f.locked()()
 	return slices.Clone(f.warnings), nil
 }
 
-func (f *fake) SetSidecarImage(p cluster.Pod, next cluster.TargetImage, dryRun bool) error {
+func (f *fakeCluster) SetSidecarImage(p cluster.Pod, next cluster.TargetImage, dryRun bool) error {
 	defer f.locked()()
 	if dryRun {
-		return f.before("try to patch")
+		return f.beforeCall("try to patch")
 	}
-	for other, steps := range f.kubelet {
+	for other, steps := range f.pendingKubeletSteps {
 		if len(steps) > 0 && other != p.Metadata.Name {
 			return errors.New("the test sees that " + other + " has not recovered yet")
 		}
 	}
-	if err := f.call("patch %s %s", p.Metadata.Name, next.Name); err != nil {
+	if err := f.recordCall("patch %s %s", p.Metadata.Name, next.Name); err != nil {
 		return err
 	}
 	if next.CannotResume {
 		f.cannotResume = append(f.cannotResume, p.Metadata.Name)
 	}
-	f.restart(p, next.Name)
-	return f.afterPatch
+	f.scheduleRestart(p, next.Name)
+	return f.patchResponseErr
 }
 
-func (f *fake) RestoreSidecarImage(p cluster.Pod) error {
+func (f *fakeCluster) RestoreSidecarImage(p cluster.Pod) error {
 	defer f.locked()()
-	if err := f.call("restore %s after %v", p.Metadata.Name, f.now.Sub(start)); err != nil {
+	if err := f.recordCall("restore %s after %v", p.Metadata.Name, f.now.Sub(startTime)); err != nil {
 		return err
 	}
-	f.restart(p, p.Sidecar().Image)
+	f.scheduleRestart(p, p.Sidecar().Image)
 	return nil
 }
 
-func (f *fake) restart(before cluster.Pod, name string) {
-	image(name)(f.find(before.Metadata.Name))
-	runs := sidecar(func(s *cluster.ContainerStatus) {
+func (f *fakeCluster) scheduleRestart(before cluster.Pod, name string) {
+	withSidecarImage(name)(f.findPod(before.Metadata.Name))
+	runs := withSidecarStatus(func(s *cluster.ContainerStatus) {
 		s.ContainerID, s.Started, s.RestartCount = s.ContainerID+"+", false, s.RestartCount+1
 		s.State = cluster.ContainerState{Running: &cluster.ContainerRunning{StartedAt: f.now}}
 	})
-	exits := func(code int) change {
-		return sidecar(func(s *cluster.ContainerStatus) {
+	exits := func(code int) podChange {
+		return withSidecarStatus(func(s *cluster.ContainerStatus) {
 			s.State = cluster.ContainerState{Terminated: &cluster.ContainerTerminated{ExitCode: code}}
 		})
 	}
-	passes := sidecar(func(s *cluster.ContainerStatus) { s.Started = true })
+	passes := withSidecarStatus(func(s *cluster.ContainerStatus) { s.Started = true })
 	resumes := func(p *cluster.Pod) {
 		for _, lock := range p.LockNames() {
 			if token := before.FencingToken(lock); token == "" {
-				reports(lock, "Campaigning", "")(p)
+				withLockCondition(lock, "Campaigning", "")(p)
 			} else if !keepsLeases(before.Sidecar().Image, *p) || !keepsLeases(name, *p) {
-				reports(lock, "Held", token+"1")(p)
+				withLockCondition(lock, "Held", token+"1")(p)
 			} else {
-				reports(lock, "Held", token)(p)
+				withLockCondition(lock, "Held", token)(p)
 			}
 		}
 	}
 	recovers := func(p *cluster.Pod) {
-		set(p, before.Condition("Ready"))
-		set(p, before.Condition("ContainersReady"))
+		setCondition(p, before.Condition("Ready"))
+		setCondition(p, before.Condition("ContainersReady"))
 	}
 	// The sidecar's report and the kubelet's arrive in either order.
-	steps := []change{exits(0), runs, passes, ready("False"), resumes, recovers}
+	steps := []podChange{exits(0), runs, passes, withReadiness("False"), resumes, recovers}
 	switch name {
 	case "forgetful":
-		steps = []change{runs, passes, resumes}
+		steps = []podChange{runs, passes, resumes}
 	case "missing":
-		steps = []change{exits(0), func(*cluster.Pod) {
+		steps = []podChange{exits(0), func(*cluster.Pod) {
 			f.warnings = append(f.warnings, cluster.PodEvent{Message: `Failed to pull image "missing"`})
 		}}
 	case "unpullable":
-		steps = []change{sidecarWaits("ErrImagePull")}
+		steps = []podChange{withSidecarWaiting("ErrImagePull")}
 	case "deaf":
-		steps = []change{runs}
+		steps = []podChange{runs}
 	case "crashing":
-		steps = []change{runs, exits(4)}
+		steps = []podChange{runs, exits(4)}
 	case "late-crashing":
 		inherits := func(p *cluster.Pod) { runs(p); passes(p); resumes(p) }
-		steps = []change{inherits, sidecar(func(s *cluster.ContainerStatus) { s.Started = false }), exits(4)}
+		steps = []podChange{inherits, withSidecarStatus(func(s *cluster.ContainerStatus) { s.Started = false }), exits(4)}
 	}
-	f.kubelet[before.Metadata.Name] = steps
+	f.pendingKubeletSteps[before.Metadata.Name] = steps
 }
 
 func keepsLeases(image string, p cluster.Pod) bool {
@@ -216,27 +216,31 @@ func keepsLeases(image string, p cluster.Pod) bool {
 		(p.SidecarEnv("HOLDFAST_STATE") != "" || image != "volume-only" && p.SidecarEnv("HOLDFAST_SHARED_MEMORY") != "")
 }
 
-func (f *fake) RequestHandOver(holder cluster.Pod, lock, successor string) error {
+func (f *fakeCluster) RequestHandOver(holder cluster.Pod, lock, successor string) error {
 	defer f.locked()()
-	f.kubelet[holder.Metadata.Name] = []change{
-		reports(lock, "Campaigning", ""),
-		func(*cluster.Pod) { reports(lock, "Held", holder.FencingToken(lock)+"1")(f.find(successor)) },
+	f.pendingKubeletSteps[holder.Metadata.Name] = []podChange{
+		withLockCondition(lock, "Campaigning", ""),
+		func(*cluster.Pod) {
+			withLockCondition(lock, "Held", holder.FencingToken(lock)+"1")(f.findPod(successor))
+		},
 	}
-	if f.isOutrun {
-		f.kubelet[holder.Metadata.Name][1] = func(*cluster.Pod) { f.share(&cluster.Term{Pod: "a-1", Cluster: "fra", FencingToken: 8}) }
+	if f.remoteClusterWins {
+		f.pendingKubeletSteps[holder.Metadata.Name][1] = func(*cluster.Pod) {
+			f.shareWithRemoteCluster(&cluster.Term{Pod: "a-1", Cluster: "fra", FencingToken: 8})
+		}
 	}
-	return f.call("hand %s from %s to %s", lock, holder.Metadata.Name, successor)
+	return f.recordCall("hand %s from %s to %s", lock, holder.Metadata.Name, successor)
 }
 
-func (f *fake) RemoveHandOverRequest(cluster.Pod, string) error {
+func (f *fakeCluster) RemoveHandOverRequest(cluster.Pod, string) error {
 	defer f.locked()()
-	return f.call("remove the request")
+	return f.recordCall("remove the request")
 }
 
-func (f *fake) CreatePod(_ string, manifest cluster.Object, dryRun bool) (cluster.Pod, error) {
+func (f *fakeCluster) CreatePod(_ string, manifest cluster.Object, dryRun bool) (cluster.Pod, error) {
 	defer f.locked()()
 	if dryRun {
-		return pod("dry-run", "", image("v2")), f.before("ask the webhook")
+		return newPod("dry-run", "", withSidecarImage("v2")), f.beforeCall("ask the webhook")
 	}
 	var check cluster.Pod
 	check.Metadata.Name = manifest["metadata"].(cluster.Object)["name"].(string)
@@ -262,20 +266,20 @@ func (f *fake) CreatePod(_ string, manifest cluster.Object, dryRun bool) (cluste
 		status.Started = true
 	}
 	check.Status.ContainerStatuses = []cluster.ContainerStatus{status}
-	f.checks[check.Metadata.Name] = check
-	return check, f.before("create a check")
+	f.checkPods[check.Metadata.Name] = check
+	return check, f.beforeCall("create a check")
 }
 
-func (f *fake) DeletePod(p cluster.Pod) error {
+func (f *fakeCluster) DeletePod(p cluster.Pod) error {
 	defer f.locked()()
-	f.kubelet[p.Metadata.Name] = []change{func(p *cluster.Pod) {
-		*p = pod(p.Metadata.Name+"new", p.Metadata.Annotations[cluster.LocksAnnotation], waiting, image("v2"))
+	f.pendingKubeletSteps[p.Metadata.Name] = []podChange{func(p *cluster.Pod) {
+		*p = newPod(p.Metadata.Name+"new", p.Metadata.Annotations[cluster.LocksAnnotation], waitingForLock, withSidecarImage("v2"))
 	}}
-	return f.call("delete %s", p.Metadata.Name)
+	return f.recordCall("delete %s", p.Metadata.Name)
 }
 
-func (f *fake) DeletePodByName(_, name string) error {
+func (f *fakeCluster) DeletePodByName(_, name string) error {
 	defer f.locked()()
-	delete(f.checks, name)
+	delete(f.checkPods, name)
 	return nil
 }

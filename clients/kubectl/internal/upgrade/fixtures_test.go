@@ -9,12 +9,12 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
-var start = time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
+var startTime = time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
 
-type change = func(*cluster.Pod)
+type podChange = func(*cluster.Pod)
 
-// pod returns a Ready pod that saves its state, and campaigns for its locks. "pay-1" belongs to the Deployment "pay".
-func pod(name, locks string, changes ...change) cluster.Pod {
+// newPod returns a Ready pod that saves its state, and campaigns for its locks. "pay-1" belongs to the Deployment "pay".
+func newPod(name, locks string, changes ...podChange) cluster.Pod {
 	var p cluster.Pod
 	workload, _, _ := strings.Cut(name, "-")
 	p.Metadata = cluster.Metadata{
@@ -28,12 +28,12 @@ func pod(name, locks string, changes ...change) cluster.Pod {
 		{Name: "HOLDFAST_LOCKS", Value: "/etc/holdfast-locks"}, {Name: "HOLDFAST_STATE", Value: "/state"},
 	}}}
 	p.Status.InitContainerStatuses = []cluster.ContainerStatus{{
-		Name: cluster.SidecarName, ContainerID: "first", Started: true, State: cluster.ContainerState{Running: &cluster.ContainerRunning{StartedAt: start}},
+		Name: cluster.SidecarName, ContainerID: "first", Started: true, State: cluster.ContainerState{Running: &cluster.ContainerRunning{StartedAt: startTime}},
 	}}
 	p.Status.ContainerStatuses = []cluster.ContainerStatus{{Name: "app", ContainerID: "app"}}
-	ready("True")(&p)
+	withReadiness("True")(&p)
 	for _, lock := range p.LockNames() {
-		reports(lock, "Campaigning", "")(&p)
+		withLockCondition(lock, "Campaigning", "")(&p)
 	}
 	for _, c := range changes {
 		c(&p)
@@ -41,101 +41,101 @@ func pod(name, locks string, changes ...change) cluster.Pod {
 	return p
 }
 
-func set(p *cluster.Pod, condition cluster.Condition) {
+func setCondition(p *cluster.Pod, condition cluster.Condition) {
 	others := slices.DeleteFunc(slices.Clone(p.Status.Conditions), func(c cluster.Condition) bool { return c.Type == condition.Type })
 	p.Status.Conditions = append(others, condition)
 }
 
-func ready(status cluster.ConditionStatus) change {
+func withReadiness(status cluster.ConditionStatus) podChange {
 	return func(p *cluster.Pod) {
-		set(p, cluster.Condition{Type: "Ready", Status: status})
-		set(p, cluster.Condition{Type: "ContainersReady", Status: status})
+		setCondition(p, cluster.Condition{Type: "Ready", Status: status})
+		setCondition(p, cluster.Condition{Type: "ContainersReady", Status: status})
 	}
 }
 
-func gated(p *cluster.Pod) {
-	set(p, cluster.Condition{Type: "Ready", Status: "False", Reason: "ReadinessGatesNotReady"})
+func withClosedReadinessGate(p *cluster.Pod) {
+	setCondition(p, cluster.Condition{Type: "Ready", Status: "False", Reason: "ReadinessGatesNotReady"})
 }
 
-func reports(lock, reason, token string) change {
+func withLockCondition(lock, reason, token string) podChange {
 	return func(p *cluster.Pod) {
 		c := cluster.Condition{Type: "holdfast.dev/" + lock, Status: "False", Reason: cluster.Reason(reason)}
 		c.LastTransitionTime = p.SidecarStatus().State.Running.StartedAt
 		if token != "" {
 			c.Status, c.Message = "True", "holds "+lock+" with fencing token "+token
 		}
-		set(p, c)
+		setCondition(p, c)
 	}
 }
 
-func holds(lock string) change { return reports(lock, "Held", "7") }
+func holding(lock string) podChange { return withLockCondition(lock, "Held", "7") }
 
-// hasShards reports no token, because each shard has its own.
-func hasShards(p *cluster.Pod) {
-	set(p, cluster.Condition{Type: "holdfast.dev/shards", Status: "True", Reason: "Held", Message: "holds 2 of 4 shards of shards",
+// holdingShards reports no token, because each shard has its own.
+func holdingShards(p *cluster.Pod) {
+	setCondition(p, cluster.Condition{Type: "holdfast.dev/shards", Status: "True", Reason: "Held", Message: "holds 2 of 4 shards of shards",
 		LastTransitionTime: p.SidecarStatus().State.Running.StartedAt})
 }
 
-func image(name string) change {
+func withSidecarImage(name string) podChange {
 	return func(p *cluster.Pod) {
 		p.Spec.InitContainers = slices.Clone(p.Spec.InitContainers)
 		p.Spec.InitContainers[0].Image = name
 	}
 }
 
-func sidecar(edit func(*cluster.ContainerStatus)) change {
+func withSidecarStatus(edit func(*cluster.ContainerStatus)) podChange {
 	return func(p *cluster.Pod) {
 		p.Status.InitContainerStatuses = slices.Clone(p.Status.InitContainerStatuses)
 		edit(&p.Status.InitContainerStatuses[0])
 	}
 }
 
-func sidecarWaits(reason string) change {
-	return sidecar(func(s *cluster.ContainerStatus) {
+func withSidecarWaiting(reason string) podChange {
+	return withSidecarStatus(func(s *cluster.ContainerStatus) {
 		s.Started, s.State = false, cluster.ContainerState{Waiting: &cluster.ContainerWaiting{Reason: cluster.Reason(reason)}}
 	})
 }
 
-// released leaves out the variable HOLDFAST_STATE.
-func released(p *cluster.Pod) { p.Spec.InitContainers[0].Env = p.Sidecar().Env[:1] }
+// withoutStateVolume leaves out the variable HOLDFAST_STATE.
+func withoutStateVolume(p *cluster.Pod) { p.Spec.InitContainers[0].Env = p.Sidecar().Env[:1] }
 
-func variable(name, value string) change {
+func withSidecarEnv(name, value string) podChange {
 	return func(p *cluster.Pod) {
 		p.Spec.InitContainers[0].Env = append(p.Sidecar().Env, cluster.EnvVar{Name: name, Value: value})
 	}
 }
 
-// sharedMemory makes a pod that saves its state without a volume.
-func sharedMemory(p *cluster.Pod) {
-	released(p)
-	variable("HOLDFAST_SHARED_MEMORY", "/dev/shm")(p)
+// withSharedMemory makes a pod that saves its state without a volume.
+func withSharedMemory(p *cluster.Pod) {
+	withoutStateVolume(p)
+	withSidecarEnv("HOLDFAST_SHARED_MEMORY", "/dev/shm")(p)
 }
 
-func whenHeld(p *cluster.Pod) {
+func withStartWhenHeld(p *cluster.Pod) {
 	p.Spec.InitContainers[0].Env = append(p.Sidecar().Env, cluster.EnvVar{Name: "HOLDFAST_START", Value: "WhenHeld"})
 }
 
-func runtimeClass(name string) func(*cluster.Pod) {
+func withRuntimeClass(name string) func(*cluster.Pod) {
 	return func(p *cluster.Pod) { p.Spec.RuntimeClassName = &name }
 }
 
-func stopsOnLoss(p *cluster.Pod) {
+func withStopOnLoss(p *cluster.Pod) {
 	p.Spec.InitContainers[0].Env = append(p.Sidecar().Env, cluster.EnvVar{Name: "HOLDFAST_STOP_WITHIN", Value: "12s"})
 }
 
-func waiting(p *cluster.Pod) {
-	whenHeld(p)
-	ready("False")(p)
+func waitingForLock(p *cluster.Pod) {
+	withStartWhenHeld(p)
+	withReadiness("False")(p)
 	p.Status.InitContainerStatuses[0].Started = false
 	p.Status.ContainerStatuses[0].ContainerID = ""
 }
 
-func ofJob(p *cluster.Pod) { p.Metadata.OwnerReferences[0].Kind = "Job" }
+func ownedByJob(p *cluster.Pod) { p.Metadata.OwnerReferences[0].Kind = "Job" }
 
-func on(machine string) change { return func(p *cluster.Pod) { p.Spec.NodeName = machine } }
+func onNode(node string) podChange { return func(p *cluster.Pod) { p.Spec.NodeName = node } }
 
-// locks returns the locks of all tests. Their names say what is special about them.
-func locks() []cluster.Lock {
+// testLocks returns the locks of all tests. Their names say what is special about them.
+func testLocks() []cluster.Lock {
 	var all []cluster.Lock
 	for _, name := range []string{"plain", "other", "short", "service", "gate", "keys", "shards"} {
 		var lock cluster.Lock

@@ -27,16 +27,16 @@ func planned(r planner, group pods, locks []cluster.Lock) []string {
 }
 
 func TestAPodOfShardsHasRecoveredWhenItTakesPartAgain(t *testing.T) {
-	without, with := pod("a-1", "shards"), pod("a-1", "shards", hasShards)
+	without, with := newPod("a-1", "shards"), newPod("a-1", "shards", holdingShards)
 	if err := errors.Join(step{pod: without}.checkRecovered(with), step{pod: with}.checkRecovered(without)); err != nil {
 		t.Error(err)
 	}
-	assertError(t, step{pod: with}.checkRecovered(pod("a-1", "shards", reports("shards", "NotHeld", ""))), "neither holds shards nor campaigns")
+	assertError(t, step{pod: with}.checkRecovered(newPod("a-1", "shards", withLockCondition("shards", "NotHeld", ""))), "neither holds shards nor campaigns")
 }
 
 func TestWithoutWhenHeldOnlyTheNamesOfGVisorCount(t *testing.T) {
 	for name, want := range map[string]bool{"gvisor": true, "runsc-kvm": true, "nvidia": false} {
-		if got := mayRunInGVisor(pod("a-1", "plain", runtimeClass(name))); got != want {
+		if got := mayRunInGVisor(newPod("a-1", "plain", withRuntimeClass(name))); got != want {
 			t.Errorf("%s: got %v", name, got)
 		}
 	}
@@ -49,7 +49,7 @@ func TestAPodThatRedisContradictsIsNeitherRestartedNorASuccessor(t *testing.T) {
 	lock.Status.Conditions = []cluster.Condition{{Type: "Degraded", Status: cluster.True, Reason: cluster.PodNotReporting}}
 	lock.Status.DegradedPods = []string{"a-2"}
 
-	got := planned(planner{}, pods{pod("a-1", "pay", holds("pay")), pod("a-2", "pay")}, []cluster.Lock{lock})
+	got := planned(planner{}, pods{newPod("a-1", "pay", holding("pay")), newPod("a-2", "pay")}, []cluster.Lock{lock})
 
 	want := []string{
 		"SKIP a-2: it may hold pay, because Redis contradicts its last report; see kubectl holdfast status shop/pay",
@@ -72,35 +72,35 @@ func TestPlan(t *testing.T) {
 		want  []string
 	}{
 		"the holder comes last, and keeps its lock": {
-			pods: pods{pod("a-1", "plain", holds("plain")), pod("a-2", "plain"), pod("a-3", "plain", image("v2"))},
+			pods: pods{newPod("a-1", "plain", holding("plain")), newPod("a-2", "plain"), newPod("a-3", "plain", withSidecarImage("v2"))},
 			want: []string{"a-2: restart its sidecar", "a-1: restart its sidecar; it keeps plain"},
 		},
 		"shards need no hand-over": {
-			pods: pods{pod("a-1", "shards", hasShards), pod("a-2", "shards")},
+			pods: pods{newPod("a-1", "shards", holdingShards), newPod("a-2", "shards")},
 			want: []string{"a-1: restart its sidecar; its shards of shards may move to other pods", "a-2: restart its sidecar"},
 		},
 		"an exposed lock moves first": {
-			pods: pods{pod("a-1", "gate,service", holds("gate"), holds("service")), pod("a-2", "gate,service", gated)},
+			pods: pods{newPod("a-1", "gate,service", holding("gate"), holding("service")), newPod("a-2", "gate,service", withClosedReadinessGate)},
 			want: []string{"a-2: restart its sidecar", "a-1: hand gate over to a-2; hand service over to a-2; restart its sidecar"},
 		},
 		"an exposed lock stays with --keep-holders": {
 			rules: planner{keepHolders: true},
-			pods:  pods{pod("a-1", "service", holds("service")), pod("a-2", "service", image("v2"))},
+			pods:  pods{newPod("a-1", "service", holding("service")), newPod("a-2", "service", withSidecarImage("v2"))},
 			want:  []string{"a-1: restart its sidecar; it keeps service; no Service reaches this holder of service for some seconds"},
 		},
 		"no lock goes to a pod that is not ready, does not campaign or would start": {
 			pods: pods{
-				pod("a-1", "gate", holds("gate")), pod("a-2", "gate", image("v2"), ready("False")),
-				pod("a-3", "gate", image("v2"), reports("gate", "NotHeld", "")), pod("b-1", "gate", image("v2"), whenHeld),
+				newPod("a-1", "gate", holding("gate")), newPod("a-2", "gate", withSidecarImage("v2"), withReadiness("False")),
+				newPod("a-3", "gate", withSidecarImage("v2"), withLockCondition("gate", "NotHeld", "")), newPod("b-1", "gate", withSidecarImage("v2"), withStartWhenHeld),
 			},
 			want: []string{"a-1: restart its sidecar; it keeps gate; no Service reaches this holder of gate for some seconds"},
 		},
 		"a released holder hands over to a pod that has the image": {
-			pods: pods{pod("a-1", "plain", released, holds("plain")), pod("a-2unselected", "plain"), pod("a-3", "plain", released)},
+			pods: pods{newPod("a-1", "plain", withoutStateVolume, holding("plain")), newPod("a-2unselected", "plain"), newPod("a-3", "plain", withoutStateVolume)},
 			want: []string{"a-3: restart its sidecar", "a-1: hand plain over to a-3; restart its sidecar"},
 		},
 		"two released holders of different locks take turns": {
-			pods: pods{pod("a-1", "plain,other", released, holds("plain")), pod("a-2", "plain,other", released, holds("other"))},
+			pods: pods{newPod("a-1", "plain,other", withoutStateVolume, holding("plain")), newPod("a-2", "plain,other", withoutStateVolume, holding("other"))},
 			want: []string{
 				"a-1: hand plain over to a-2; restart its sidecar",
 				"a-2: hand plain over to a-1; hand other over to a-1; restart its sidecar",
@@ -108,59 +108,59 @@ func TestPlan(t *testing.T) {
 		},
 		"a released holder without a successor is skipped": {
 			rules: planner{acceptedRisks: []risk{riskLostKeys, riskUnguarded}},
-			pods:  pods{pod("a-1", "plain", released, holds("plain"))},
+			pods:  pods{newPod("a-1", "plain", withoutStateVolume, holding("plain"))},
 			want: []string{"SKIP a-1: plain has no holder for some seconds, " + noPlace + " and no pod can take over; " +
 				rollOut + ", or use --accept gap"},
 		},
 		"a pod that a slow restart would end is skipped": {
-			pods: pods{pod("a-1", "plain", whenHeld, stopsOnLoss, holds("plain"))},
+			pods: pods{newPod("a-1", "plain", withStartWhenHeld, withStopOnLoss, holding("plain"))},
 			want: []string{"SKIP a-1: it has holdfast.dev/on-lost: Stop, so a slow restart of its sidecar would end its work; " + rollOut},
 		},
 		"a gap can be accepted": {
 			rules: planner{acceptedRisks: []risk{riskGap}},
-			pods:  pods{pod("a-1", "short", holds("short"))},
+			pods:  pods{newPod("a-1", "short", holding("short"))},
 			want: []string{"a-1: restart its sidecar; short has no holder for some seconds, " +
 				"because a restart may outlast a lease below 10s and no pod can take over"},
 		},
 		"a rollback to an image that cannot resume hands over": {
 			rules: planner{cannotResume: map[imageVariant]bool{{image: "v2"}: true}},
-			pods:  pods{pod("a-1", "plain", holds("plain")), pod("a-2", "plain", image("v2"))},
+			pods:  pods{newPod("a-1", "plain", holding("plain")), newPod("a-2", "plain", withSidecarImage("v2"))},
 			want:  []string{"a-1: hand plain over to a-2; restart its sidecar"},
 		},
 		"so does the upgrade after it": {
 			rules: planner{cannotResume: map[imageVariant]bool{{image: "v1"}: true}},
-			pods:  pods{pod("a-1", "plain", holds("plain")), pod("a-2", "plain", image("v2"))},
+			pods:  pods{newPod("a-1", "plain", holding("plain")), newPod("a-2", "plain", withSidecarImage("v2"))},
 			want:  []string{"a-1: hand plain over to a-2; restart its sidecar"},
 		},
 		"only a released pod loses its keys": {
 			rules: planner{acceptedRisks: []risk{riskGap, riskUnguarded}},
-			pods:  pods{pod("a-1", "keys", released), pod("a-2", "keys")},
+			pods:  pods{newPod("a-1", "keys", withoutStateVolume), newPod("a-2", "keys")},
 			want: []string{
 				"SKIP a-1: it loses any keys of keys, " + noPlace + "; " + rollOut + ", or use --accept keys",
 				"a-2: restart its sidecar",
 			},
 		},
 		"a running WhenHeld pod never hands over": {
-			pods: pods{pod("a-1", "service", whenHeld, holds("service")), pod("b-1", "service", image("v2"))},
+			pods: pods{newPod("a-1", "service", withStartWhenHeld, holding("service")), newPod("b-1", "service", withSidecarImage("v2"))},
 			want: []string{"a-1: restart its sidecar; it keeps service; no Service reaches this holder of service for some seconds"},
 		},
 		"a released one is skipped": {
 			rules: planner{acceptedRisks: []risk{riskGap, riskLostKeys}},
-			pods:  pods{pod("a-1", "plain", released, whenHeld, ofJob, holds("plain")), pod("b-1", "plain", image("v2"))},
+			pods:  pods{newPod("a-1", "plain", withoutStateVolume, withStartWhenHeld, ownedByJob, holding("plain")), newPod("b-1", "plain", withSidecarImage("v2"))},
 			want:  []string{"SKIP a-1: its application runs on without plain, " + noPlace + "; let its Job end, or use --accept unguarded"},
 		},
 		"one with any RuntimeClass is skipped": {
-			pods: pods{pod("a-1", "plain", whenHeld, ofJob, runtimeClass("sandbox"), holds("plain"))},
+			pods: pods{newPod("a-1", "plain", withStartWhenHeld, ownedByJob, withRuntimeClass("sandbox"), holding("plain"))},
 			want: []string{"SKIP a-1: its application runs on without plain, because its RuntimeClass sandbox may be gVisor, " +
 				"where leases do not resume; let its Job end, or use --accept unguarded"},
 		},
 		"one that has lost its lock is skipped": {
-			pods: pods{pod("a-1", "plain", whenHeld)},
+			pods: pods{newPod("a-1", "plain", withStartWhenHeld)},
 			want: []string{"SKIP a-1: its application runs without its lock; " + rollOut},
 		},
 		"a waiting pod is replaced, unless a Job would count that": {
 			rules: planner{injectedImage: "v2"},
-			pods:  pods{pod("a-1", "plain", waiting), pod("b-1", "plain", waiting, ofJob)},
+			pods:  pods{newPod("a-1", "plain", waitingForLock), newPod("b-1", "plain", waitingForLock, ownedByJob)},
 			want: []string{
 				"a-1: replace the pod, which waits for its lock and runs no application",
 				"SKIP b-1: " + waits + "let it run with the sidecar that it has, or create it again",
@@ -168,18 +168,18 @@ func TestPlan(t *testing.T) {
 		},
 		"a waiting pod stays if a new one would not get the image": {
 			rules: planner{injectedImage: "v1"},
-			pods:  pods{pod("a-1", "plain", waiting)},
+			pods:  pods{newPod("a-1", "plain", waitingForLock)},
 			want:  []string{"SKIP a-1: " + waits + "set the chart's sidecar.image to this image, and run this again"},
 		},
 		"a pod that has just got its lock is not replaced": {
 			rules: planner{injectedImage: "v2"},
-			pods:  pods{pod("a-1", "plain", waiting, holds("plain"))},
+			pods:  pods{newPod("a-1", "plain", waitingForLock, holding("plain"))},
 			want:  []string{"SKIP a-1: it is starting; run this again when it runs"},
 		},
 		"broken sidecars come first": {
 			pods: pods{
-				pod("a-1", "plain"), pod("a-2", "plain", sidecarWaits("ErrImagePull")),
-				pod("a-3", "plain", image("v2"), sidecarWaits("CrashLoopBackOff")), pod("a-4", "plain", image("v2"), sidecarWaits("PodInitializing")),
+				newPod("a-1", "plain"), newPod("a-2", "plain", withSidecarWaiting("ErrImagePull")),
+				newPod("a-3", "plain", withSidecarImage("v2"), withSidecarWaiting("CrashLoopBackOff")), newPod("a-4", "plain", withSidecarImage("v2"), withSidecarWaiting("PodInitializing")),
 			},
 			want: []string{
 				"a-2: restart its sidecar; its sidecar does not run now",
@@ -189,18 +189,18 @@ func TestPlan(t *testing.T) {
 		},
 		"an old kubelet would ignore the patch": {
 			rules: planner{kubeletVersions: map[string]string{"node1": "v1.31.9-eks-1", "node2": "v1.32.0"}},
-			pods:  pods{pod("a-1", "plain"), pod("a-2", "plain", on("node2"))},
+			pods:  pods{newPod("a-1", "plain"), newPod("a-2", "plain", onNode("node2"))},
 			want:  []string{"SKIP a-1: its Kubernetes node has version v1.31.9-eks-1, and an upgrade in place needs 1.32; " + rollOut, "a-2: restart its sidecar"},
 		},
 		"a pod whose state is unknown is skipped": {
-			pods: pods{pod("a-1", "deleted"), pod("a-2", "plain", func(p *cluster.Pod) { p.Status.Conditions = nil })},
+			pods: pods{newPod("a-1", "deleted"), newPod("a-2", "plain", func(p *cluster.Pod) { p.Status.Conditions = nil })},
 			want: []string{
 				"SKIP a-1: its lock deleted does not exist; apply the lock, or delete the pod",
 				"SKIP a-2: its sidecar has not said whether it holds plain; run this again, or read the sidecar's log",
 			},
 		},
 	} {
-		t.Run(name, func(t *testing.T) { assertLines(t, planned(test.rules, test.pods, locks()), test.want...) })
+		t.Run(name, func(t *testing.T) { assertLines(t, planned(test.rules, test.pods, testLocks()), test.want...) })
 	}
 }
 
@@ -233,14 +233,14 @@ func TestPlanForPodsThatReleasedVersionsInjected(t *testing.T) {
 
 func TestGroupsJoinWorkloadsThatShareALeaderLock(t *testing.T) {
 	elsewhere := func(p *cluster.Pod) { p.Metadata.Namespace = "zoo" }
-	ends := func(p *cluster.Pod) { p.Metadata.DeletionTimestamp = &start }
+	ends := func(p *cluster.Pod) { p.Metadata.DeletionTimestamp = &startTime }
 	bare := func(p *cluster.Pod) { p.Spec.InitContainers = nil }
 	var got []string
 	for _, group := range groupPods(pods{
-		pod("a-1", "plain"), pod("b-1", "other"), pod("c-1", "other,plain"), pod("a-2", "gate"),
-		pod("d-1", "keys"), pod("d-2", "keys"), pod("e-1", "keys"),
-		pod("a-3", "plain", elsewhere), pod("f-1", "short", ends), pod("g-1", "short", bare),
-	}, locks()) {
+		newPod("a-1", "plain"), newPod("b-1", "other"), newPod("c-1", "other,plain"), newPod("a-2", "gate"),
+		newPod("d-1", "keys"), newPod("d-2", "keys"), newPod("e-1", "keys"),
+		newPod("a-3", "plain", elsewhere), newPod("f-1", "short", ends), newPod("g-1", "short", bare),
+	}, testLocks()) {
 		var names []string
 		for _, p := range group {
 			names = append(names, p.Metadata.Name)

@@ -14,24 +14,24 @@ import (
 
 var background = context.Background()
 
-func holderAndFollower(changes ...change) *fake {
-	return newFake(pod("a-1", "plain", append(changes, holds("plain"))...), pod("a-2", "plain", changes...))
+func holderAndFollower(changes ...podChange) *fakeCluster {
+	return newFakeCluster(newPod("a-1", "plain", append(changes, holding("plain"))...), newPod("a-2", "plain", changes...))
 }
 
-// once lets the first call with this beginning have an effect and an answer.
-func (f *fake) once(call string, effect func() error) {
-	f.before = func(made string) error {
+// interceptOnce lets the first call with this beginning have an effect and an answer.
+func (f *fakeCluster) interceptOnce(call string, effect func() error) {
+	f.beforeCall = func(made string) error {
 		if !strings.HasPrefix(made, call) {
 			return nil
 		}
-		f.before = func(string) error { return nil }
+		f.beforeCall = func(string) error { return nil }
 		return effect()
 	}
 }
 
-func (f *fake) mustUpgrade(t *testing.T, o options) string {
+func (f *fakeCluster) mustUpgrade(t *testing.T, o options) string {
 	t.Helper()
-	out, err := f.upgrade(background, o)
+	out, err := f.runUpgrade(background, o)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
@@ -48,33 +48,33 @@ func TestEachPodRecoversBeforeTheNextAndASecondRunDoesNothing(t *testing.T) {
 	if !strings.Contains(out, "it still holds plain with token 7") || !strings.Contains(again, "all selected pods have this image") {
 		t.Error(out, again)
 	}
-	if len(f.checks) > 0 || !f.pods[0].IsConditionTrue("Ready") {
-		t.Errorf("checks left: %v; last pod: %+v", f.checks, f.pods[0].Status)
+	if len(f.checkPods) > 0 || !f.pods[0].IsConditionTrue("Ready") {
+		t.Errorf("checks left: %v; last pod: %+v", f.checkPods, f.pods[0].Status)
 	}
 }
 
 func TestClusterWithoutTheHolderNeedsNoHandOver(t *testing.T) {
-	f := newFake(pod("a-1", "service"), pod("a-2", "service")).share(&cluster.Term{Pod: "a-1", Cluster: "fra", FencingToken: 8})
+	f := newFakeCluster(newPod("a-1", "service"), newPod("a-2", "service")).shareWithRemoteCluster(&cluster.Term{Pod: "a-1", Cluster: "fra", FencingToken: 8})
 	f.mustUpgrade(t, options{})
 	assertLines(t, f.calls, "patch a-1 v2", "patch a-2 v2")
 }
 
 func TestHandOverIsDoneIfAnotherClusterTakesTheLock(t *testing.T) {
-	f := newFake(pod("a-1", "service", holds("service")), pod("a-2", "service")).share(nil)
-	f.isOutrun = true
+	f := newFakeCluster(newPod("a-1", "service", holding("service")), newPod("a-2", "service")).shareWithRemoteCluster(nil)
+	f.remoteClusterWins = true
 	f.mustUpgrade(t, options{})
 	assertLines(t, f.calls, "patch a-2 v2", "hand service from a-1 to a-2", "remove the request", "patch a-1 v2")
 }
 
 func TestOnlyPodOfAClusterIsSkippedIfItsLockWouldLeave(t *testing.T) {
-	out, _ := newFake(pod("a-1", "short", holds("short"))).share(nil).upgrade(background, options{})
+	out, _ := newFakeCluster(newPod("a-1", "short", holding("short"))).shareWithRemoteCluster(nil).runUpgrade(background, options{})
 	if !strings.Contains(out, "skipped shop/a-1: short moves to another cluster") {
 		t.Error(out)
 	}
 }
 
 func TestFollowerBehindAGateNeedNotBecomeReady(t *testing.T) {
-	f := newFake(pod("a-1", "gate", holds("gate")), pod("a-2", "gate", gated))
+	f := newFakeCluster(newPod("a-1", "gate", holding("gate")), newPod("a-2", "gate", withClosedReadinessGate))
 	f.mustUpgrade(t, options{})
 	assertLines(t, f.calls, "patch a-2 v2", "hand gate from a-1 to a-2", "remove the request", "patch a-1 v2")
 }
@@ -89,24 +89,24 @@ func TestImageThatCannotResumeIsRecognized(t *testing.T) {
 }
 
 func TestHandOverThatDoesNotHappenLeavesTheHolderAlone(t *testing.T) {
-	f := holderAndFollower(released)
-	f.once("hand", func() error { clear(f.kubelet); return nil })
-	_, err := f.upgrade(background, options{})
+	f := holderAndFollower(withoutStateVolume)
+	f.interceptOnce("hand", func() error { clear(f.pendingKubeletSteps); return nil })
+	_, err := f.runUpgrade(background, options{})
 	assertError(t, err, "shop/a-1 keeps its sidecar: after 1m0s, plain has no new holder")
 	assertLines(t, f.calls, "patch a-2 v2", "hand plain from a-1 to a-2", "remove the request")
 }
 
 func TestWaitingPodIsReplacedBeforeTheHolderRestarts(t *testing.T) {
-	f := newFake(pod("a-1", "plain", whenHeld, holds("plain")), pod("a-2", "plain", waiting))
+	f := newFakeCluster(newPod("a-1", "plain", withStartWhenHeld, holding("plain")), newPod("a-2", "plain", waitingForLock))
 	f.mustUpgrade(t, options{})
 	assertLines(t, f.calls, "delete a-2", "patch a-1 v2")
 }
 
 func TestFollowerThatHasJustGotTheLockIsPlannedAgain(t *testing.T) {
-	f := holderAndFollower(released)
-	f.once("patch a-2", func() error {
-		reports("plain", "Campaigning", "")(f.find("a-1"))
-		reports("plain", "Held", "8")(f.find("a-2"))
+	f := holderAndFollower(withoutStateVolume)
+	f.interceptOnce("patch a-2", func() error {
+		withLockCondition("plain", "Campaigning", "")(f.findPod("a-1"))
+		withLockCondition("plain", "Held", "8")(f.findPod("a-2"))
 		return cluster.ErrPodChanged
 	})
 	f.mustUpgrade(t, options{})
@@ -115,7 +115,7 @@ func TestFollowerThatHasJustGotTheLockIsPlannedAgain(t *testing.T) {
 
 func TestPodThatEndsMeanwhileIsNoFailure(t *testing.T) {
 	f := holderAndFollower()
-	f.once("patch a-2", func() error { f.find("a-2").Metadata.DeletionTimestamp = &start; return cluster.ErrPodGone })
+	f.interceptOnce("patch a-2", func() error { f.findPod("a-2").Metadata.DeletionTimestamp = &startTime; return cluster.ErrPodGone })
 	f.mustUpgrade(t, options{})
 	assertLines(t, f.calls, "patch a-1 v2")
 }
@@ -125,11 +125,11 @@ func TestImageThatDoesNotStartChangesNoPod(t *testing.T) {
 		"missing": "ErrImagePull: not found", "crashing": "exit code 2 unknown option", "deaf": "does not answer as a sidecar",
 	} {
 		f := holderAndFollower()
-		_, err := f.upgrade(background, options{image: name})
+		_, err := f.runUpgrade(background, options{image: name})
 		assertError(t, err, name+" does not start in namespace shop on Kubernetes node node1", reason, "No pod was changed")
 		assertLines(t, f.calls)
-		if len(f.checks) > 0 {
-			t.Errorf("checks left: %v", f.checks)
+		if len(f.checkPods) > 0 {
+			t.Errorf("checks left: %v", f.checkPods)
 		}
 	}
 }
@@ -137,7 +137,7 @@ func TestImageThatDoesNotStartChangesNoPod(t *testing.T) {
 func TestPodThatDoesNotRecoverGetsItsImageBack(t *testing.T) {
 	for name, after := range map[string]string{"missing": "1s", "unpullable": "500ms", "crashing": "1s", "late-crashing": "1.5s", "deaf": "1m0s"} {
 		f := holderAndFollower()
-		_, err := f.upgrade(background, options{image: name, skipImageCheck: true})
+		_, err := f.runUpgrade(background, options{image: name, skipImageCheck: true})
 		assertError(t, err, "shop/a-2 did not recover", "Its old sidecar runs again", "has stopped")
 		assertLines(t, f.calls, "patch a-2 "+name, "restore a-2 after "+after)
 	}
@@ -151,27 +151,27 @@ func TestWarningFromAnEarlierRunIsNoFailure(t *testing.T) {
 
 func TestPatchWhoseAnswerIsLostIsStillWatched(t *testing.T) {
 	f := holderAndFollower()
-	f.afterPatch = errors.New("connection reset")
-	_, err := f.upgrade(background, options{image: "missing", skipImageCheck: true})
+	f.patchResponseErr = errors.New("connection reset")
+	_, err := f.runUpgrade(background, options{image: "missing", skipImageCheck: true})
 	assertError(t, err, "Its old sidecar runs again")
 }
 
 func TestFailedRestoreSaysHowToDoIt(t *testing.T) {
 	f := holderAndFollower()
-	f.before = func(call string) error {
+	f.beforeCall = func(call string) error {
 		if strings.HasPrefix(call, "restore") {
 			return errors.New("connection refused")
 		}
 		return nil
 	}
-	_, err := f.upgrade(background, options{image: "missing", skipImageCheck: true})
+	_, err := f.runUpgrade(background, options{image: "missing", skipImageCheck: true})
 	assertError(t, err, "connection refused", "kubectl -n shop set image pod/a-2 holdfast=v1")
 }
 
 // The condition of the old sidecar still shows the old token when the new one has started.
 func TestNewTokenStopsTheUpgrade(t *testing.T) {
-	f := newFake(pod("a-1", "plain", whenHeld, holds("plain")), pod("b-1", "other"))
-	_, err := f.upgrade(background, options{image: "forgetful", skipImageCheck: true})
+	f := newFakeCluster(newPod("a-1", "plain", withStartWhenHeld, holding("plain")), newPod("b-1", "other"))
+	_, err := f.runUpgrade(background, options{image: "forgetful", skipImageCheck: true})
 	assertError(t, err, "no longer holds plain with token 7", "WITHOUT THE LOCK")
 	assertLines(t, f.calls, "patch a-1 forgetful")
 }
@@ -181,8 +181,8 @@ func TestRefusalsComeBeforeAnyChange(t *testing.T) {
 		"ask the webhook": "use --image", "try to patch": "the right to patch pods", "create a check": "--skip-image-check",
 	} {
 		f := holderAndFollower()
-		f.once(call, func() error { return errors.New("denied") })
-		_, err := f.upgrade(background, options{})
+		f.interceptOnce(call, func() error { return errors.New("denied") })
+		_, err := f.runUpgrade(background, options{})
 		assertError(t, err, "denied", advice, "No pod was changed")
 		assertLines(t, f.calls)
 	}
@@ -190,18 +190,18 @@ func TestRefusalsComeBeforeAnyChange(t *testing.T) {
 
 func TestCheckWaitsForRoomInAQuota(t *testing.T) {
 	f := holderAndFollower()
-	f.once("create a check", func() error { return errors.New("exceeded quota: pods") })
+	f.interceptOnce("create a check", func() error { return errors.New("exceeded quota: pods") })
 	f.mustUpgrade(t, options{})
 }
 
 func TestInterruptDeletesTheChecks(t *testing.T) {
 	f := holderAndFollower()
 	ctx, interrupt := context.WithCancel(background)
-	f.once("create a check", func() error { interrupt(); return errors.New("signal: interrupt") })
-	_, err := f.upgrade(ctx, options{})
+	f.interceptOnce("create a check", func() error { interrupt(); return errors.New("signal: interrupt") })
+	_, err := f.runUpgrade(ctx, options{})
 	assertError(t, err, "interrupted; no pod was changed")
-	if len(f.checks) > 0 {
-		t.Errorf("checks left: %v", f.checks)
+	if len(f.checkPods) > 0 {
+		t.Errorf("checks left: %v", f.checkPods)
 	}
 }
 
@@ -209,40 +209,40 @@ func TestInterruptFinishesThePodThatHasBegun(t *testing.T) {
 	for name, want := range map[string][]string{"v2": {"patch a-2 v2"}, "deaf": {"patch a-2 deaf", "restore a-2 after 1m0s"}} {
 		f := holderAndFollower()
 		ctx, interrupt := context.WithCancel(background)
-		f.once("patch a-2", func() error { interrupt(); return nil })
-		_, err := f.upgrade(ctx, options{image: name, skipImageCheck: true})
+		f.interceptOnce("patch a-2", func() error { interrupt(); return nil })
+		_, err := f.runUpgrade(ctx, options{image: name, skipImageCheck: true})
 		assertError(t, err, "command again to go on")
 		assertLines(t, f.calls, want...)
 	}
 }
 
 func TestDryRunAndSkippedPods(t *testing.T) {
-	f := newFake(pod("a-1", "plain", released, holds("plain")), pod("b-1", "other"))
-	f.once("create a check", func() error { return errors.New("a dry run creates nothing") })
+	f := newFakeCluster(newPod("a-1", "plain", withoutStateVolume, holding("plain")), newPod("b-1", "other"))
+	f.interceptOnce("create a check", func() error { return errors.New("a dry run creates nothing") })
 
-	out, err := f.upgrade(background, options{dryRun: true})
+	out, err := f.runUpgrade(background, options{dryRun: true})
 
 	assertLines(t, f.calls)
 	if err != skippedPodsError(1) || !strings.Contains(out, "!!  skipped shop/a-1") || !strings.Contains(out, "shop/b-1: restart its sidecar") {
 		t.Error(out, err)
 	}
-	f.before = func(string) error { return nil }
-	if _, err = f.upgrade(background, options{}); err != skippedPodsError(1) {
+	f.beforeCall = func(string) error { return nil }
+	if _, err = f.runUpgrade(background, options{}); err != skippedPodsError(1) {
 		t.Error(err)
 	}
 	assertLines(t, f.calls, "patch b-1 v2")
 }
 
 func TestImageIsTriedOnEachMachineWithEachPullSecret(t *testing.T) {
-	secret := func(namespace string) change {
+	secret := func(namespace string) podChange {
 		return func(p *cluster.Pod) {
 			p.Metadata.Namespace, p.Spec.ImagePullSecrets = namespace, json.RawMessage(`[{"name":"registry"}]`)
 		}
 	}
 	var got []string
 	for _, c := range planImageChecks(pods{
-		pod("a-1", "", released, image("v0")), pod("a-2", ""), pod("a-3", "", on("node2")),
-		pod("b-1", "", secret("x")), pod("b-2", "", secret("x")), pod("c-1", "", secret("y")),
+		newPod("a-1", "", withoutStateVolume, withSidecarImage("v0")), newPod("a-2", ""), newPod("a-3", "", onNode("node2")),
+		newPod("b-1", "", secret("x")), newPod("b-2", "", secret("x")), newPod("c-1", "", secret("y")),
 	}, "v2") {
 		got = append(got, c.image+" beside "+c.modelPod.Metadata.Name)
 	}
@@ -265,19 +265,19 @@ func TestFailureEndsTheOtherWorkAndBeginsNoMore(t *testing.T) {
 }
 
 func TestSuccessorIsOneThatTheOperatorWouldChoose(t *testing.T) {
-	lost := func(p *cluster.Pod) { set(p, cluster.Condition{Type: "Ready", Status: "False"}) }
+	lost := func(p *cluster.Pod) { setCondition(p, cluster.Condition{Type: "Ready", Status: "False"}) }
 	preferred := func(p *cluster.Pod) { p.Metadata.Labels["zone"] = "a" }
 	all := pods{
-		pod("a-1", "service", holds("service")), pod("a-2", "service", image("v2"), preferred, lost),
-		pod("a-3", "service", image("v2"), preferred, on("drained")), pod("a-4", "service", image("v2")), pod("a-5", "service", image("v2"), preferred),
+		newPod("a-1", "service", holding("service")), newPod("a-2", "service", withSidecarImage("v2"), preferred, lost),
+		newPod("a-3", "service", withSidecarImage("v2"), preferred, onNode("drained")), newPod("a-4", "service", withSidecarImage("v2")), newPod("a-5", "service", withSidecarImage("v2"), preferred),
 	}
 	for count, want := range map[int]string{3: "it keeps service", 4: "hand service over to a-4", 5: "hand service over to a-5"} {
-		f := newFake(all[:count]...)
+		f := newFakeCluster(all[:count]...)
 		f.cordoned = []string{"drained"}
 		for i := range f.locks {
 			f.locks[i].Spec.Prefer = []map[string]string{{"zone": "a"}}
 		}
-		if out, err := f.upgrade(t.Context(), options{dryRun: true}); err != nil || !strings.Contains(out, want) {
+		if out, err := f.runUpgrade(t.Context(), options{dryRun: true}); err != nil || !strings.Contains(out, want) {
 			t.Errorf("%d pods give %v and %s, want %q", count, err, out, want)
 		}
 	}
