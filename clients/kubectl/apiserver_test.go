@@ -23,15 +23,15 @@ import (
 	"k8s.io/client-go/util/keyutil"
 )
 
-// apiServer is a real kube-apiserver with Holdfast's CRDs, and without controllers. Users reach it as they do with Rancher:
+// realAPIServer is a real kube-apiserver with Holdfast's CRDs, and without controllers. Users reach it as they do with Rancher:
 // through a proxy that knows only paths with a prefix, and with a token from a credential program.
-type apiServer struct {
+type realAPIServer struct {
 	folder, address string
 	client          *http.Client
 	environment     []string
 }
 
-const prefix = "/k8s/clusters/c-1"
+const proxyPathPrefix = "/k8s/clusters/c-1"
 
 // TestMain lets the test binary be the plugin, if it is started under one of the plugin's names.
 func TestMain(m *testing.M) {
@@ -41,7 +41,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-func startAPIServer(t testing.TB) *apiServer {
+func startAPIServer(t testing.TB) *realAPIServer {
 	for _, program := range []string{"etcd", "kube-apiserver", "kubectl"} {
 		if _, err := exec.LookPath(program); err != nil && os.Getenv("CI") == "" {
 			t.Skipf("%s is missing; run .ci/programs", program)
@@ -49,30 +49,30 @@ func startAPIServer(t testing.TB) *apiServer {
 	}
 	folder, ports := t.TempDir(), freePorts(3)
 	etcd, key := "http://127.0.0.1:"+ports[0], writeFile(t, folder, "key", string(must(keyutil.MakeEllipticPrivateKeyPEM())))
-	start(t, exec.Command("etcd", "--data-dir", folder+"/etcd", "--unsafe-no-fsync", "--listen-client-urls", etcd, "--advertise-client-urls", etcd,
+	startProcess(t, exec.Command("etcd", "--data-dir", folder+"/etcd", "--unsafe-no-fsync", "--listen-client-urls", etcd, "--advertise-client-urls", etcd,
 		"--listen-peer-urls", "http://127.0.0.1:"+ports[1]))
-	start(t, exec.Command("kube-apiserver", "--etcd-servers", etcd, "--cert-dir", folder, "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1",
+	startProcess(t, exec.Command("kube-apiserver", "--etcd-servers", etcd, "--cert-dir", folder, "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1",
 		"--endpoint-reconciler-type=none", "--secure-port", ports[2], "--authorization-mode=RBAC", "--disable-admission-plugins=ServiceAccount",
 		"--token-auth-file", writeFile(t, folder, "tokens", "secret,admin,1,system:masters"), "--service-cluster-ip-range=10.0.0.0/24",
 		"--service-account-issuer=https://localhost", "--service-account-key-file", key, "--service-account-signing-key-file", key))
 	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, ForceAttemptHTTP2: true}
-	s := &apiServer{folder: folder, address: "https://127.0.0.1:" + ports[2], client: &http.Client{Transport: transport}}
+	s := &realAPIServer{folder: folder, address: "https://127.0.0.1:" + ports[2], client: &http.Client{Transport: transport}}
 	proxy := httputil.NewSingleHostReverseProxy(must(url.Parse(s.address)))
 	proxy.Transport, proxy.ErrorLog = transport, log.New(io.Discard, "", 0)
-	front := httptest.NewUnstartedServer(http.StripPrefix(prefix, proxy))
+	front := httptest.NewUnstartedServer(http.StripPrefix(proxyPathPrefix, proxy))
 	front.EnableHTTP2, front.Config.ErrorLog = true, proxy.ErrorLog
 	front.StartTLS()
 	t.Cleanup(front.Close)
-	s.installPlugin(t, front.URL+prefix)
-	eventually(t, "the API server is ready", func() bool { return s.send("GET", "/readyz", nil) == nil })
+	s.installPlugin(t, front.URL+proxyPathPrefix)
+	eventually(t, "the API server is ready", func() bool { return s.sendDirect("GET", "/readyz", nil) == nil })
 	s.expect(t, "kubectl create -f ../../crds/distributedlocks.holdfast.dev-v1.yml -f ../../crds/redisnodesets.holdfast.dev-v1.yml", 0)
 	eventually(t, "the CRDs are served", func() bool {
-		return s.send("GET", "/openapi/v3"+holdfastAPI, nil) == nil && s.send("GET", holdfastAPI+"/distributedlocks", nil) == nil && s.send("GET", holdfastAPI+"/redisnodesets", nil) == nil
+		return s.sendDirect("GET", "/openapi/v3"+holdfastAPIPath, nil) == nil && s.sendDirect("GET", holdfastAPIPath+"/distributedlocks", nil) == nil && s.sendDirect("GET", holdfastAPIPath+"/redisnodesets", nil) == nil
 	})
 	return s
 }
 
-func (s *apiServer) installPlugin(t testing.TB, server string) {
+func (s *realAPIServer) installPlugin(t testing.TB, server string) {
 	login := writeFile(t, s.folder, "login", `#!/bin/sh
 eval "$LOGIN"
 echo '{"apiVersion": "client.authentication.k8s.io/v1", "kind": "ExecCredential", "status": {"token": "secret"}}'`)
@@ -96,7 +96,7 @@ func freePorts(n int) (ports []string) {
 	return ports
 }
 
-func start(t testing.TB, command *exec.Cmd) {
+func startProcess(t testing.TB, command *exec.Cmd) {
 	if err := command.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -106,37 +106,37 @@ func start(t testing.TB, command *exec.Cmd) {
 	})
 }
 
-func eventually(t testing.TB, what string, isSo func() bool) {
+func eventually(t testing.TB, what string, condition func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); !isSo(); time.Sleep(100 * time.Millisecond) {
+	for deadline := time.Now().Add(2 * time.Minute); !condition(); time.Sleep(100 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatal("it never happened that " + what)
 		}
 	}
 }
 
-// shell prepares a line as the user would type it. $T is a scratch folder on the PATH.
-func (s *apiServer) shell(line string) *exec.Cmd {
+// shellCommand prepares a line as the user would type it. $T is a scratch folder on the PATH.
+func (s *realAPIServer) shellCommand(line string) *exec.Cmd {
 	command := exec.Command("sh", "-c", line)
 	command.Env = s.environment
 	return command
 }
 
-func (s *apiServer) run(line string) (int, string) {
-	command := s.shell(line)
+func (s *realAPIServer) run(line string) (int, string) {
+	command := s.shellCommand(line)
 	out, _ := command.CombinedOutput()
 	return command.ProcessState.ExitCode(), string(out)
 }
 
-func (s *apiServer) expect(t testing.TB, line string, wantCode int, parts ...string) string {
+func (s *realAPIServer) expect(t testing.TB, line string, wantCode int, parts ...string) string {
 	t.Helper()
 	code, out := s.run(line)
 	assertOutput(t, line, code, out, wantCode, parts...)
 	return out
 }
 
-// send goes past the proxy.
-func (s *apiServer) send(method, path string, body any) error {
+// sendDirect goes past the proxy.
+func (s *realAPIServer) sendDirect(method, path string, body any) error {
 	request := must(http.NewRequest(method, s.address+path, bytes.NewReader(must(json.Marshal(body)))))
 	request.Header.Set("Authorization", "Bearer secret")
 	if method == "PATCH" {
@@ -153,14 +153,14 @@ func (s *apiServer) send(method, path string, body any) error {
 	return nil
 }
 
-const holdfastAPI = "/apis/holdfast.dev/v1alpha1"
+const holdfastAPIPath = "/apis/holdfast.dev/v1alpha1"
 
 // create also writes the object's status.
-func (s *apiServer) create(t testing.TB, path string, manifest object) {
+func (s *realAPIServer) create(t testing.TB, path string, manifest object) {
 	t.Helper()
-	err := s.send("POST", path, manifest)
+	err := s.sendDirect("POST", path, manifest)
 	if err == nil && manifest["status"] != nil {
-		err = s.send("PATCH", path+"/"+manifest["metadata"].(object)["name"].(string)+"/status", object{"status": manifest["status"]})
+		err = s.sendDirect("PATCH", path+"/"+manifest["metadata"].(object)["name"].(string)+"/status", object{"status": manifest["status"]})
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -168,13 +168,13 @@ func (s *apiServer) create(t testing.TB, path string, manifest object) {
 }
 
 // createExample puts an example of the rules into a new namespace, with its times moved to the present.
-func (s *apiServer) createExample(t testing.TB, namespace, name string, edits ...string) {
-	lock, pods := example(t, name)
+func (s *realAPIServer) createExample(t testing.TB, namespace, name string, edits ...string) {
+	lock, pods := loadExample(t, name)
 	all, shift := append(pods, lock), time.Since(exampleTime)
 	for _, then := range regexp.MustCompile(`20\d\d-[-\d]+T[:\d]+Z`).FindAllString(fmt.Sprint(all), -1) {
 		edits = append(edits, then, must(time.Parse(time.RFC3339, then)).Add(shift).Format(time.RFC3339))
 	}
-	all = edited(all, append(edits, `"shop"`, `"`+namespace+`"`, `"initContainers":[{`, `"containers":[{"name":"app","image":"app"}],"initContainers":[{"restartPolicy":"Always",`,
+	all = withJSONReplacements(all, append(edits, `"shop"`, `"`+namespace+`"`, `"initContainers":[{`, `"containers":[{"name":"app","image":"app"}],"initContainers":[{"restartPolicy":"Always",`,
 		`"spec":{"nodeName"`, `"spec":{"containers":[{"name":"app","image":"app"}],"nodeName"`, `{"lastTransitionTime"`, `{"message":"","lastTransitionTime"`)...)
 	s.create(t, "/api/v1/namespaces", object{"metadata": object{"name": namespace}})
 	for _, pod := range all[:len(pods)] {
@@ -182,5 +182,5 @@ func (s *apiServer) createExample(t testing.TB, namespace, name string, edits ..
 	}
 	lock = all[len(pods)]
 	lock["apiVersion"], lock["kind"] = "holdfast.dev/v1alpha1", "DistributedLock"
-	s.create(t, holdfastAPI+"/namespaces/"+namespace+"/distributedlocks", lock)
+	s.create(t, holdfastAPIPath+"/namespaces/"+namespace+"/distributedlocks", lock)
 }

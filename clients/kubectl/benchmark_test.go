@@ -17,13 +17,13 @@ func BenchmarkStatus(b *testing.B) {
 	s := startAPIServer(b)
 	s.create(b, "/api/v1/namespaces", object{"metadata": object{"name": "shop"}})
 	released := func(path string) object {
-		return edited[any](json.RawMessage(must(os.ReadFile("../../compatibility/eaf571bc/" + path)))).(object)
+		return withJSONReplacements[any](json.RawMessage(must(os.ReadFile("../../compatibility/eaf571bc/" + path)))).(object)
 	}
 	lock, pod := released("resources/DistributedLock.payments.json"), released("pods/injected-holder.json")
 	for i := range 1000 {
 		name := fmt.Sprint("lock", i)
 		lock["metadata"] = object{"name": name}
-		s.create(b, holdfastAPI+"/namespaces/shop/distributedlocks", lock)
+		s.create(b, holdfastAPIPath+"/namespaces/shop/distributedlocks", lock)
 		for _, suffix := range []string{"-a", "-b"} {
 			pod["metadata"] = object{"name": name + suffix, "labels": object{cluster.InjectLabel: "true"}, "annotations": object{cluster.LocksAnnotation: name}}
 			s.create(b, "/api/v1/namespaces/shop/pods", pod)

@@ -7,29 +7,29 @@ import (
 )
 
 func withImage[T any](pods T, image string) T {
-	return edited(pods, `"v2"`, `"`+image+`"`)
+	return withJSONReplacements(pods, `"v2"`, `"`+image+`"`)
 }
 
-func operator(ready int) object {
+func operatorDeploymentList(ready int) object {
 	spec := json.RawMessage(`{"replicas":2,"template":{"spec":{"containers":[{"env":[{"name":"HOLDFAST_SIDECAR_IMAGE","value":"v2"}]}]}}}`)
-	return items(object{"metadata": object{"namespace": "holdfast-system"}, "spec": spec, "status": object{"readyReplicas": ready}})
+	return listOf(object{"metadata": object{"namespace": "holdfast-system"}, "spec": spec, "status": object{"readyReplicas": ready}})
 }
 
-func webhook(caBundle string) object {
-	return items(object{"webhooks": []object{{"name": "inject.holdfast.dev", "clientConfig": object{"caBundle": caBundle}}}})
+func webhookList(caBundle string) object {
+	return listOf(object{"webhooks": []object{{"name": "inject.holdfast.dev", "clientConfig": object{"caBundle": caBundle}}}})
 }
 
-func nodeSet(conditions ...object) object {
+func nodeSetList(conditions ...object) object {
 	conditions = append(conditions, object{"type": "Ready", "status": "True"}, object{"type": "AllNodesVoting", "status": "True"})
-	return items(object{"metadata": object{"namespace": "holdfast-system", "name": "cluster"}, "status": object{"conditions": conditions}})
+	return listOf(object{"metadata": object{"namespace": "holdfast-system", "name": "cluster"}, "status": object{"conditions": conditions}})
 }
 
-func kubelet(version string) object {
-	return items(object{"metadata": object{"name": "node1"}, "status": object{"nodeInfo": object{"kubeletVersion": version}}})
+func nodeListWithKubelet(version string) object {
+	return listOf(object{"metadata": object{"name": "node1"}, "status": object{"nodeInfo": object{"kubeletVersion": version}}})
 }
 
 func TestCheckOfASoundInstallation(t *testing.T) {
-	newMock(t, healthy).expect("check -A", 0, `
+	newMock(t, healthyExample).expectExactOutput("check -A", 0, `
 ok  CRDs      the cluster knows DistributedLocks and RedisNodeSets
 ok  operator  2 of 2 replicas ready
 ok  operator  operator-1 leads
@@ -46,16 +46,16 @@ Everything is in order in all namespaces.
 }
 
 func TestCheckIgnoresTheLeaseOfAnEarlierInstallation(t *testing.T) {
-	earlier := lease("11:00:00")["items"].([]object)[0]
-	current := edited(lease("12:00:00")["items"].([]object)[0], "holdfast-system", "platform", "operator-1", "operator-2")
-	newMock(t, healthy).on("list leases*", items(earlier, current)).expectParts("check -A", 0, "operator-2 leads")
+	earlier := operatorLeaseList("11:00:00")["items"].([]object)[0]
+	current := withJSONReplacements(operatorLeaseList("12:00:00")["items"].([]object)[0], "holdfast-system", "platform", "operator-1", "operator-2")
+	newMock(t, healthyExample).on("list leases*", listOf(earlier, current)).expectContains("check -A", 0, "operator-2 leads")
 }
 
 func TestCheckCallsNothingFineThatItCouldNotRead(t *testing.T) {
-	lock, _ := example(t, "no pods")
-	f := newMock(t, "no pods").on("*", forbidden).on("list distributedlocks*", items(lock))
-	f.expectParts("status", 0, "no fault is visible", "??  pay ", "??  unknown  CRDs, operator, webhook, nodes, workloads, pods; see")
-	f.expect("check", 0, `
+	lock, _ := loadExample(t, "no pods")
+	f := newMock(t, "no pods").on("*", forbidden).on("list distributedlocks*", listOf(lock))
+	f.expectContains("status", 0, "no fault is visible", "??  pay ", "??  unknown  CRDs, operator, webhook, nodes, workloads, pods; see")
+	f.expectExactOutput("check", 0, `
 ??  CRDs       you may not read their schema
 ??  operator   you may not read its Deployment
 ??  operator   you may not read its Lease
@@ -72,17 +72,17 @@ No fault was found in namespace shop, but the lines with ?? were not checked.
 }
 
 func TestCheckSaysWhatToDo(t *testing.T) {
-	_, pods := example(t, "no sidecar")
-	_, sick := example(t, "the health check fails")
-	pods = append(pods, withImage(edited(sick[0], "pay-a", "pay-c"), "v1"), withImage(edited(sick[0], "pay-a", "mail", `locks":"pay`, `locks":"gone`), "v2"))
-	f := newMock(t, "the health check fails").on("list pods*", items(pods...))
-	f.on("list leases*", lease("11:50:00")).on("list deployments*", operator(1)).on("list mutating*", webhook("")).
+	_, pods := loadExample(t, "no sidecar")
+	_, sick := loadExample(t, "the health check fails")
+	pods = append(pods, withImage(withJSONReplacements(sick[0], "pay-a", "pay-c"), "v1"), withImage(withJSONReplacements(sick[0], "pay-a", "mail", `locks":"pay`, `locks":"gone`), "v2"))
+	f := newMock(t, "the health check fails").on("list pods*", listOf(pods...))
+	f.on("list leases*", operatorLeaseList("11:50:00")).on("list deployments*", operatorDeploymentList(1)).on("list mutating*", webhookList("")).
 		on("get schema", object{}).
-		on("list redisnodesets*", nodeSet(
+		on("list redisnodesets*", nodeSetList(
 			object{"type": "AllNodesVoting", "status": "False", "message": "2 of 3 Redis nodes vote"},
 			object{"type": "NodesSpread", "status": "False", "reason": "MajorityOnOneMachine", "message": "node1 runs 2 nodes"},
 			object{"type": "UpToDate", "status": "False", "reason": "Replacing", "message": "replacing a node"})).
-		expect("check", 1, `
+		expectExactOutput("check", 1, `
 !!  operator  1 of 2 replicas ready
                 kubectl -n holdfast-system describe pods -l app.kubernetes.io/component=operator
 !!  operator  no replica has led for 10 min, so the status of locks is old
@@ -117,13 +117,13 @@ func TestCheckTriesTheWebhook(t *testing.T) {
 		`pods "x" is forbidden: ValidatingAdmissionPolicy 'holdfast-injected' with binding 'holdfast-injected' denied request`: 1,
 		`pods "x" is forbidden: exceeded quota`: 0,
 	} {
-		newMock(t, healthy).on("create*", failure(answer))
+		newMock(t, healthyExample).on("create*", badRequest(answer))
 		assertRun(t, "check", code, []string{"??  webhook   whether it answers; the dry run", "!!  webhook   it does not give a new pod"}[code])
 	}
 }
 
 func TestCheckMentionsALockThatKeepsTheQuarantineLong(t *testing.T) {
-	set := edited(nodeSet(), `"status":{"conditions"`, `"spec":{"maxLeaseDuration":"1m"},"status":{"conditions"`)
+	set := withJSONReplacements(nodeSetList(), `"status":{"conditions"`, `"spec":{"maxLeaseDuration":"1m"},"status":{"conditions"`)
 	for spec, remark := range map[string]string{
 		`{"mode":"Mutex","leaseDuration":"10s"}`:                          "at 1m0s, so two Redis restarts can stop all locks of the namespace for that long\n                Set its maxLeaseDuration",
 		`{"mode":"Shards","leaseDuration":"20s","lockDelay":"5s"}`:        "at 45s",
@@ -131,8 +131,8 @@ func TestCheckMentionsALockThatKeepsTheQuarantineLong(t *testing.T) {
 		`{"mode":"Mutex","leaseDuration":"10s","nodeSet":"own"}`:          "",
 	} {
 		lock := object{"metadata": object{"namespace": "shop", "name": "pay"}, "spec": json.RawMessage(spec)}
-		newMock(t, "no pods").on("list distributedlocks*", items(lock)).on("list redisnodesets*", set)
-		_, out := execute(t.Context(), "check", "-A")
+		newMock(t, "no pods").on("list distributedlocks*", listOf(lock)).on("list redisnodesets*", set)
+		_, out := runPlugin(t.Context(), "check", "-A")
 		if strings.Contains(out, "this lock keeps the quarantine of its namespace "+remark) != (remark != "") {
 			t.Errorf("%s:\n%s", spec, out)
 		}
@@ -162,8 +162,8 @@ func TestCheckNamesKubeletsWithKnownFaults(t *testing.T) {
 		{"v1.35.4+k3s1", podOnNode1(object{}, "WhenHeld"), unguarded},
 		{"v1.36.0", podOnNode1(object{}, "WhenHeld", object{"name": "holdfast-wait"}), sound},
 	} {
-		newMock(t, healthy).on("list pods*", items(c.pod)).on("list nodes /", kubelet(c.version))
-		_, out := execute(t.Context(), "check")
+		newMock(t, healthyExample).on("list pods*", listOf(c.pod)).on("list nodes /", nodeListWithKubelet(c.version))
+		_, out := runPlugin(t.Context(), "check")
 		out = strings.Join(strings.Fields(out), " ")
 		if !strings.Contains(out, c.want) || strings.Contains(out, unguarded) != (c.want == unguarded) {
 			t.Errorf("%s: %s", c.version, out)
@@ -175,8 +175,8 @@ func TestCheckNamesWorkloadsWhoseRolloutsDoNotHandOver(t *testing.T) {
 	for label, isNamed := range map[string]bool{"rollouts-pod-template-hash": true, "pod-template-hash": false} {
 		owners := []object{{"kind": "ReplicaSet", "name": "web-5f9b", "controller": true}}
 		pod := podOnNode1(object{"labels": object{label: "5f9b"}, "ownerReferences": owners}, "Always")
-		newMock(t, healthy).on("list pods*", items(pod))
-		_, out := execute(t.Context(), "check")
+		newMock(t, healthyExample).on("list pods*", listOf(pod))
+		_, out := runPlugin(t.Context(), "check")
 		if strings.Contains(out, "web: this Rollout does not hand pay to its new pods first") != isNamed {
 			t.Errorf("%s:\n%s", label, out)
 		}

@@ -17,13 +17,13 @@ const (
 
 func TestStatusShowsAllClusters(t *testing.T) {
 	f := newMock(t, passive)
-	f.expect("status", 0, `
+	f.expectExactOutput("status", 0, `
 1 lock in namespace shop: all fine
 
     LOCK  HELD BY    IN CLUSTER  FOR     STANDBY  WHY
 ok  pay   pay-a.fra  fra         10 min  3
 `)
-	f.expect("status pay", 0, `
+	f.expectExactOutput("status pay", 0, `
 pay: pay-a.fra holds it in cluster fra, for 10 min
 
   nodes          RedisNodeSet eu
@@ -42,13 +42,13 @@ pay: pay-a.fra holds it in cluster fra, for 10 min
   FROM (UTC)       HOLDER     CLUSTER  HELD IT    NOBODY BEFORE  TOKEN             ENDED
   Jan  1 11:50:00  pay-a.fra  fra      until now  ?              1798800000000005
 `)
-	f.expect("why pay-a", 0, `
+	f.expectExactOutput("why pay-a", 0, `
 pay-a
   ok pay: can take over; pay-a.fra holds it in cluster fra
 `)
 	assertRun(t, "history pay", 0, "pay: 1 turn, as cluster dub saw them")
 	assertRun(t, "status -o json", 0, `"pod": "pay-a.fra",`)
-	newMock(t, pausedByFra).expect("why pay-a", 0, `
+	newMock(t, pausedByFra).expectExactOutput("why pay-a", 0, `
 pay-a
   -- pay: the lock is paused
 
@@ -61,7 +61,7 @@ pay-a
 
 func TestWhatEndangersASharedLockIsNamed(t *testing.T) {
 	const disagreement = "cluster fra reaches another server at redis.ams:6379"
-	set := edited(nodeSet(object{"type": "ClustersAgree", "status": "False", "message": disagreement}),
+	set := withJSONReplacements(nodeSetList(object{"type": "ClustersAgree", "status": "False", "message": disagreement}),
 		`"holdfast-system"`, `"shop"`, `"cluster"`, `"eu"`, `"status":{`, `"spec":{"external":{"clusters":["fra","dub"]}},"status":{`)
 	newMock(t, "a cluster has no candidate").on("list redisnodesets*", set)
 	assertRun(t, "check", 1, "!!  nodes     eu: "+disagreement)
@@ -70,7 +70,7 @@ func TestWhatEndangersASharedLockIsNamed(t *testing.T) {
 	assertRun(t, "status pay", 0, "!!  nodes  eu: "+disagreement)
 	assertRun(t, "why pay-a", 0, "!!  locks  pay: cluster fra has no candidate")
 
-	sound := edited(set, `"False"`, `"True"`, `"clusters"`, `"durable":true,"clusters"`)
+	sound := withJSONReplacements(set, `"False"`, `"True"`, `"clusters"`, `"durable":true,"clusters"`)
 	newMock(t, passive).on("list redisnodesets*", sound)
 	assertRun(t, "check", 0, "ok  nodes     all Redis nodes vote in shop/eu\nok  locks     1 in use")
 	newMock(t, "not Ready: NodeSetNotNamed")
@@ -78,22 +78,22 @@ func TestWhatEndangersASharedLockIsNamed(t *testing.T) {
 }
 
 func TestCheckOfNodesThatOperatorsRun(t *testing.T) {
-	set := edited(nodeSet(object{"type": "LocalNodeReady", "status": "True", "message": "Redis node dub does not answer"}), `"status":{`,
+	set := withJSONReplacements(nodeSetList(object{"type": "LocalNodeReady", "status": "True", "message": "Redis node dub does not answer"}), `"status":{`,
 		`"spec":{"storage":{},"external":{"clusters":["fra","dub"],"nodes":{"ams":{"run":true},"dub":{"run":true},"fra":{"run":true}}}},"status":{`)
 	f := newMock(t, passive)
 	f.on("list redisnodesets*", set)
 	assertRun(t, "check", 0, "ok  nodes     all Redis nodes vote")
 	for _, change := range [][]string{{`"ams":{"run":true}`, `"ams":{}`}, {`"storage":{}`, `"storage":null`}} {
-		f.on("list redisnodesets*", edited(set, change...))
+		f.on("list redisnodesets*", withJSONReplacements(set, change...))
 		assertRun(t, "check", 0, "the node set is not durable")
 	}
-	f.on("list redisnodesets*", edited(set, `"True","type":"LocalNodeReady"`, `"False","type":"LocalNodeReady"`))
+	f.on("list redisnodesets*", withJSONReplacements(set, `"True","type":"LocalNodeReady"`, `"False","type":"LocalNodeReady"`))
 	assertRun(t, "check", 1, ": Redis node dub does not answer")
 }
 
-// moving returns a lock with an annotation, and the operator's answer to a request.
-func moving(t *testing.T, name, annotation, request, reason string) object {
-	lock, _ := example(t, name)
+// lockWithHandOverRequest returns a lock with an annotation, and the operator's answer to a request.
+func lockWithHandOverRequest(t *testing.T, name, annotation, request, reason string) object {
+	lock, _ := loadExample(t, name)
 	status := lock["status"].(object)
 	done := object{"type": "HandedOver", "status": "False", "reason": reason, "message": "the operator says " + reason}
 	if reason == "HandedOver" {
@@ -104,30 +104,30 @@ func moving(t *testing.T, name, annotation, request, reason string) object {
 	return lock
 }
 
-func annotate(request string) string {
+func handOverAnnotationPatch(request string) string {
 	value, _ := json.Marshal(request)
 	return `patch distributedlocks shop/pay {"metadata":{"annotations":{"holdfast.dev/hand-over":` + string(value) + "}}}"
 }
 
 func TestHandOverToAClusterWaitsForTheAnswerToItsOwnRequest(t *testing.T) {
 	f := newMock(t, passive).on("patch*", object{}).on("list pods*", forbidden).on(rereadLock,
-		moving(t, passive, toDub, "fra earlier", "HandedOver"), moving(t, passive, toDub, toDub, "HandOverRequested"), moving(t, active, toDub, toDub, "HandedOver"))
-	f.expect("hand-over pay --to-cluster dub", 0, `
+		lockWithHandOverRequest(t, passive, toDub, "fra earlier", "HandedOver"), lockWithHandOverRequest(t, passive, toDub, toDub, "HandOverRequested"), lockWithHandOverRequest(t, active, toDub, toDub, "HandedOver"))
+	f.expectExactOutput("hand-over pay --to-cluster dub", 0, `
 pay-a.fra hands pay over to cluster dub. The holder keeps the lock until the validity that its application was given ends.
 pay-a holds pay in cluster dub with token 1798800000000005, after 1 s.
 `)
-	f.expectCalls("patch", annotate(toDub))
+	f.expectCalls("patch", handOverAnnotationPatch(toDub))
 }
 
 func TestHandOverToAClusterFails(t *testing.T) {
 	for want, answer := range map[string]object{
-		"error: the operator says HandOverFailed\n":    moving(t, passive, toDub, toDub, "HandOverFailed"),
-		"error: the operator says UnknownCluster\n":    moving(t, passive, toDub, toDub, "UnknownCluster"),
-		"error: the operator says NotAcrossClusters\n": moving(t, passive, toDub, toDub, "NotAcrossClusters"),
-		"error: somebody has changed the annotation":   moving(t, passive, "fra", "fra", "HandedOver"),
-		"error: after 1s: the operator has not seen":   moving(t, passive, toDub, "dub earlier", "HandOverFailed"),
+		"error: the operator says HandOverFailed\n":    lockWithHandOverRequest(t, passive, toDub, toDub, "HandOverFailed"),
+		"error: the operator says UnknownCluster\n":    lockWithHandOverRequest(t, passive, toDub, toDub, "UnknownCluster"),
+		"error: the operator says NotAcrossClusters\n": lockWithHandOverRequest(t, passive, toDub, toDub, "NotAcrossClusters"),
+		"error: somebody has changed the annotation":   lockWithHandOverRequest(t, passive, "fra", "fra", "HandedOver"),
+		"error: after 1s: the operator has not seen":   lockWithHandOverRequest(t, passive, toDub, "dub earlier", "HandOverFailed"),
 		"error: after 1s: the operator says NoStandby\nThe hand-over may still happen. To withdraw the request, run " +
-			"kubectl -n shop annotate dlock pay holdfast.dev/hand-over-\n": moving(t, passive, toDub, toDub, "NoStandby"),
+			"kubectl -n shop annotate dlock pay holdfast.dev/hand-over-\n": lockWithHandOverRequest(t, passive, toDub, toDub, "NoStandby"),
 	} {
 		newMock(t, passive).on("patch*", object{}).on(rereadLock, answer)
 		assertRun(t, "hand-over pay --to-cluster dub --timeout 1s", 1, want)
@@ -135,12 +135,12 @@ func TestHandOverToAClusterFails(t *testing.T) {
 }
 
 func TestUnguardedHolderIsAskedOnlyWithConsent(t *testing.T) {
-	_, pods := example(t, active)
-	pods = edited(pods, `"image":"v2"`, `"image":"v2","env":[{"name":"HOLDFAST_START","value":"WhenHeld"}]`)
-	f := newMock(t, active).on("list pods*", items(pods...)).on("patch*", object{}).on(rereadLock, moving(t, passive, toFra, toFra, "HandedOver"))
+	_, pods := loadExample(t, active)
+	pods = withJSONReplacements(pods, `"image":"v2"`, `"image":"v2","env":[{"name":"HOLDFAST_START","value":"WhenHeld"}]`)
+	f := newMock(t, active).on("list pods*", listOf(pods...)).on("patch*", object{}).on(rereadLock, lockWithHandOverRequest(t, passive, toFra, toFra, "HandedOver"))
 	assertRun(t, "hand-over pay --to-cluster fra", 1, "add --accept unguarded")
 	assertRun(t, "hand-over pay --to-cluster fra --accept unguarded", 0, "pay-a.fra holds pay in cluster fra")
-	f.expectCalls("patch", annotate(toFra), request("pay-a", `"1798800000000005 .fra"`), request("pay-a", "null"))
+	f.expectCalls("patch", handOverAnnotationPatch(toFra), resignAnnotationPatch("pay-a", `"1798800000000005 .fra"`), resignAnnotationPatch("pay-a", "null"))
 }
 
 func TestRefusalsAcrossClustersChangeNothing(t *testing.T) {
@@ -160,7 +160,7 @@ func TestRefusalsAcrossClustersChangeNothing(t *testing.T) {
 		{"only another cluster has candidates", "hand-over pay --to-cluster fra", 1, "nobody holds pay"},
 		{"the other clusters are unknown", "hand-over pay --to-cluster fra", 1, "does not read a quorum"},
 		{"the other clusters are unknown", "resume pay", 1, "too few Redis nodes answer"},
-		{healthy, "hand-over pay --to-cluster fra", 1, "no clusters share pay"},
+		{healthyExample, "hand-over pay --to-cluster fra", 1, "no clusters share pay"},
 		{pausedByFra, "hand-over pay --to-cluster dub", 1, "pay is paused by cluster fra"},
 		{pausedByFra, "resume pay", 1, "pay is paused by cluster fra; with its context, run kubectl holdfast --context CONTEXT resume shop/pay"},
 	} {
@@ -171,48 +171,48 @@ func TestRefusalsAcrossClustersChangeNothing(t *testing.T) {
 }
 
 func TestHandOverRecognizesAHolderInAnotherCluster(t *testing.T) {
-	_, before := example(t, active)
-	lock, after := example(t, passive)
-	f := newMock(t, active).on("patch*", object{}).on(rereadLock, edited(lock, "1798800000000005", "1798800000000009"))
-	f.on("list pods*", items(before...), items(after...)).expect("hand-over pay", 0, `
+	_, before := loadExample(t, active)
+	lock, after := loadExample(t, passive)
+	f := newMock(t, active).on("patch*", object{}).on(rereadLock, withJSONReplacements(lock, "1798800000000005", "1798800000000009"))
+	f.on("list pods*", listOf(before...), listOf(after...)).expectExactOutput("hand-over pay", 0, `
 pay-a hands pay over to pay-b. The holder keeps the lock until the validity that its application was given ends.
 pay-a.fra holds pay with token 1798800000000009, after 0 s.
 `)
-	f.on("list pods*", items(before...), items(after...))
+	f.on("list pods*", listOf(before...), listOf(after...))
 	assertRun(t, "hand-over pay pay-b", 1, "pay-b did not acquire the lock in time")
 }
 
 func TestPauseAndResumeActOnAllClusters(t *testing.T) {
 	const both = "two clusters pause it"
-	asked := edited(seen(t, passive), `"nodeSet":"eu"`, `"nodeSet":"eu","suspend":true`)
-	newMock(t, passive).on("patch*", asked).on(rereadLock, asked, seen(t, both)).expect("pause pay", 0, `
+	asked := withJSONReplacements(observedLock(t, passive), `"nodeSet":"eu"`, `"nodeSet":"eu","suspend":true`)
+	newMock(t, passive).on("patch*", asked).on(rereadLock, asked, observedLock(t, both)).expectExactOutput("pause pay", 0, `
 Clusters share pay, so this pauses it in all of them. Resume it in this one, dub.
 Waiting for pay-a.fra to release pay.
 pay is paused: no pod holds it or can take it. To end that, run kubectl holdfast resume shop/pay
 `)
 	f := newMock(t, both).on("patch*", object{})
-	f.on(rereadLock, seen(t, pausedByFra)).expect("resume pay", 1, `
+	f.on(rereadLock, observedLock(t, pausedByFra)).expectExactOutput("resume pay", 1, `
 Waiting for a pod of any cluster to acquire pay.
 error: this cluster's pause is over, but pay is paused by cluster fra; with its context, run kubectl holdfast --context CONTEXT resume shop/pay
 See kubectl holdfast status shop/pay
 `)
-	f.on(rereadLock, seen(t, "the other clusters are unknown"), seen(t, "only another cluster has candidates"), seen(t, passive)).expect("resume pay", 0, `
+	f.on(rereadLock, observedLock(t, "the other clusters are unknown"), observedLock(t, "only another cluster has candidates"), observedLock(t, passive)).expectExactOutput("resume pay", 0, `
 Waiting for a pod of any cluster to acquire pay.
 pay is resumed, and held by pay-a.fra after 1 s.
 `)
 }
 
 func TestKeysSayInWhichClusterTheyAreHeld(t *testing.T) {
-	lock, _ := example(t, "Mutex with pods only in another cluster")
-	_, pods := example(t, "Mutex")
+	lock, _ := loadExample(t, "Mutex with pods only in another cluster")
+	_, pods := loadExample(t, "Mutex")
 	held := func(cluster string) string {
 		return `{"held":true,"holder":{"pod":"pay-a","cluster":"` + cluster + `","since":"2027-01-01T11:57:00Z"}}`
 	}
-	f := newMock(t, "Mutex").on("list distributedlocks*", items(lock)).on("list pods*", items(pods[0]))
-	f.on("forward*", sidecar(t, "4040/v1/locks/pay/keys/k", 200, `{"slots":[`+held("fra")+","+held("dub")+"]}")).expect("key pay k", 0, `
+	f := newMock(t, "Mutex").on("list distributedlocks*", listOf(lock)).on("list pods*", listOf(pods[0]))
+	f.on("forward*", fakeSidecar(t, "4040/v1/locks/pay/keys/k", 200, `{"slots":[`+held("fra")+","+held("dub")+"]}")).expectExactOutput("key pay k", 0, `
 k, slot 0: pay-a.fra holds it in cluster fra, for 3 min
 k, slot 1: pay-a holds it in cluster dub (this one), for 3 min
 `)
-	f.on("forward*", sidecar(t, "4040/v1/leases?lock=pay", 200, `{"leases":[]}`))
+	f.on("forward*", fakeSidecar(t, "4040/v1/leases?lock=pay", 200, `{"leases":[]}`))
 	assertRun(t, "keys pay", 0, "These are the keys of cluster dub.")
 }

@@ -27,13 +27,13 @@ var examples = sync.OnceValue(func() []ruleExample {
 	return append(all.Locks, all.Turns...)
 })
 
-// example returns a copy, whose sidecars have the image v2 and whose containers are ready.
-func example(t testing.TB, name string) (lock object, pods []object) {
+// loadExample returns a copy, whose sidecars have the image v2 and whose containers are ready.
+func loadExample(t testing.TB, name string) (lock object, pods []object) {
 	index := slices.IndexFunc(examples(), func(each ruleExample) bool { return each.Name == name })
 	if index < 0 {
 		t.Fatalf("no example %q", name)
 	}
-	return edited(examples()[index].Lock), edited(examples()[index].Pods, `"initContainers":[{`, `"initContainers":[{"image":"v2",`,
+	return withJSONReplacements(examples()[index].Lock), withJSONReplacements(examples()[index].Pods, `"initContainers":[{`, `"initContainers":[{"image":"v2",`,
 		`"type":"holdfast.dev/pay"}]`, `"type":"holdfast.dev/pay"},{"type":"ContainersReady","status":"True"}]`)
 }
 
@@ -52,10 +52,10 @@ func writeFile(t testing.TB, folder, name, content string) string {
 	return path
 }
 
-func items(all ...object) object { return object{"items": all} }
+func listOf(all ...object) object { return object{"items": all} }
 
-// edited replaces texts in the JSON of a value, in pairs of old and new.
-func edited[T any](value T, pairs ...string) (result T) {
+// withJSONReplacements replaces texts in the JSON of a value, in pairs of old and new.
+func withJSONReplacements[T any](value T, pairs ...string) (result T) {
 	text, _ := json.Marshal(value)
 	if err := json.Unmarshal([]byte(strings.NewReplacer(pairs...).Replace(string(text))), &result); err != nil {
 		panic(err)
@@ -63,10 +63,10 @@ func edited[T any](value T, pairs ...string) (result T) {
 	return result
 }
 
-const healthy = "a holder and two standbys"
+const healthyExample = "a holder and two standbys"
 
-func lease(renewed string) object {
-	return items(object{
+func operatorLeaseList(renewed string) object {
+	return listOf(object{
 		"metadata": object{"namespace": "holdfast-system"},
 		"spec":     object{"holderIdentity": "operator-1_abc", "renewTime": "2027-01-01T" + renewed + ".000000Z"},
 	})

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// tools has the command with which each tool applies a manifest. Helm 3 sends no apply, so it can only create the lock here.
-var tools = map[string]string{
+// applyCommandByTool has the command with which each tool applies a manifest. Helm 3 sends no apply, so it can only create the lock here.
+var applyCommandByTool = map[string]string{
 	"Flux":             "apply --server-side --force-conflicts --field-manager kustomize-controller",
 	"Argo CD":          "apply --field-manager argocd-controller",
 	"Argo CD with SSA": "apply --server-side --force-conflicts --field-manager argocd-controller",
@@ -23,22 +23,22 @@ const gitWarning = "!! The manifest that "
 
 // gitLock is a lock in the namespace git that a tool applies.
 type gitLock struct {
-	*apiServer
+	*realAPIServer
 	t          *testing.T
 	name, tool string
 }
 
-func (s *apiServer) newGitLock(t *testing.T, tool, suffix string) gitLock {
+func (s *realAPIServer) newGitLock(t *testing.T, tool, suffix string) gitLock {
 	return gitLock{s, t, strings.ToLower(strings.ReplaceAll(tool, " ", "-")) + "-" + suffix, tool}
 }
 
-func (l gitLock) path() string { return holdfastAPI + "/namespaces/git/distributedlocks/" + l.name }
+func (l gitLock) path() string { return holdfastAPIPath + "/namespaces/git/distributedlocks/" + l.name }
 
 // apply takes more fields of the spec, in YAML's flow style.
 func (l gitLock) apply(spec string) {
 	l.t.Helper()
 	l.expect(l.t, fmt.Sprintf("printf '%%s\n' --- '{apiVersion: holdfast.dev/v1alpha1, kind: DistributedLock, metadata: {name: %s}, spec: {leaseDuration: 10s, %s}}' | kubectl -n git %s -f -",
-		l.name, spec, tools[l.tool]), 0)
+		l.name, spec, applyCommandByTool[l.tool]), 0)
 }
 
 // reconcile first does what Flux does before it applies: it takes over the fields of all managers whose names start with kubectl.
@@ -57,7 +57,7 @@ func (l gitLock) reconcile(spec string) {
 				mergeFields(flux["fieldsV1"].(object), entry["fieldsV1"].(object))
 			}
 		}
-		if err := l.send("PATCH", l.path(), object{"metadata": object{"managedFields": slices.DeleteFunc(entries, isTaken)}}); err != nil {
+		if err := l.sendDirect("PATCH", l.path(), object{"metadata": object{"managedFields": slices.DeleteFunc(entries, isTaken)}}); err != nil {
 			l.t.Fatal(err)
 		}
 	}
@@ -73,15 +73,15 @@ func mergeFields(into, from object) {
 	}
 }
 
-// steer runs pause or resume, and returns what it prints. No operator runs, so the command times out after its patch.
-func (l gitLock) steer(command string) string {
+// pauseOrResume runs pause or resume, and returns what it prints. No operator runs, so the command times out after its patch.
+func (l gitLock) pauseOrResume(command string) string {
 	l.t.Helper()
 	return l.expect(l.t, command+" git/"+l.name+" --timeout 1ms", 1, "the operator has not seen the request")
 }
 
-func (l gitLock) steerWithoutWarning(command string) {
+func (l gitLock) pauseOrResumeWithoutWarning(command string) {
 	l.t.Helper()
-	if out := l.steer(command); strings.Contains(out, gitWarning) {
+	if out := l.pauseOrResume(command); strings.Contains(out, gitWarning) {
 		l.t.Errorf("%s warns without a reason:\n%s", command, out)
 	}
 }
@@ -92,15 +92,15 @@ func (l gitLock) expectSuspend(want string) {
 }
 
 // worksWithLocksFromGit needs the plugin "released" that compareWithReleases has built.
-func (s *apiServer) worksWithLocksFromGit(t *testing.T) {
+func (s *realAPIServer) worksWithLocksFromGit(t *testing.T) {
 	const pause, resume = "kubectl-holdfast pause", "kubectl-holdfast resume"
 	s.create(t, "/api/v1/namespaces", object{"metadata": object{"name": "git"}})
-	for tool := range tools {
+	for tool := range applyCommandByTool {
 		t.Run("warns if the manifest of "+tool+" has the opposite value", func(t *testing.T) {
 			for command, suspend := range map[string]string{pause: "false", resume: "true"} {
 				lock := s.newGitLock(t, tool, suspend)
 				lock.apply("suspend: " + suspend)
-				assertOutput(t, command, 1, lock.steer(command), 1, gitWarning+strings.TrimSuffix(strings.TrimSuffix(tool, " with SSA"), " 3")+" applies")
+				assertOutput(t, command, 1, lock.pauseOrResume(command), 1, gitWarning+strings.TrimSuffix(strings.TrimSuffix(tool, " with SSA"), " 3")+" applies")
 			}
 		})
 		if tool == "Helm 3" {
@@ -109,20 +109,20 @@ func (s *apiServer) worksWithLocksFromGit(t *testing.T) {
 		t.Run("a pause outlasts "+tool, func(t *testing.T) {
 			lock := s.newGitLock(t, tool, "plain")
 			lock.apply("")
-			lock.steerWithoutWarning(pause)
+			lock.pauseOrResumeWithoutWarning(pause)
 			if strings.HasPrefix(tool, "Argo CD") {
 				s.expect(t, "kubectl -n git get dlock "+lock.name+" --show-managed-fields -o yaml", 0, "manager: kubectl-patch")
 			}
 			lock.reconcile("lockDelay: 1s")
 			lock.expectSuspend("true")
-			lock.steerWithoutWarning(resume)
+			lock.pauseOrResumeWithoutWarning(resume)
 			lock.reconcile("")
 			lock.expectSuspend("")
 		})
 		t.Run("the manifest of "+tool+" ends its own pause, although the plugin has waited for it", func(t *testing.T) {
 			lock := s.newGitLock(t, tool, "waited")
 			lock.apply("suspend: true")
-			lock.steerWithoutWarning(pause)
+			lock.pauseOrResumeWithoutWarning(pause)
 			lock.reconcile("")
 			lock.expectSuspend("")
 		})
@@ -130,28 +130,28 @@ func (s *apiServer) worksWithLocksFromGit(t *testing.T) {
 	t.Run("beside a released plugin", func(t *testing.T) {
 		lock := s.newGitLock(t, "Flux", "released")
 		lock.apply("")
-		lock.steer("released pause")
+		lock.pauseOrResume("released pause")
 		lock.reconcile("")
 		lock.expectSuspend("") // This shows that reconcile imitates Flux.
 
 		for _, resume := range []string{resume, "released resume"} {
-			lock.steer("released pause")
-			lock.steerWithoutWarning(pause)
+			lock.pauseOrResume("released pause")
+			lock.pauseOrResumeWithoutWarning(pause)
 			lock.reconcile("")
 			lock.expectSuspend("true")
-			lock.steerWithoutWarning(resume)
+			lock.pauseOrResumeWithoutWarning(resume)
 			lock.expectSuspend("")
 		}
-		lock.steer(pause)
-		lock.steer("released resume")
+		lock.pauseOrResume(pause)
+		lock.pauseOrResume("released resume")
 		lock.expectSuspend("")
 	})
 }
 
-func (s *apiServer) writesNothingAsKubectl(t *testing.T) {
+func (s *realAPIServer) writesNothingAsKubectl(t *testing.T) {
 	const managers = " --show-managed-fields -o jsonpath='{.items[*].metadata.managedFields[*].manager}'"
 	s.createExample(t, "moved", passive)
-	s.expect(t, "kubectl -n moved get dlock pay -o json | sed 's|\"metadata\": {|&\"annotations\": {\"holdfast.dev/hand-over\": \"fra\"},|' | kubectl "+tools["Flux"]+" -f -", 0)
+	s.expect(t, "kubectl -n moved get dlock pay -o json | sed 's|\"metadata\": {|&\"annotations\": {\"holdfast.dev/hand-over\": \"fra\"},|' | kubectl "+applyCommandByTool["Flux"]+" -f -", 0)
 	s.expect(t, "kubectl-holdfast hand-over moved/pay --to-cluster dub --timeout 1ms", 1, gitWarning+"Flux applies sets the annotation holdfast.dev/hand-over")
 	// The upgrade has patched the pods of fleet.
 	for _, objects := range []string{"dlock -n moved", "pods -n fleet"} {

@@ -7,13 +7,13 @@ import (
 
 func TestStatusListsLocksThatNeedAPersonFirst(t *testing.T) {
 	var locks, pods []object
-	for i, name := range []string{"no pods", healthy, "the health check fails", "all slots are held", "Mutex"} {
-		lock, its := example(t, name)
+	for i, name := range []string{"no pods", healthyExample, "the health check fails", "all slots are held", "Mutex"} {
+		lock, its := loadExample(t, name)
 		namespace := fmt.Sprintf(`"team%d"`, i)
-		locks, pods = append(locks, edited(lock, `"shop"`, namespace)), append(pods, edited(its, `"shop"`, namespace)...)
+		locks, pods = append(locks, withJSONReplacements(lock, `"shop"`, namespace)), append(pods, withJSONReplacements(its, `"shop"`, namespace)...)
 	}
-	f := newMock(t, healthy).on("list distributedlocks*", items(locks...)).on("list pods*", items(pods...))
-	f.expect("status -A", 0, `
+	f := newMock(t, healthyExample).on("list distributedlocks*", listOf(locks...)).on("list pods*", listOf(pods...))
+	f.expectExactOutput("status -A", 0, `
 5 locks in all namespaces: 1 needs you
 
     LOCK       HELD BY       FOR     STANDBY  WHY
@@ -28,19 +28,19 @@ ok  team4/pay  (keys)                1
 
 See kubectl holdfast status team2/pay
 `)
-	f.expect("history pay -A", 1, `
+	f.expectExactOutput("history pay -A", 1, `
 error: several namespaces have a lock "pay"; write one of team0/pay, team1/pay, team2/pay, team3/pay, team4/pay
 `)
 }
 
 func TestStatusOfManyLocksNeedsNoMoreCalls(t *testing.T) {
-	lock, _ := example(t, "no pods")
+	lock, _ := loadExample(t, "no pods")
 	var locks []object
 	for i := range 300 {
-		locks = append(locks, edited(lock, `"pay"`, fmt.Sprintf(`"pay%d"`, i)))
+		locks = append(locks, withJSONReplacements(lock, `"pay"`, fmt.Sprintf(`"pay%d"`, i)))
 	}
-	f := newMock(t, "no pods").on("list distributedlocks*", items(locks...))
-	f.expect("status nothing", 1, `
+	f := newMock(t, "no pods").on("list distributedlocks*", listOf(locks...))
+	f.expectExactOutput("status nothing", 1, `
 error: there is no lock "nothing" in namespace shop; there are: pay0, pay1, pay2, pay3, pay4, pay5, pay6, pay7 and 292 more
 `)
 	assertRun(t, "status", 0, "300 locks in namespace shop: all fine")
@@ -49,7 +49,7 @@ error: there is no lock "nothing" in namespace shop; there are: pay0, pay1, pay2
 }
 
 func TestStatusOfOneLock(t *testing.T) {
-	newMock(t, "a slot is free, because a pod fails").expect("status shop/pay", 0, `
+	newMock(t, "a slot is free, because a pod fails").expectExactOutput("status shop/pay", 0, `
 pay: 2 of 3 slots are held
 !! 1 slot without a holder; 1 of 3 pods: its application does not answer GET :8080/healthz
    kubectl -n shop logs pay-c
@@ -67,7 +67,7 @@ pay: 2 of 3 slots are held
   Jan  1 11:50:00  1     pay-b   until now  ?              1798800000000002
   Jan  1 11:50:00  0     pay-a   until now  ?              1798800000000001
 `)
-	newMock(t, "the image of the holder cannot be pulled").expectParts("status pay -ojson", 0, `
+	newMock(t, "the image of the holder cannot be pulled").expectContains("status pay -ojson", 0, `
   "locks": [
     {
       "namespace": "shop",
@@ -102,7 +102,7 @@ pay: 2 of 3 slots are held
 	node := object{"address": "vault-1:6379", "state": "Unreachable", "reason": "refused\nok  all is well"}
 	set := object{"metadata": object{"namespace": "shop", "name": "vault"}, "status": object{"nodes": []object{node},
 		"conditions": []object{{"type": "Ready", "status": "False", "message": "1 of 3 Redis nodes vote"}}}}
-	newMock(t, "no quorum").on("list redisnodesets shop/", items(set)).expect("status dlock/pay -n shop", 0, `
+	newMock(t, "no quorum").on("list redisnodesets shop/", listOf(set)).expectExactOutput("status dlock/pay -n shop", 0, `
 pay: nobody holds it, for 10 min
 
 !!  nodes    vault: 1 of 3 Redis nodes vote; vault-1:6379 is Unreachable: refused ok  all is well
@@ -120,11 +120,11 @@ pay: nobody holds it, for 10 min
 }
 
 func TestStatusSaysWhatItCannotSee(t *testing.T) {
-	f := newMock(t, healthy)
-	f.expect("status pya", 1, `
+	f := newMock(t, healthyExample)
+	f.expectExactOutput("status pya", 1, `
 error: there is no lock "pya" in namespace shop; did you mean pay?
 `)
-	f.on("list pods*", forbidden).on("list leases*", lease("11:50:00")).expect("status", 0, `
+	f.on("list pods*", forbidden).on("list leases*", operatorLeaseList("11:50:00")).expectExactOutput("status", 0, `
 1 lock in namespace shop: 1 fault
 
     LOCK  HELD BY  FOR     STANDBY  WHY
@@ -134,23 +134,23 @@ error: there is no lock "pya" in namespace shop; did you mean pay?
                 kubectl -n holdfast-system logs -l app.kubernetes.io/component=operator
 ??  unknown   pods; see kubectl holdfast check -n shop
 `)
-	f.on("list pods*", failure("connection refused")).expect("status", 1, `
+	f.on("list pods*", badRequest("connection refused")).expectExactOutput("status", 1, `
 error: connection refused
 `)
-	f.on("list distributedlocks*", forbidden).expect("status -A", 1, `
+	f.on("list distributedlocks*", forbidden).expectExactOutput("status -A", 1, `
 error: you may not list the DistributedLocks of all namespaces; name one with -n
 `)
-	f.expect("status -n bank", 1, `
+	f.expectExactOutput("status -n bank", 1, `
 error: you may not list DistributedLocks in namespace bank; name another with -n, or ask for the role view there
 `)
-	f.on("list distributedlocks*", noRoute).expect("check", 1, `
+	f.on("list distributedlocks*", proxyNotFound).expectExactOutput("check", 1, `
 error: this cluster has no DistributedLocks; choose another with --context, or install Holdfast
 `)
 }
 
 func TestHistory(t *testing.T) {
 	f := newMock(t, "the history wins over Events")
-	f.expect("history pay", 0, `
+	f.expectExactOutput("history pay", 0, `
 pay: 5 of 5 turns
 
   FROM (UTC)       HOLDER  HELD IT    NOBODY BEFORE   TOKEN             ENDED
@@ -161,15 +161,15 @@ pay: 5 of 5 turns
   Jan  1 09:30:00  pay-a   30 min     ?               1798800000000001  Vanished
 `)
 	f.expectCalls("list events")
-	newMock(t, "Mutex").expect("history pay", 1, `
+	newMock(t, "Mutex").expectExactOutput("history pay", 1, `
 error: pay has mode Mutex, and nothing records who held its keys; for the present, see kubectl holdfast keys shop/pay
 `)
 
-	lock, _ := example(t, healthy)
+	lock, _ := loadExample(t, healthyExample)
 	lock["status"].(object)["transitions"] = 7
 	event := object{"involvedObject": lock["metadata"], "reason": "Acquired", "message": "pay-z holds with fencing token 5", "lastTimestamp": "2027-01-01T11:30:00Z"}
-	f = newMock(t, healthy).on("list distributedlocks*", items(lock)).on("list events*", items(event))
-	f.expect("history pay", 0, `
+	f = newMock(t, healthyExample).on("list distributedlocks*", listOf(lock)).on("list events*", listOf(event))
+	f.expectExactOutput("history pay", 0, `
 pay: 2 of 7 turns
 
   FROM (UTC)       HOLDER  HELD IT    NOBODY BEFORE  TOKEN             ENDED
@@ -179,34 +179,34 @@ pay: 2 of 7 turns
 The lock's status has no history, so this comes from Events. They usually last an hour, and have no reasons.
 `)
 	assertRun(t, "history pay -o json", 0, `"fromEvents": true`)
-	f.on("list events*", forbidden).expect("history pay", 1, `
+	f.on("list events*", forbidden).expectExactOutput("history pay", 1, `
 error: the lock's status has no history, and you may not list Events; ask for the role view
 `)
 }
 
 func TestWhy(t *testing.T) {
 	f := newMock(t, "one standby of two fails")
-	f.expect("why", 0, `
+	f.expectExactOutput("why", 0, `
 1 lock in namespace shop: 1 fault
 
 !!  pods  pay-b: its container app keeps ending
             kubectl -n shop logs pay-b -c app --previous
 `)
-	f.expect("why pod/pay-c", 0, `
+	f.expectExactOutput("why pod/pay-c", 0, `
 pay-c
   ok pay: can take over; pay-a holds it
 `)
-	f.expect("why pay-bb", 1, `
+	f.expectExactOutput("why pay-bb", 1, `
 error: there is no pod of "pay-bb" in namespace shop; did you mean pay-b?
 `)
-	newMock(t, "no sidecar").expect("why pay", 0, `
+	newMock(t, "no sidecar").expectExactOutput("why pay", 0, `
 pay-a
   !! pay: the pod has no sidecar, because its template lacks the label holdfast.dev/inject: "true"
 pay-b
   !! pay: the pod has no sidecar, because the webhook did not add one
      kubectl -n shop delete pod pay-b
 `)
-	newMock(t, "pods campaign in vain").expect("why shop/pay-a", 0, `
+	newMock(t, "pods campaign in vain").expectExactOutput("why shop/pay-a", 0, `
 pay-a
   ok pay: can take over
 

@@ -10,7 +10,7 @@ import (
 )
 
 func TestHelpAndMistakesNeedNoCluster(t *testing.T) {
-	defer newMock(t, healthy).expectCalls("")
+	defer newMock(t, healthyExample).expectCalls("")
 	for _, line := range []string{"", "help", "--help", "-h"} {
 		assertRun(t, line, 0, "  upgrade ")
 	}
@@ -47,12 +47,12 @@ func TestHelpAndMistakesNeedNoCluster(t *testing.T) {
 }
 
 func TestControlCharactersDoNotReachTheTerminal(t *testing.T) {
-	newMock(t, healthy).on("*", failure("a\033[2Jb")).expectParts("upgrade", 1, "error: a[2Jb\n")
+	newMock(t, healthyExample).on("*", badRequest("a\033[2Jb")).expectContains("upgrade", 1, "error: a[2Jb\n")
 }
 
 func TestOptionsHaveManySpellingsAndAnyPlace(t *testing.T) {
-	lock, _ := example(t, healthy)
-	newMock(t, healthy).on("list distributedlocks*", forbidden).on("list distributedlocks bank/", items(lock))
+	lock, _ := loadExample(t, healthyExample)
+	newMock(t, healthyExample).on("list distributedlocks*", forbidden).on("list distributedlocks bank/", listOf(lock))
 	for seed := range uint64(200) {
 		random, words := rand.New(rand.NewPCG(seed, 0)), []string{"history", []string{"pay", "-- pay"}[seed%2]}
 		for _, spellings := range [][]string{
@@ -67,26 +67,26 @@ func TestOptionsHaveManySpellingsAndAnyPlace(t *testing.T) {
 }
 
 func TestResourcesHaveTheNamesOfKubectl(t *testing.T) {
-	f := newMock(t, healthy)
+	f := newMock(t, healthyExample)
 	for _, name := range []string{"pay", "shop/pay", "dlock/pay", "dlock pay", "DistributedLock/pay", "distributedlocks.v1alpha1.holdfast.dev pay", "-l !team"} {
-		f.expectParts("status -o name "+name, 0, "distributedlock.holdfast.dev/pay\n")
-		f.expectParts("history "+name, 0, "pay: 1 of 1 turn")
-		f.expectParts("resume "+name, 0, "pay is not paused")
-		f.expectParts("why "+name, 0, "ok pay: holds it")
-		f.expectParts("hand-over --from po/pay-a "+name, 1, "you may not patch pods")
+		f.expectContains("status -o name "+name, 0, "distributedlock.holdfast.dev/pay\n")
+		f.expectContains("history "+name, 0, "pay: 1 of 1 turn")
+		f.expectContains("resume "+name, 0, "pay is not paused")
+		f.expectContains("why "+name, 0, "ok pay: holds it")
+		f.expectContains("hand-over --from po/pay-a "+name, 1, "you may not patch pods")
 	}
-	f.expectParts("hand-over dlock pay pod/pay-a", 0, "pay-a holds pay already")
-	f.expectParts("why pods pay-a pay-b", 0, "pay-a\n", "pay-b\n")
-	f.expectParts("resume gone pay", 1, "pay is not paused", `there is no lock "gone"`)
-	f.expectParts("status shop/pay bank/pay", 1, "different namespaces")
-	f.expectParts("status -l team", 0, "0 locks")
+	f.expectContains("hand-over dlock pay pod/pay-a", 0, "pay-a holds pay already")
+	f.expectContains("why pods pay-a pay-b", 0, "pay-a\n", "pay-b\n")
+	f.expectContains("resume gone pay", 1, "pay is not paused", `there is no lock "gone"`)
+	f.expectContains("status shop/pay bank/pay", 1, "different namespaces")
+	f.expectContains("status -l team", 0, "0 locks")
 	for _, command := range []string{"pause", "check", "why"} {
-		f.expectParts(command+" -l team", 1, "in namespace shop matches team")
+		f.expectContains(command+" -l team", 1, "in namespace shop matches team")
 	}
 }
 
 func TestOutputFormats(t *testing.T) {
-	f := newMock(t, healthy)
+	f := newMock(t, healthyExample)
 	for format, want := range map[string]string{
 		"-o yaml": "  - fencingToken: 1798800000000001\n",
 		"-o wide": "Leader  cluster",
@@ -94,21 +94,21 @@ func TestOutputFormats(t *testing.T) {
 		"--template {{range.locks}}{{.group}}!{{end}}":              "fine!",
 		"-o custom-columns=LOCK:.name,POD:.holders[*].pod,WHY:.why": "LOCK  POD    WHY\npay   pay-a  <none>\n",
 	} {
-		f.expectParts("status "+format, 0, want)
+		f.expectContains("status "+format, 0, want)
 	}
-	f.expect("status --no-headers", 0, "\nok  pay  pay-a  10 min  2\n")
-	newMock(t, "one standby of two fails").expect("why -o name", 0, "\npod/pay-b\n")
+	f.expectExactOutput("status --no-headers", 0, "\nok  pay  pay-a  10 min  2\n")
+	newMock(t, "one standby of two fails").expectExactOutput("why -o name", 0, "\npod/pay-b\n")
 	assertRun(t, "check -o json", 1, `"severity": "fault"`)
 }
 
 func TestCompletion(t *testing.T) {
-	newMock(t, "one standby of two fails").on("list namespaces*", items(object{"metadata": object{"name": "shop"}}))
+	newMock(t, "one standby of two fails").on("list namespaces*", listOf(object{"metadata": object{"name": "shop"}}))
 	for line, want := range map[string]string{
 		"vers": "version\tPrint the version of this plugin", "pause ": "pay", "status dlock/p": "dlock/pay", "history shop/": "shop/pay",
 		"why pod/": "pod/pay-a\npod/pay-b\npod/pay-c", "hand-over pay ": "pay-c", "hand-over pay --from ": "pay-a",
 		"status -n s": "shop", "status --context ": "here\nit's prod",
 	} {
-		if _, out := execute(t.Context(), strings.Split("__complete "+line, " ")...); !strings.HasPrefix(out, want+"\n:4\n") {
+		if _, out := runPlugin(t.Context(), strings.Split("__complete "+line, " ")...); !strings.HasPrefix(out, want+"\n:4\n") {
 			t.Errorf("%q gives %q, want %q", line, out, want)
 		}
 	}
@@ -121,7 +121,7 @@ func TestPrintedCommandsHaveTheOptionsButNoSecret(t *testing.T) {
 		"status": "kubectl holdfast " + options + "status shop/pay", "keys pay": "kubectl holdfast " + options + "status shop/pay",
 		"why": "kubectl " + options + "-n shop logs", "status -o jsonpath={.locks[0].next}": "kubectl " + options + "-n shop logs",
 	} {
-		_, out := execute(t.Context(), append(strings.Fields(line+" --token secret --as ann --as-group a --as-group b --context"), "it's prod")...)
+		_, out := runPlugin(t.Context(), append(strings.Fields(line+" --token secret --as ann --as-group a --as-group b --context"), "it's prod")...)
 		if !strings.Contains(out, want) || strings.Contains(out, "secret") {
 			t.Errorf("%s gives %s, want %s", line, out, want)
 		}
@@ -129,17 +129,17 @@ func TestPrintedCommandsHaveTheOptionsButNoSecret(t *testing.T) {
 }
 
 func TestInterruptEndsARequestAndLeavesNoHandOver(t *testing.T) {
-	_, pods := example(t, healthy)
-	for line, before := range map[string][]any{"status": nil, "check": nil, "why": nil, "keys pay": nil, "upgrade": nil, "hand-over pay pay-b": {items(pods...)}} {
+	_, pods := loadExample(t, healthyExample)
+	for line, before := range map[string][]any{"status": nil, "check": nil, "why": nil, "keys pay": nil, "upgrade": nil, "hand-over pay pay-b": {listOf(pods...)}} {
 		ctx, interrupt := context.WithCancel(t.Context())
 		hangs := http.HandlerFunc(func(_ http.ResponseWriter, request *http.Request) {
 			interrupt()
 			<-request.Context().Done()
 		})
-		f := newMock(t, healthy).on("patch*", object{}).on("list pods*", append(before, hangs)...)
-		code, out := execute(ctx, strings.Fields(line+" --request-timeout=1h")...)
+		f := newMock(t, healthyExample).on("patch*", object{}).on("list pods*", append(before, hangs)...)
+		code, out := runPlugin(ctx, strings.Fields(line+" --request-timeout=1h")...)
 		if assertOutput(t, line, code, out, 1, "error: interrupted"); before != nil {
-			f.expectCalls("patch", request("pay-a", `"1798800000000001 pay-b"`), request("pay-a", "null"))
+			f.expectCalls("patch", resignAnnotationPatch("pay-a", `"1798800000000001 pay-b"`), resignAnnotationPatch("pay-a", "null"))
 		}
 	}
 }

@@ -30,9 +30,9 @@ type fakeClock struct{ now time.Time }
 func (c *fakeClock) Now() time.Time                           { return c.now }
 func (c *fakeClock) Sleep(_ context.Context, d time.Duration) { c.now = c.now.Add(d) }
 
-// mock is an HTTP server with prepared responses, for what a real API server does not give on demand: objects of a chosen age,
+// mockAPIServer is an HTTP server with prepared responses, for what a real API server does not give on demand: objects of a chosen age,
 // and failures in a chosen order. It describes a request in a line such as "patch pods shop/pay-a {...}".
-type mock struct {
+type mockAPIServer struct {
 	*testing.T
 	mutex  sync.Mutex
 	routes []*route
@@ -44,39 +44,39 @@ type route struct {
 	responses []any
 }
 
-func failure(message string) *apierrors.StatusError { return apierrors.NewBadRequest(message) }
+func badRequest(message string) *apierrors.StatusError { return apierrors.NewBadRequest(message) }
 
 func notFound(resource, name string) *apierrors.StatusError {
 	return apierrors.NewNotFound(schema.GroupResource{Resource: resource}, name)
 }
 
 var (
-	forbidden = apierrors.NewForbidden(schema.GroupResource{Resource: "x"}, "", failure(`User "ann" cannot list resource "x"`))
-	// noRoute is the 404 of a proxy, which says nothing about any object.
-	noRoute = http.NotFoundHandler()
+	forbidden = apierrors.NewForbidden(schema.GroupResource{Resource: "x"}, "", badRequest(`User "ann" cannot list resource "x"`))
+	// proxyNotFound is the 404 of a proxy, which says nothing about any object.
+	proxyNotFound = http.NotFoundHandler()
 )
 
 // newMock has a sound installation with the objects of an example of the rules, and refuses changes. It becomes the current
 // context.
-func newMock(t *testing.T, name string) *mock {
-	f := &mock{T: t}
+func newMock(t *testing.T, name string) *mockAPIServer {
+	f := &mockAPIServer{T: t}
 	server := httptest.NewServer(f)
 	t.Cleanup(server.Close)
 	t.Setenv("KUBECONFIG", writeFile(t, t.TempDir(), "config", `
 current-context: here
 contexts: [{name: here, context: {cluster: here, namespace: shop}}, {name: "it's prod", context: {cluster: here, namespace: shop}}]
 clusters: [{name: here, cluster: {server: "`+server.URL+`"}}]`))
-	lock, pods := example(t, name)
-	_, sound := example(t, healthy)
+	lock, pods := loadExample(t, name)
+	_, sound := loadExample(t, healthyExample)
 	schema := json.RawMessage(`{"components":{"schemas":{"dev.holdfast.v1alpha1.DistributedLock":{"properties":{"spec":{"properties":{"suspend":{}}}}}}}}`)
-	return f.on("*", forbidden).on("list distributedlocks*", items(lock)).on(rereadLock, lock).on("list pods*", items(pods...)).
-		on("list events*", items()).on("list leases*", lease("11:59:59")).on("get schema", schema).on("create*dry-run", sound[0]).
-		on("list deployments*", operator(2)).on("list mutating*", webhook("abc")).on("list redisnodesets*", nodeSet()).
-		on("list nodes /", kubelet("v1.34.3"))
+	return f.on("*", forbidden).on("list distributedlocks*", listOf(lock)).on(rereadLock, lock).on("list pods*", listOf(pods...)).
+		on("list events*", listOf()).on("list leases*", operatorLeaseList("11:59:59")).on("get schema", schema).on("create*dry-run", sound[0]).
+		on("list deployments*", operatorDeploymentList(2)).on("list mutating*", webhookList("abc")).on("list redisnodesets*", nodeSetList()).
+		on("list nodes /", nodeListWithKubelet("v1.34.3"))
 }
 
 // on responds to the requests that match a pattern with *, and wins over earlier patterns. The last response repeats.
-func (f *mock) on(pattern string, responses ...any) *mock {
+func (f *mockAPIServer) on(pattern string, responses ...any) *mockAPIServer {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
 	f.routes = slices.Insert(f.routes, 0, &route{regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(pattern), `\*`, ".*") + "$"), responses})
@@ -85,7 +85,7 @@ func (f *mock) on(pattern string, responses ...any) *mock {
 
 var resourcePath = regexp.MustCompile(`^/(?:api|apis/[^/]+)/[^/]+/(?:namespaces/([^/]+)/)?([^/]+)/?([^/]*)(/portforward|/proxy/.*)?$`)
 
-func describe(request *http.Request) string {
+func describeRequest(request *http.Request) string {
 	parts, query := resourcePath.FindStringSubmatch(request.URL.Path), request.URL.Query()
 	verb := strings.Replace(strings.ToLower(request.Method), "post", "create", 1)
 	body, _ := io.ReadAll(request.Body)
@@ -104,8 +104,8 @@ func describe(request *http.Request) string {
 	return strings.TrimSpace(fmt.Sprintf("%s %s %s/%s %s%s%s", verb, parts[2], parts[1], parts[3], query.Get("labelSelector"), query.Get("fieldSelector"), body))
 }
 
-func (f *mock) ServeHTTP(out http.ResponseWriter, request *http.Request) {
-	call := describe(request)
+func (f *mockAPIServer) ServeHTTP(out http.ResponseWriter, request *http.Request) {
+	call := describeRequest(request)
 	f.mutex.Lock()
 	f.calls = append(f.calls, call)
 	found := f.routes[slices.IndexFunc(f.routes, func(r *route) bool { return r.pattern.MatchString(call) })]
@@ -113,7 +113,7 @@ func (f *mock) ServeHTTP(out http.ResponseWriter, request *http.Request) {
 	found.responses = found.responses[min(1, len(found.responses)-1):]
 	f.mutex.Unlock()
 	if strings.HasSuffix(call, "inject!=true") {
-		response = items()
+		response = listOf()
 	}
 	respond(out, request, response)
 }
@@ -133,8 +133,8 @@ func respond(out http.ResponseWriter, request *http.Request, response any) {
 	}
 }
 
-// sidecar is a kubelet that forwards a port, behind a proxy that knows no WebSockets. The target is a port and a path.
-func sidecar(t *testing.T, target string, status int, body string) http.HandlerFunc {
+// fakeSidecar is a kubelet that forwards a port, behind a proxy that knows no WebSockets. The target is a port and a path.
+func fakeSidecar(t *testing.T, target string, status int, body string) http.HandlerFunc {
 	return func(out http.ResponseWriter, request *http.Request) {
 		streams := make(chan func() httpstream.Stream, 2)
 		connection := spdy.NewResponseUpgrader().UpgradeResponse(out, request, func(stream httpstream.Stream, replied <-chan struct{}) error {
@@ -155,8 +155,8 @@ func sidecar(t *testing.T, target string, status int, body string) http.HandlerF
 	}
 }
 
-// execute runs the plugin in this process, at the time of the examples.
-func execute(ctx context.Context, words ...string) (int, string) {
+// runPlugin runs the plugin in this process, at the time of the examples.
+func runPlugin(ctx context.Context, words ...string) (int, string) {
 	var out strings.Builder
 	code := run(ctx, &fakeClock{exampleTime}, words, &out, &out)
 	return code, out.String()
@@ -164,7 +164,7 @@ func execute(ctx context.Context, words ...string) (int, string) {
 
 func assertRun(t *testing.T, line string, wantCode int, parts ...string) {
 	t.Helper()
-	code, out := execute(context.Background(), strings.Fields(line)...)
+	code, out := runPlugin(context.Background(), strings.Fields(line)...)
 	assertOutput(t, line, code, out, wantCode, parts...)
 }
 
@@ -175,21 +175,21 @@ func assertOutput(t testing.TB, line string, code int, out string, wantCode int,
 	}
 }
 
-func (f *mock) expectParts(line string, wantCode int, parts ...string) {
+func (f *mockAPIServer) expectContains(line string, wantCode int, parts ...string) {
 	f.Helper()
 	assertRun(f.T, line, wantCode, parts...)
 }
 
-// expect compares all that a command prints. The text begins with a line break.
-func (f *mock) expect(line string, wantCode int, want string) {
+// expectExactOutput compares all that a command prints. The text begins with a line break.
+func (f *mockAPIServer) expectExactOutput(line string, wantCode int, want string) {
 	f.Helper()
-	if code, out := execute(context.Background(), strings.Fields(line)...); code != wantCode || "\n"+out != want {
+	if code, out := runPlugin(context.Background(), strings.Fields(line)...); code != wantCode || "\n"+out != want {
 		f.Errorf("%s gives %d and:\n%s\nwant %d and:%s", line, code, out, wantCode, want)
 	}
 }
 
 // expectCalls compares the requests with this beginning.
-func (f *mock) expectCalls(beginning string, want ...string) {
+func (f *mockAPIServer) expectCalls(beginning string, want ...string) {
 	f.Helper()
 	f.mutex.Lock()
 	defer f.mutex.Unlock()

@@ -13,24 +13,24 @@ func TestAnEventAboutRefusedValuesCountsOnlyWithAnOperatorThatHasNoCondition(t *
 		set           object
 		isShown       bool
 	}{
-		{"the value is reverted", current, nodeSet(applied), false},
-		{"the release is rolled back to 0.0.7", current, nodeSet(), false},
-		{"0.0.7 is upgraded with corrected values", released, nodeSet(applied), false},
-		{"0.0.7 runs", released, nodeSet(), true},
+		{"the value is reverted", current, nodeSetList(applied), false},
+		{"the release is rolled back to 0.0.7", current, nodeSetList(), false},
+		{"0.0.7 is upgraded with corrected values", released, nodeSetList(applied), false},
+		{"0.0.7 runs", released, nodeSetList(), true},
 	} {
 		event := object{"involvedObject": object{"name": "cluster"}, "reason": "ConfigurationRefused", "message": each.message}
-		newMock(t, healthy).on("list redisnodesets*", each.set).on("list events*", items(event))
+		newMock(t, healthyExample).on("list redisnodesets*", each.set).on("list events*", listOf(event))
 
-		if code, out := execute(t.Context(), "check"); code != 0 || strings.Contains(out, current) != each.isShown {
+		if code, out := runPlugin(t.Context(), "check"); code != 0 || strings.Contains(out, current) != each.isShown {
 			t.Errorf("%s: check gives %d:\n%s", each.name, code, out)
 		}
 	}
 }
 
 func TestCheckNamesTheChartsValuesIfObjectsOfTheClustersSetAreRefused(t *testing.T) {
-	newMock(t, healthy).on("list redisnodesets*", nodeSet(condition("UpToDate", "False", "ObjectRefused")))
+	newMock(t, healthyExample).on("list redisnodesets*", nodeSetList(condition("UpToDate", "False", "ObjectRefused")))
 
-	if code, out := execute(t.Context(), "check"); code != 1 || !strings.Contains(out, "clusterNodeSet") {
+	if code, out := runPlugin(t.Context(), "check"); code != 1 || !strings.Contains(out, "clusterNodeSet") {
 		t.Errorf("check gives %d:\n%s", code, out)
 	}
 }
@@ -54,9 +54,9 @@ func TestCheckNamesTheValuesThatANamespacesOwnSetLacks(t *testing.T) {
 		}
 		env := []object{{"name": "HOLDFAST_OWN_NODE_SET", "value": each.values}, {"name": "HOLDFAST_CLUSTER_NODE_SET", "value": each.values}}
 		deployment := object{"spec": object{"replicas": 1, "template": object{"spec": object{"containers": []object{{"env": env}}}}}, "status": object{"readyReplicas": 1}}
-		newMock(t, healthy).on("list redisnodesets*", items(own)).on("list deployments*", items(deployment))
+		newMock(t, healthyExample).on("list redisnodesets*", listOf(own)).on("list deployments*", listOf(deployment))
 
-		code, out := execute(t.Context(), "check")
+		code, out := runPlugin(t.Context(), "check")
 
 		_, rest, _ := strings.Cut(out, "lacks the current ")
 		if lacks, _, _ := strings.Cut(rest, "\n"); code != 0 || lacks != each.lacks {

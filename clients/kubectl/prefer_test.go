@@ -3,18 +3,18 @@ package main
 import "testing"
 
 // In this example, pay-a holds and has rank 0, pay-b has rank 2, and pay-c has rank 1.
-const ranked = "the best pod holds"
+const rankedExample = "the best pod holds"
 
 func TestStatusAndWhyShowThePreference(t *testing.T) {
 	f := newMock(t, "a better pod settles")
-	f.expect("why pay-b", 0, `
+	f.expectExactOutput("why pay-b", 0, `
 pay-b
   ok pay: can take over; pay-a holds it; this pod has rank 0 (size=large,zone=a)
 
 --  locks  pay: BetterPodSettling: pay-b is better, ready for 2 of 5 minutes
 `)
 	assertRun(t, "status pay -o json", 0, `"reason": "BetterPodSettling"`)
-	newMock(t, ranked)
+	newMock(t, rankedExample)
 	assertRun(t, "status pay", 0, `
   preferred      BestPodHolds: no pod is better than pay-a
 
@@ -25,58 +25,58 @@ pay-b
 `)
 }
 
-// expectChoice lets the request fail, so that the command does not wait.
-func (f *mock) expectChoice(pod string) {
+// expectSuccessor lets the request fail, so that the command does not wait.
+func (f *mockAPIServer) expectSuccessor(pod string) {
 	f.Helper()
 	assertRun(f.T, "hand-over pay", 1, "you may not patch pods")
-	f.expectCalls("patch", request("pay-a", `"1798800000000001 `+pod+`"`))
+	f.expectCalls("patch", resignAnnotationPatch("pay-a", `"1798800000000001 `+pod+`"`))
 }
 
-func cordoned(machine string) object { return items(object{"metadata": object{"name": machine}}) }
+func cordonedNodeList(node string) object { return listOf(object{"metadata": object{"name": node}}) }
 
-// owned gives a pod a controller, and the labels of a template.
-func owned(pod object, kind, name, hash string) object {
-	pod = edited(pod, `"labels":{`, `"labels":{"pod-template-hash":"`+hash+`","controller-revision-hash":"`+hash+`",`)
+// withController gives a pod a controller, and the labels of a template.
+func withController(pod object, kind, name, hash string) object {
+	pod = withJSONReplacements(pod, `"labels":{`, `"labels":{"pod-template-hash":"`+hash+`","controller-revision-hash":"`+hash+`",`)
 	pod["metadata"].(object)["ownerReferences"] = []object{{"kind": kind, "name": name, "controller": true}}
 	return pod
 }
 
 func TestHandOverChoosesAsTheOperatorDoes(t *testing.T) {
-	_, pods := example(t, ranked)
-	newMock(t, ranked).expectChoice("pay-c")
-	newMock(t, ranked).on("list nodes*", cordoned("node-c")).expectChoice("pay-b")
+	_, pods := loadExample(t, rankedExample)
+	newMock(t, rankedExample).expectSuccessor("pay-c")
+	newMock(t, rankedExample).on("list nodes*", cordonedNodeList("node-c")).expectSuccessor("pay-b")
 
 	replicaSet := func(name, revision string) object {
 		return object{"metadata": object{"namespace": "shop", "name": name, "annotations": object{"deployment.kubernetes.io/revision": revision}}}
 	}
-	rollout := func() *mock {
-		return newMock(t, ranked).on("list replicasets*", items(replicaSet("pay-x", "9"), replicaSet("pay-y", "10"))).
-			on("list pods*", items(pods[0], owned(pods[1], "ReplicaSet", "pay-y", "y"), owned(pods[2], "ReplicaSet", "pay-x", "x")))
+	rollout := func() *mockAPIServer {
+		return newMock(t, rankedExample).on("list replicasets*", listOf(replicaSet("pay-x", "9"), replicaSet("pay-y", "10"))).
+			on("list pods*", listOf(pods[0], withController(pods[1], "ReplicaSet", "pay-y", "y"), withController(pods[2], "ReplicaSet", "pay-x", "x")))
 	}
-	rollout().expectChoice("pay-b")
-	rollout().on("list nodes*", cordoned("node-b")).expectChoice("pay-c")
-	rollout().on("list replicasets*", forbidden).expectChoice("pay-c")
+	rollout().expectSuccessor("pay-b")
+	rollout().on("list nodes*", cordonedNodeList("node-b")).expectSuccessor("pay-c")
+	rollout().on("list replicasets*", forbidden).expectSuccessor("pay-c")
 
 	set := object{"metadata": object{"namespace": "shop", "name": "pay"}, "status": object{"updateRevision": "y"}}
-	newMock(t, ranked).on("list statefulsets*", items(set)).
-		on("list pods*", items(pods[0], owned(pods[1], "StatefulSet", "pay", "y"), owned(pods[2], "StatefulSet", "pay", "x"))).expectChoice("pay-b")
+	newMock(t, rankedExample).on("list statefulsets*", listOf(set)).
+		on("list pods*", listOf(pods[0], withController(pods[1], "StatefulSet", "pay", "y"), withController(pods[2], "StatefulSet", "pay", "x"))).expectSuccessor("pay-b")
 
-	starting := edited(pods[2], "ContainersReady", "Initialized")
-	newMock(t, ranked).on("list nodes*", cordoned("node-b")).on("list pods*", items(pods[0], pods[1], starting)).expectChoice("pay-b")
+	starting := withJSONReplacements(pods[2], "ContainersReady", "Initialized")
+	newMock(t, rankedExample).on("list nodes*", cordonedNodeList("node-b")).on("list pods*", listOf(pods[0], pods[1], starting)).expectSuccessor("pay-b")
 }
 
 func TestHandOverToAnUnreadyPodSaysWhetherTheLockStays(t *testing.T) {
-	lock, pods := example(t, healthy)
+	lock, pods := loadExample(t, healthyExample)
 	// The first pod is pay-c.
-	pods[0] = edited(pods[0], `"status":"True","type":"ContainersReady"`, `"status":"False","type":"ContainersReady"`)
-	withSpec := func(fields string) *mock {
-		return newMock(t, healthy).on("patch*", object{}).on("list pods*", items(pods...), moved(pods, "pay-c")).
-			on("list distributedlocks*", items(edited(lock, `"spec":{`, `"spec":{`+fields))).
-			on("get distributedlocks shop/pay", edited(lock, "pay-a", "pay-c"))
+	pods[0] = withJSONReplacements(pods[0], `"status":"True","type":"ContainersReady"`, `"status":"False","type":"ContainersReady"`)
+	withSpec := func(fields string) *mockAPIServer {
+		return newMock(t, healthyExample).on("patch*", object{}).on("list pods*", listOf(pods...), podsAfterHandOver(pods, "pay-c")).
+			on("list distributedlocks*", listOf(withJSONReplacements(lock, `"spec":{`, `"spec":{`+fields))).
+			on("get distributedlocks shop/pay", withJSONReplacements(lock, "pay-a", "pay-c"))
 	}
-	withSpec(`"exposure":{"service":{}},`).expectParts("hand-over pay pay-c", 0,
+	withSpec(`"exposure":{"service":{}},`).expectContains("hand-over pay pay-c", 0,
 		"!! The containers of pay-c are not ready. Unless they become ready, the operator moves the lock on, to a pod such as pay-b.")
-	withSpec(`"exposure":{"service":{}},"keepIdleHolder":true,`).expectParts("hand-over pay pay-c", 0,
+	withSpec(`"exposure":{"service":{}},"keepIdleHolder":true,`).expectContains("hand-over pay pay-c", 0,
 		"!! The containers of pay-c are not ready, so the operator would not choose it.")
 }
 
@@ -85,22 +85,22 @@ func TestHandOverWarnsIfTheOperatorWillUndoIt(t *testing.T) {
 		asks  = "\npay-a hands pay over to pay-c. The holder keeps the lock until the validity that its application was given ends.\n"
 		holds = "pay-c holds pay with token 1798800000000009, after 0 s.\n"
 	)
-	lock, pods := example(t, ranked)
-	prepared := func() *mock {
-		return newMock(t, ranked).on("patch*", object{}).on("list pods*", items(pods...), moved(pods, "pay-c")).
-			on("get distributedlocks shop/pay", edited(lock, "pay-a", "pay-c"))
+	lock, pods := loadExample(t, rankedExample)
+	prepared := func() *mockAPIServer {
+		return newMock(t, rankedExample).on("patch*", object{}).on("list pods*", listOf(pods...), podsAfterHandOver(pods, "pay-c")).
+			on("get distributedlocks shop/pay", withJSONReplacements(lock, "pay-a", "pay-c"))
 	}
-	prepared().expect("hand-over pay pay-c", 0, asks+
+	prepared().expectExactOutput("hand-over pay pay-c", 0, asks+
 		"!! pay-c has rank 1, so the operator moves the lock back after 5 minutes, to a pod such as pay-a with rank 0. To keep it there, change spec.prefer.\n"+holds)
-	prepared().on("list nodes*", cordoned("node-c")).expect("hand-over pay pay-c", 0, asks+
+	prepared().on("list nodes*", cordonedNodeList("node-c")).expectExactOutput("hand-over pay pay-c", 0, asks+
 		"!! pay-c runs on node-c, and the operator hands locks over from a cordoned Kubernetes node.\n"+holds)
-	prepared().on("list nodes*", cordoned("node-a")).expect("hand-over pay pay-c", 0, asks+holds)
+	prepared().on("list nodes*", cordonedNodeList("node-a")).expectExactOutput("hand-over pay pay-c", 0, asks+holds)
 
-	pods[0] = owned(edited(pods[0], `"annotations":{`, `"annotations":{"holdfast.dev/on-lost":"Stop",`), "Job", "pay", "")
-	prepared().expectParts("hand-over pay pay-c", 0, "!! pay-a has holdfast.dev/on-lost: Stop, so it fails when it hands over")
+	pods[0] = withController(withJSONReplacements(pods[0], `"annotations":{`, `"annotations":{"holdfast.dev/on-lost":"Stop",`), "Job", "pay", "")
+	prepared().expectContains("hand-over pay pay-c", 0, "!! pay-a has holdfast.dev/on-lost: Stop, so it fails when it hands over")
 
-	pods[1], pods[2] = owned(pods[1], "StatefulSet", "pay", "y"), owned(pods[2], "StatefulSet", "pay", "x")
+	pods[1], pods[2] = withController(pods[1], "StatefulSet", "pay", "y"), withController(pods[2], "StatefulSet", "pay", "x")
 	set := object{"metadata": object{"namespace": "shop", "name": "pay"}, "status": object{"updateRevision": "y"}}
-	prepared().on("list statefulsets*", items(set)).on("list distributedlocks*", items(edited(lock, `"spec":{`, `"spec":{"exposure":{"service":{}},`))).
-		expectParts("hand-over pay pay-c", 0, "!! pay-c has an old revision, so the operator moves the lock on, to a pod such as pay-b.")
+	prepared().on("list statefulsets*", listOf(set)).on("list distributedlocks*", listOf(withJSONReplacements(lock, `"spec":{`, `"spec":{"exposure":{"service":{}},`))).
+		expectContains("hand-over pay pay-c", 0, "!! pay-c has an old revision, so the operator moves the lock on, to a pod such as pay-b.")
 }

@@ -18,19 +18,19 @@ import (
 
 func TestWithARealAPIServer(t *testing.T) {
 	s := startAPIServer(t)
-	s.createExample(t, "shop", healthy)
+	s.createExample(t, "shop", healthyExample)
 	t.Run("the released plugins", s.compareWithReleases)
 	t.Run("login", s.logsInOnce)
-	t.Run("habits", s.hasTheHabitsOfKubectl)
-	t.Run("findings", s.findsWhatListsHide)
+	t.Run("habits", s.followsKubectlConventions)
+	t.Run("findings", s.findsRejectedAndUnlabelledPods)
 	t.Run("upgrade", s.upgradeStopsAtTheFirstBrokenPod)
 	t.Run("locks from Git", s.worksWithLocksFromGit)
 	t.Run("field managers", s.writesNothingAsKubectl)
 	t.Run("ui", s.servesThePage)
 }
 
-func (s *apiServer) compareWithReleases(t *testing.T) {
-	for i, name := range []string{"Mutex", sharded, ranked, passive, "all slots are held", "the image of the holder cannot be pulled", "the history wins over Events"} {
+func (s *realAPIServer) compareWithReleases(t *testing.T) {
+	for i, name := range []string{"Mutex", shardedExample, rankedExample, passive, "all slots are held", "the image of the holder cannot be pulled", "the history wins over Events"} {
 		s.createExample(t, fmt.Sprint("team", i), name)
 	}
 	// Each release needs a build, so eaf571bc and bfff8980 run only in the slices format-4 and format-5 of CI, which set the variable.
@@ -39,7 +39,7 @@ func (s *apiServer) compareWithReleases(t *testing.T) {
 	}
 }
 
-func (s *apiServer) compareWithRelease(t *testing.T, commit string) {
+func (s *realAPIServer) compareWithRelease(t *testing.T, commit string) {
 	released := "released "
 	if commit == "538a5c76" { // With some versions of kubectl, it needs the address without a prefix.
 		released += "-s " + s.address + " "
@@ -60,32 +60,32 @@ func (s *apiServer) compareWithRelease(t *testing.T, commit string) {
 		"resume pay --as ann --as-group system:masters --as-uid 1 --cache-dir $T --cluster prod --context prod --kubeconfig $T/config --request-timeout 1m " +
 			"--tls-server-name x --token secret --user admin --insecure-skip-tls-verify --certificate-authority= --client-key= --client-certificate=": 0,
 	} {
-		before, now := s.expect(t, released+line, code), s.expect(t, "kubectl-holdfast "+line, code)
+		before, current := s.expect(t, released+line, code), s.expect(t, "kubectl-holdfast "+line, code)
 		if strings.HasSuffix(line, "json") {
-			assertKept(t, line, edited[any](json.RawMessage(before)), edited[any](json.RawMessage(now)))
+			assertBackwardCompatible(t, line, withJSONReplacements[any](json.RawMessage(before)), withJSONReplacements[any](json.RawMessage(current)))
 		}
 	}
 }
 
-// assertKept allows new fields. It ignores the numbers in "why", because a minute may pass between the two runs.
-func assertKept(t *testing.T, path string, before, now any) {
-	fields, _ := now.(object)
-	list, _ := now.([]any)
+// assertBackwardCompatible allows new fields. It ignores the numbers in "why", because a minute may pass between the two runs.
+func assertBackwardCompatible(t *testing.T, path string, before, current any) {
+	fields, _ := current.(object)
+	list, _ := current.([]any)
 	if old, ok := before.(object); ok {
 		for name, value := range old {
-			assertKept(t, path+"."+name, value, fields[name])
+			assertBackwardCompatible(t, path+"."+name, value, fields[name])
 		}
 	} else if old, ok := before.([]any); ok && list != nil && len(old) == len(list) {
 		for i := range old {
-			assertKept(t, fmt.Sprint(path, ".", i), old[i], list[i])
+			assertBackwardCompatible(t, fmt.Sprint(path, ".", i), old[i], list[i])
 		}
-	} else if digits := regexp.MustCompile(`\d+`); !reflect.DeepEqual(before, now) &&
-		!(strings.HasSuffix(path, ".why") && slices.Equal(digits.Split(fmt.Sprint(before), -1), digits.Split(fmt.Sprint(now), -1))) {
-		t.Errorf("%s was %v, and is %v", path, before, now)
+	} else if digits := regexp.MustCompile(`\d+`); !reflect.DeepEqual(before, current) &&
+		!(strings.HasSuffix(path, ".why") && slices.Equal(digits.Split(fmt.Sprint(before), -1), digits.Split(fmt.Sprint(current), -1))) {
+		t.Errorf("%s was %v, and is %v", path, before, current)
 	}
 }
 
-func (s *apiServer) logsInOnce(t *testing.T) {
+func (s *realAPIServer) logsInOnce(t *testing.T) {
 	for end, code := range map[string]int{":": 0, "exit 1": 1} {
 		if out := s.expect(t, "LOGIN='echo Type WXYZ >&2; "+end+"' kubectl holdfast status", code); strings.Count(out, "Type WXYZ") != 1 {
 			t.Errorf("a login that ends with %q shows:\n%s", end, out)
@@ -96,12 +96,12 @@ func (s *apiServer) logsInOnce(t *testing.T) {
 	s.expect(t, "kubectl holdfast status --token wrong", 1, "you must be logged in")
 }
 
-func (s *apiServer) hasTheHabitsOfKubectl(t *testing.T) {
-	s.expect(t, "kubectl holdfast status -v=6", 0, prefix+holdfastAPI)
+func (s *realAPIServer) followsKubectlConventions(t *testing.T) {
+	s.expect(t, "kubectl holdfast status -v=6", 0, proxyPathPrefix+holdfastAPIPath)
 	s.expect(t, "kubectl __complete holdfast hand-over pay ''", 0, "pay-b\npay-c\n")
 	s.expect(t, "kubectl holdfast history $(kubectl get dlock -o name)", 0, "pay-a")
 
-	s.createExample(t, "bank", healthy)
+	s.createExample(t, "bank", healthyExample)
 	elsewhere := "KUBECONFIG=" + writeFile(t, s.folder, "other", "current-context: elsewhere") + ":$KUBECONFIG "
 	_, printed, _ := strings.Cut(s.expect(t, elsewhere+"kubectl holdfast pause pay -n bank --context prod --timeout 1ms", 1), "withdraw the request, run ")
 	s.expect(t, "kubectl get dlock pay -n bank -o jsonpath='<{.spec.suspend}>'", 0, "<true>")
@@ -109,7 +109,7 @@ func (s *apiServer) hasTheHabitsOfKubectl(t *testing.T) {
 	s.expect(t, "kubectl get dlock pay -n bank -o jsonpath='<{.spec.suspend}>'", 0, "<>")
 }
 
-func (s *apiServer) findsWhatListsHide(t *testing.T) {
+func (s *realAPIServer) findsRejectedAndUnlabelledPods(t *testing.T) {
 	s.createExample(t, "typos", "no sidecar")
 	writeFile(t, s.folder, "workload", `{apiVersion: apps/v1, kind: ReplicaSet, metadata: {name: typo-x}, spec: {selector: {matchLabels: {pod-template-hash: x}},
   template: {metadata: {labels: {pod-template-hash: x}, annotations: {holdfast.dev/locks: reprots}}, spec: {containers: [{name: app, image: app}]}}}}`)
@@ -130,23 +130,23 @@ func (s *apiServer) findsWhatListsHide(t *testing.T) {
 }
 
 // No kubelet restarts the sidecar here, so the first pod does not recover.
-func (s *apiServer) upgradeStopsAtTheFirstBrokenPod(t *testing.T) {
-	s.createExample(t, "fleet", healthy, `"image":"v2"`, `"image":"v2","env":[{"name":"HOLDFAST_LOCKS","value":"/locks"}]`, `"image":"sidecar:1"`, `"started":true`)
+func (s *realAPIServer) upgradeStopsAtTheFirstBrokenPod(t *testing.T) {
+	s.createExample(t, "fleet", healthyExample, `"image":"v2"`, `"image":"v2","env":[{"name":"HOLDFAST_LOCKS","value":"/locks"}]`, `"image":"sidecar:1"`, `"started":true`)
 	s.expect(t, "kubectl holdfast upgrade -n fleet --image broken --timeout 1ms", 1, "its container is not created yet", "No pod was changed")
 	s.expect(t, "kubectl holdfast upgrade -n fleet --image broken --timeout 1ms --skip-image-check", 1, "fleet/pay-b did not recover")
 	s.expect(t, "kubectl get pods -n fleet -o jsonpath='<{.items[*].spec.initContainers[0].image}>'", 0, "<v2 v2 v2>")
 }
 
-func (s *apiServer) servesThePage(t *testing.T) {
+func (s *realAPIServer) servesThePage(t *testing.T) {
 	s.expect(t, "kubectl-holdfast ui -n Shop", 1, "lower-case letters")
 	s.expect(t, "kubectl-holdfast ui --context typo", 1, "typo")
 	s.expect(t, "kubectl-holdfast ui -s "+s.address+"/nothing", 1, "install Holdfast")
 	for _, opener := range []string{"xdg-open", "open"} {
 		writeFile(t, s.folder, opener, "#!/bin/sh\necho \"$1\" >$T/opened\n")
 	}
-	command := s.shell("exec kubectl-holdfast ui --context prod -l team=a")
+	command := s.shellCommand("exec kubectl-holdfast ui --context prod -l team=a")
 	pipe := must(command.StdoutPipe())
-	start(t, command)
+	startProcess(t, command)
 	first := must(bufio.NewReader(pipe).ReadString('\n'))
 	address, fragment, _ := strings.Cut(first, "#")
 	if !strings.HasPrefix(address, "http://127.0.0.1:") || fragment != "ns=shop\n" {

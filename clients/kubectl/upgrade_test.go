@@ -15,8 +15,8 @@ const (
 	realPatch  = "patch pods shop/pay-a [*"
 )
 
-// follower returns a pod that campaigns, and whose sidecar has the image v1.
-func follower() object {
+// standbyPod returns a pod that campaigns, and whose sidecar has the image v1.
+func standbyPod() object {
 	const began = "2027-01-01T11:00:00Z"
 	return object{
 		"metadata": object{
@@ -35,78 +35,78 @@ func follower() object {
 	}
 }
 
-// waiter returns a pod that the upgrade deletes, because it waits for its lock.
-func waiter() object {
-	return edited(follower(), "Always", "WhenHeld", `"started":true`, `"started":false`)
+// waitingPod returns a pod that the upgrade deletes, because it waits for its lock.
+func waitingPod() object {
+	return withJSONReplacements(standbyPod(), "Always", "WhenHeld", `"started":true`, `"started":false`)
 }
 
-// behindProxy is a cluster whose proxy passes no deletion on.
-func behindProxy(t *testing.T, pod object) *mock {
-	return newMock(t, healthy).on("list pods*", items(pod)).on(readPod, pod).on("patch*", object{}).
-		on("create*", edited(pod, `"v1"`, `"v2"`)).on("delete*", noRoute)
+// mockDroppingDeletes is a cluster whose proxy passes no deletion on.
+func mockDroppingDeletes(t *testing.T, pod object) *mockAPIServer {
+	return newMock(t, healthyExample).on("list pods*", listOf(pod)).on(readPod, pod).on("patch*", object{}).
+		on("create*", withJSONReplacements(pod, `"v1"`, `"v2"`)).on("delete*", proxyNotFound)
 }
 
 func TestUpgradeBehindAProxyWatchesThePod(t *testing.T) {
-	restarted := edited(follower(), `"v1"`, `"v2"`, `"old"`, `"new"`)
-	behindProxy(t, follower()).on(readPod, restarted).expectParts(upgradeNow, 0, "shop/pay-a: upgraded in", "1 pod upgraded")
+	restarted := withJSONReplacements(standbyPod(), `"v1"`, `"v2"`, `"old"`, `"new"`)
+	mockDroppingDeletes(t, standbyPod()).on(readPod, restarted).expectContains(upgradeNow, 0, "shop/pay-a: upgraded in", "1 pod upgraded")
 
-	broken := edited(restarted, `"running":{`, `"waiting":{"reason":"ErrImagePull",`)
-	behindProxy(t, follower()).on(readPod, broken, broken, follower()).
-		expectParts(upgradeNow, 1, "the sidecar fails: ErrImagePull", "Its old sidecar runs again")
+	broken := withJSONReplacements(restarted, `"running":{`, `"waiting":{"reason":"ErrImagePull",`)
+	mockDroppingDeletes(t, standbyPod()).on(readPod, broken, broken, standbyPod()).
+		expectContains(upgradeNow, 1, "the sidecar fails: ErrImagePull", "Its old sidecar runs again")
 }
 
 func TestAnswerThatIsNotAboutThePodDoesNotEndIt(t *testing.T) {
-	for _, answer := range []any{noRoute, noOtherPod, object{}} {
-		behindProxy(t, follower()).on(readPod, answer).expectParts(upgradeNow, 1, "shop/pay-a did not recover", "set image pod/pay-a holdfast=v1")
+	for _, answer := range []any{proxyNotFound, noOtherPod, object{}} {
+		mockDroppingDeletes(t, standbyPod()).on(readPod, answer).expectContains(upgradeNow, 1, "shop/pay-a did not recover", "set image pod/pay-a holdfast=v1")
 	}
 }
 
 func TestPodHasEndedIfTheAPIServerSaysSo(t *testing.T) {
-	for _, answer := range []any{noPod, noNamespace, edited(follower(), "first", "second")} {
-		behindProxy(t, follower()).on(readPod, answer).expectParts(upgradeNow, 0, "shop/pay-a has ended")
-		behindProxy(t, follower()).on(readPod, answer).on("patch*", noPod).expectParts(upgradeNow, 0, "shop/pay-a has ended")
-		behindProxy(t, waiter()).on(readPod, answer).expectParts(upgradeNow, 0, "shop/pay-a has ended")
+	for _, answer := range []any{noPod, noNamespace, withJSONReplacements(standbyPod(), "first", "second")} {
+		mockDroppingDeletes(t, standbyPod()).on(readPod, answer).expectContains(upgradeNow, 0, "shop/pay-a has ended")
+		mockDroppingDeletes(t, standbyPod()).on(readPod, answer).on("patch*", noPod).expectContains(upgradeNow, 0, "shop/pay-a has ended")
+		mockDroppingDeletes(t, waitingPod()).on(readPod, answer).expectContains(upgradeNow, 0, "shop/pay-a has ended")
 	}
 }
 
 func TestPatchThatMissesAPodThatExistsIsAFailure(t *testing.T) {
-	behindProxy(t, follower()).on("patch*", noRoute).
-		expectParts(upgradeNow, 1, "shop/pay-a cannot be patched", "but the pod exists", "No pod was changed")
-	behindProxy(t, follower()).on(realPatch, noRoute).expectParts(upgradeNow, 1, "shop/pay-a keeps its sidecar", "but the pod exists")
+	mockDroppingDeletes(t, standbyPod()).on("patch*", proxyNotFound).
+		expectContains(upgradeNow, 1, "shop/pay-a cannot be patched", "but the pod exists", "No pod was changed")
+	mockDroppingDeletes(t, standbyPod()).on(realPatch, proxyNotFound).expectContains(upgradeNow, 1, "shop/pay-a keeps its sidecar", "but the pod exists")
 }
 
 func TestDeletionThatMissesAPodThatExistsIsAFailure(t *testing.T) {
 	// A proxy can send the request to another cluster, whose API server names the pod.
-	for _, answer := range []any{noRoute, noPod} {
-		behindProxy(t, waiter()).on("delete*", answer).
-			expectParts(upgradeNow, 1, "shop/pay-a cannot be deleted", "but the pod exists", "passes DELETE requests on")
+	for _, answer := range []any{proxyNotFound, noPod} {
+		mockDroppingDeletes(t, waitingPod()).on("delete*", answer).
+			expectContains(upgradeNow, 1, "shop/pay-a cannot be deleted", "but the pod exists", "passes DELETE requests on")
 	}
-	behindProxy(t, waiter()).on(readPod, noRoute).expectParts(upgradeNow, 1, "shop/pay-a cannot be deleted", "whether the pod exists is unknown")
+	mockDroppingDeletes(t, waitingPod()).on(readPod, proxyNotFound).expectContains(upgradeNow, 1, "shop/pay-a cannot be deleted", "whether the pod exists is unknown")
 }
 
 func TestNewPodIsNoReplacementWhileTheOldOneStays(t *testing.T) {
-	old, other := waiter(), edited(waiter(), "pay-a", "pay-b", "first", "second", `"v1"`, `"v2"`)
-	deleted := func(afterwards object) *mock {
-		return behindProxy(t, old).on("delete*", object{}).on("list pods*", items(old), items(old), afterwards)
+	old, other := waitingPod(), withJSONReplacements(waitingPod(), "pay-a", "pay-b", "first", "second", `"v1"`, `"v2"`)
+	deleted := func(afterwards object) *mockAPIServer {
+		return mockDroppingDeletes(t, old).on("delete*", object{}).on("list pods*", listOf(old), listOf(old), afterwards)
 	}
-	deleted(items(old, other)).expectParts(upgradeNow, 1, "the pod is not ending")
-	ending := edited(old, `"uid"`, `"deletionTimestamp":"2027-01-01T12:00:00Z","uid"`)
-	deleted(items(ending, other)).expectParts(upgradeNow, 0, "1 pod upgraded")
+	deleted(listOf(old, other)).expectContains(upgradeNow, 1, "the pod is not ending")
+	ending := withJSONReplacements(old, `"uid"`, `"deletionTimestamp":"2027-01-01T12:00:00Z","uid"`)
+	deleted(listOf(ending, other)).expectContains(upgradeNow, 0, "1 pod upgraded")
 }
 
 func TestImageCheckThatMayBeLeftBehindIsNamed(t *testing.T) {
-	refused := func(deletion any) *mock {
-		return behindProxy(t, follower()).on("create*", forbidden).on("delete pod*", deletion)
+	refused := func(deletion any) *mockAPIServer {
+		return mockDroppingDeletes(t, standbyPod()).on("create*", forbidden).on("delete pod*", deletion)
 	}
-	refused(noRoute).expectParts("upgrade --image v2", 1, "run kubectl -n shop delete pod holdfast-image-check-")
+	refused(proxyNotFound).expectContains("upgrade --image v2", 1, "run kubectl -n shop delete pod holdfast-image-check-")
 	refused(http.HandlerFunc(func(out http.ResponseWriter, request *http.Request) {
 		respond(out, request, notFound("pods", filepath.Base(request.URL.Path)))
 	})).
-		expectParts("upgrade --image v2", 1, "to try the image\nerror: v2 does not start")
+		expectContains("upgrade --image v2", 1, "to try the image\nerror: v2 does not start")
 }
 
 func TestHandOverSaysIfItsRequestStays(t *testing.T) {
-	_, pods := example(t, healthy)
-	newMock(t, healthy).on("patch*", object{}, noRoute).on(readPod, pods[0]).
-		on("list pods*", items(pods...), moved(pods, "pay-b")).expectParts("hand-over pay pay-b", 0, "The request could not be removed")
+	_, pods := loadExample(t, healthyExample)
+	newMock(t, healthyExample).on("patch*", object{}, proxyNotFound).on(readPod, pods[0]).
+		on("list pods*", listOf(pods...), podsAfterHandOver(pods, "pay-b")).expectContains("hand-over pay pay-b", 0, "The request could not be removed")
 }

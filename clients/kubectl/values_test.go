@@ -37,13 +37,13 @@ func TestCheckNamesTheValuesOfAnIncompleteRollout(t *testing.T) {
 		{`{"type":"Progressing","status":"False","message":"timed out"}`, young, `{}`, "timed out"},
 	} {
 		pod := object{"metadata": object{"name": "new", "creationTimestamp": "2027-01-01T" + c.created + "Z"}, "status": json.RawMessage(c.pod)}
-		f := newMock(t, healthy).on(listOperatorPods, items(pod)).
-			on("list deployments*", items(operatorWith(`{"replicas":3,"updatedReplicas":1,"readyReplicas":2,"conditions":[`+c.condition+`]}`, edits...))).
-			on("list replicasets*", items(operatorWith(`{"replicas":0}`, `"v2"`, `"v1"`), operatorWith(`{"replicas":2}`), operatorWith(`{"replicas":1}`, edits...)))
+		f := newMock(t, healthyExample).on(listOperatorPods, listOf(pod)).
+			on("list deployments*", listOf(operatorWith(`{"replicas":3,"updatedReplicas":1,"readyReplicas":2,"conditions":[`+c.condition+`]}`, edits...))).
+			on("list replicasets*", listOf(operatorWith(`{"replicas":0}`, `"v2"`, `"v1"`), operatorWith(`{"replicas":2}`), operatorWith(`{"replicas":1}`, edits...)))
 		if c.obstacle == "" {
-			f.expectParts("check", 0, "--  operator  its rollout is in progress, so "+pending+"\n")
+			f.expectContains("check", 0, "--  operator  its rollout is in progress, so "+pending+"\n")
 		} else {
-			f.expectParts("check", 1, "!!  operator  its rollout is stuck, so "+pending+"; "+c.obstacle)
+			f.expectContains("check", 1, "!!  operator  its rollout is stuck, so "+pending+"; "+c.obstacle)
 		}
 	}
 }
@@ -54,8 +54,8 @@ func TestCheckKnowsEachVariableOfTheChart(t *testing.T) {
 	for _, variable := range regexp.MustCompile(`name: (HOLDFAST_\w+)`).FindAllStringSubmatch(template, -1) {
 		if name := variable[1]; name != "HOLDFAST_NAMESPACE" && name != "HOLDFAST_POD" { // These two never change.
 			changed := operatorWith(`{"replicas":3,"readyReplicas":2}`, `"env":[`, fmt.Sprintf(`"env":[{"name":%q,"value":"shop"},`, name))
-			newMock(t, healthy).on(listOperatorPods, items()).on("list deployments*", items(changed)).on("list replicasets*", items(operatorWith(`{"replicas":2}`)))
-			if _, out := execute(context.Background(), "check"); !strings.Contains(out, "are not in effect") || strings.Contains(out, "extraEnv") {
+			newMock(t, healthyExample).on(listOperatorPods, listOf()).on("list deployments*", listOf(changed)).on("list replicasets*", listOf(operatorWith(`{"replicas":2}`)))
+			if _, out := runPlugin(context.Background(), "check"); !strings.Contains(out, "are not in effect") || strings.Contains(out, "extraEnv") {
 				t.Errorf("add %s to valueOfVariable:\n%s", name, out)
 			}
 		}
@@ -63,27 +63,27 @@ func TestCheckKnowsEachVariableOfTheChart(t *testing.T) {
 }
 
 func TestCheckNamesTheValueThatExcludesALock(t *testing.T) {
-	with := func(edits ...string) *mock {
-		return newMock(t, healthy).on("list deployments*", items(operatorWith(`{"readyReplicas":2}`, edits...)))
+	with := func(edits ...string) *mockAPIServer {
+		return newMock(t, healthyExample).on("list deployments*", listOf(operatorWith(`{"readyReplicas":2}`, edits...)))
 	}
-	watching := func(namespaces string) *mock {
+	watching := func(namespaces string) *mockAPIServer {
 		return with(`"env":[`, `"env":[{"name":"HOLDFAST_WATCH_NAMESPACES","value":"`+namespaces+`"},`)
 	}
-	watching("bank,shop").expectParts("check", 0, "Everything is in order")
+	watching("bank,shop").expectContains("check", 0, "Everything is in order")
 	f := watching("bank,shopping")
-	f.expectParts("check", 1, "pay: the chart's watchNamespaces lacks this namespace", "error: 1 fault;")
+	f.expectContains("check", 1, "pay: the chart's watchNamespaces lacks this namespace", "error: 1 fault;")
 	f.expectCalls("create")
-	with("HOLDFAST_CLUSTER_NODE_SET", "OTHER").expectParts("check", 1, "pay: the chart's clusterNodeSet.enabled is false", "error: 1 fault;")
+	with("HOLDFAST_CLUSTER_NODE_SET", "OTHER").expectContains("check", 1, "pay: the chart's clusterNodeSet.enabled is false", "error: 1 fault;")
 }
 
 func TestCheckNamesClusterNodeSetIfAReplacementStops(t *testing.T) {
-	stopped := nodeSet(object{"type": "AllNodesVoting", "status": "False"}, object{"type": "UpToDate", "status": "False", "reason": "Replacing"})
-	newMock(t, healthy).on("list redisnodesets*", stopped).expectParts("check", 1, "a change of the chart's clusterNodeSet does not reach the others")
+	stopped := nodeSetList(object{"type": "AllNodesVoting", "status": "False"}, object{"type": "UpToDate", "status": "False", "reason": "Replacing"})
+	newMock(t, healthyExample).on("list redisnodesets*", stopped).expectContains("check", 1, "a change of the chart's clusterNodeSet does not reach the others")
 }
 
 func TestCheckFailsWhileARequiredSpreadIsNotEnforced(t *testing.T) {
 	for suffix, code := range map[string]int{"": 0, "; spread: Required takes effect when each Redis node has a Kubernetes node of its own": 1} {
-		set := nodeSet(object{"type": "NodesSpread", "status": "False", "reason": "SingleMachine", "message": "Kubernetes node a runs all" + suffix})
-		newMock(t, healthy).on("list redisnodesets*", set).expectParts("check", code, []string{"runs all", "clusterNodeSet.scheduling.spread"}[code])
+		set := nodeSetList(object{"type": "NodesSpread", "status": "False", "reason": "SingleMachine", "message": "Kubernetes node a runs all" + suffix})
+		newMock(t, healthyExample).on("list redisnodesets*", set).expectContains("check", code, []string{"runs all", "clusterNodeSet.scheduling.spread"}[code])
 	}
 }
