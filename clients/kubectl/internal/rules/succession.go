@@ -7,35 +7,52 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
-// Succession says which pods may take a lock over, as the operator's class of that name does. With other rules, the operator
-// would undo a hand-over. testdata/succession.json tests both.
+// Succession ranks the pods that could take a lock over, and predicts where the operator will eventually move the lock.
+// The plugin uses it to avoid, or warn of, a hand-over that the operator would undo.
+//
+// It copies these rules from the operator's Java class Succession, and testdata/succession.json tests both:
+//   - which pods can work with the lock (CanTakeOver);
+//   - their order: not cordoned, then newest revision, then spec.prefer (Compare);
+//   - all four causes of a hand-over, in the same order of urgency (HandOverCauses);
+//   - that only a rollout takes the lock from a holder whose application would keep running, or whose Job would fail.
+//
+// It leaves out the rules that only decide when a hand-over happens, because it predicts the outcome and not its time:
+//   - the grace, warm-up and stabilization periods, and the back-off of a pod that has failed;
+//   - that a rollout without the readiness gate leaves the lock with a polling holder until the new pod has polled too.
+//
+// It also leaves out the operator's tracking of its own requests, because it judges one holder, and only from the pods'
+// current state. That tracking covers pending requests, the replacement of a failed successor, naming a pod only once
+// in a rollout, and choosing a different successor for each slot.
 type Succession struct {
 	Lock cluster.Lock
-	// Pods are all that name the lock.
+	// Pods are all pods that name the lock.
 	Pods []cluster.Pod
-	// Cordoned has the names of machines, and Outdated those of pods with an old revision. Both are empty if they are unknown.
+	// Cordoned names the cordoned Kubernetes nodes, and Outdated the pods with an old revision. Each is empty if
+	// unknown.
 	Cordoned, Outdated []string
 }
 
-// CanTakeOver reports whether a pod would acquire the lock, and work with it.
+// CanTakeOver reports whether a pod is campaigning for the lock, and could work with it.
 func (s Succession) CanTakeOver(pod cluster.Pod) bool {
 	return pod.IsCampaigning(s.Lock.Metadata.Name) && s.IsFitToHold(pod)
 }
 
-// IsFitToHold is the part of CanWork that also applies to a holder.
+// IsFitToHold reports whether a pod is healthy enough to work with the lock, whether it is a standby or the holder.
 func (s Succession) IsFitToHold(pod cluster.Pod) bool {
 	return pod.HasSidecar() && !pod.IsTerminatingOrFinished() && !pod.IsOnUnreachableNode() && !pod.LacksWorker(s.Lock.Metadata.Name) &&
 		!s.WouldYield(pod) && (pod.IsConditionTrue("ContainersReady") && !pod.IsFailing(s.Lock.Metadata.Name) || pod.StartsWhenHeld())
 }
 
-// WouldYield reports whether the pod is idle, so that its sidecar would hand the lock on to a pod that asks for it.
+// WouldYield reports whether the pod's sidecar would pass the lock on by itself, because its application has never
+// polled for the lock while another pod's does.
 func (s Succession) WouldYield(pod cluster.Pod) bool {
 	name := s.Lock.Metadata.Name
 	return s.Lock.ExpectsPolling() && pod.HasNeverPolled(name) &&
 		slices.ContainsFunc(s.Pods, func(other cluster.Pod) bool { return other.IsPolling(name) })
 }
 
-// Compare is negative if a is the better holder, and 0 if the operator has no reason to prefer either.
+// Compare orders two pods as holders. It is negative if a is better, and 0 if the operator has no reason to prefer
+// either.
 func (s Succession) Compare(a, b cluster.Pod) int {
 	return cmp.Or(
 		CompareTrueFirst(s.IsFitToHold(a), s.IsFitToHold(b)),
@@ -44,7 +61,7 @@ func (s Succession) Compare(a, b cluster.Pod) int {
 		PreferenceRank(s.Lock, a)-PreferenceRank(s.Lock, b))
 }
 
-// CompareTrueFirst orders two values.
+// CompareTrueFirst is a comparison function that sorts true before false.
 func CompareTrueFirst(a, b bool) int {
 	switch {
 	case a == b:
@@ -63,10 +80,10 @@ func (s Succession) isOutdated(pod cluster.Pod) bool {
 	return slices.Contains(s.Outdated, pod.Metadata.Name)
 }
 
-// HandOverCause is why the operator moves a lock.
+// HandOverCause is a reason for which the operator moves a lock to another pod.
 type HandOverCause string
 
-// The constants of the operator's HandoverCause.
+// The values are the names of the constants of the operator's Java enum HandoverCause.
 const (
 	CauseUnready    HandOverCause = "UNREADY"
 	CauseCordon     HandOverCause = "CORDON"
@@ -77,7 +94,8 @@ const (
 // HandOverCauses lists all causes, the most urgent first.
 var HandOverCauses = []HandOverCause{CauseUnready, CauseCordon, CauseRollout, CausePreference}
 
-// PredictHandOver says to which standby the operator will move the lock from a holder, and why. The cause is empty if the lock stays.
+// PredictHandOver returns the standby to which the operator would eventually move the lock from this holder, and why.
+// The cause is "" if the lock would stay.
 func (s Succession) PredictHandOver(holder cluster.Pod, standbys []cluster.Pod) (cluster.Pod, HandOverCause) {
 	for _, cause := range HandOverCauses {
 		better := slices.DeleteFunc(slices.Clone(standbys), func(pod cluster.Pod) bool { return !s.IsFitToHold(pod) || !s.isBetter(pod, holder, cause) })
@@ -104,12 +122,14 @@ func (s Succession) isBetter(pod, holder cluster.Pod, cause HandOverCause) bool 
 	return false
 }
 
-// runsOnlyAsHolder reports whether the pod's program starts only with a term, so that its readiness as a standby says nothing.
+// runsOnlyAsHolder reports whether the pod's program starts only when it holds the lock, which makes its readiness as a
+// standby meaningless.
 func (s Succession) runsOnlyAsHolder(pod cluster.Pod) bool {
 	return pod.StartsWhenHeld() || pod.UsesHoldfastRun(s.Lock.Metadata.Name)
 }
 
-// KeepsRunningAfterLockLoss reports whether the pod's application would go on working without the lock.
+// KeepsRunningAfterLockLoss reports whether the pod's application would keep working without the lock, because it has
+// the start policy WhenHeld, but is not stopped when the lock is lost.
 func KeepsRunningAfterLockLoss(pod cluster.Pod) bool {
 	return pod.HasSidecar() && pod.StartsWhenHeld() && !stopsOnLockLoss(pod)
 }
