@@ -11,9 +11,9 @@ import (
 )
 
 var (
-	// ErrPodGone means that the pod no longer exists. Another may have its name.
+	// ErrPodGone means that the pod no longer exists. Another pod may have its name by now.
 	ErrPodGone = errors.New("the pod no longer exists")
-	// ErrPodChanged means that the pod has changed since it was read, and that the call did nothing.
+	// ErrPodChanged means that the call did nothing, because the pod has changed since it was read.
 	ErrPodChanged = errors.New("the pod has changed")
 )
 
@@ -23,10 +23,11 @@ const (
 	applyPatch = "application/apply-patch+yaml"
 )
 
-// Object is a manifest, or a part of one.
+// Object is an untyped JSON object, such as a Kubernetes manifest or a patch.
 type Object = map[string]any
 
-// LabelledPods lists the pods that ask for a sidecar. The selector may be empty.
+// LabelledPods lists the pods that request sidecar injection with InjectLabel. The label selector narrows the list, and
+// may be empty.
 func (a API) LabelledPods(scope Scope, selector string) ([]Pod, error) {
 	return list[Pod](a, coreAPIPath, scope, "pods", listOptions{labels: strings.TrimSuffix(InjectLabel+"=true,"+selector, ",")})
 }
@@ -36,7 +37,8 @@ func (a API) Locks(scope Scope) ([]Lock, error) {
 	return list[Lock](a, holdfastAPIPath, scope, lockResource, listOptions{})
 }
 
-// KubeletVersions returns the version of each machine's kubelet, such as v1.34.3. The role view does not allow that.
+// KubeletVersions returns the kubelet version, such as v1.34.3, of each Kubernetes node by name. It needs the
+// permission to list nodes, which the built-in "view" role lacks.
 func (a API) KubeletVersions() (map[string]string, error) {
 	type kubernetesNode struct {
 		Metadata Metadata
@@ -55,7 +57,8 @@ func (a API) KubeletVersions() (map[string]string, error) {
 	return versions, nil
 }
 
-// RereadPod returns the present state of a pod, or ErrGone. It also works after an interrupt, like the changes of pods.
+// RereadPod returns the current state of a pod, or ErrPodGone. Like the calls that change pods, it still works after
+// the user has interrupted the command.
 func (a API) RereadPod(pod Pod) (Pod, error) {
 	current, err := doRequest[Pod](a.withGracePeriod(), a.newObjectRequest(http.MethodGet, coreAPIPath, "pods", pod.Metadata))
 	switch {
@@ -71,7 +74,7 @@ func (a API) RereadPod(pod Pod) (Pod, error) {
 	return current, nil
 }
 
-// PodEvent is an Event of a pod. If it happens again, its count rises.
+// PodEvent is a Kubernetes Event about a pod. Count increases when the event recurs.
 type PodEvent struct {
 	Metadata        struct{ UID string }
 	Reason, Message string
@@ -84,7 +87,7 @@ func (a API) SidecarWarnings(pod Pod) ([]PodEvent, error) {
 	return list[PodEvent](a.withGracePeriod(), coreAPIPath, Scope{Namespace: pod.Metadata.Namespace}, "events", listOptions{fields: selector})
 }
 
-// SetSidecarImage changes the image, unless the pod has changed since it was read.
+// SetSidecarImage patches the sidecar's image. It returns ErrPodChanged if the pod has changed since it was read.
 func (a API) SetSidecarImage(pod Pod, image TargetImage, dryRun bool) error {
 	var patch []Object
 	if !dryRun {
@@ -94,14 +97,16 @@ func (a API) SetSidecarImage(pod Pod, image TargetImage, dryRun bool) error {
 	return a.patchPod(pod, jsonPatch, append(patch, imagePatch(pod, image.Name)), dryRun)
 }
 
-// An TargetImage is the next image of a pod's sidecar.
+// A TargetImage is the image that an upgrade gives to a pod's sidecar.
 type TargetImage struct {
 	Name string
-	// CannotResume makes the running sidecar hand its leases over. Otherwise they would have no holder until they expire.
+	// CannotResume is whether the image is unable to resume saved leases. The running sidecar is then told to hand its
+	// leases over, because they would otherwise have no holder until they expire.
 	CannotResume bool
 }
 
-// cannotResumePatch also removes the annotation of an earlier upgrade, because a tag may name another image by now.
+// cannotResumePatch returns the JSON patch that sets or removes the annotation holdfast.dev/cannot-resume. An
+// annotation from an earlier upgrade must be removed, because its tag may point to another image by now.
 func cannotResumePatch(pod Pod, image TargetImage) []Object {
 	const annotation = "holdfast.dev/cannot-resume"
 	path := "/metadata/annotations/" + strings.ReplaceAll(annotation, "/", "~1")
@@ -115,7 +120,8 @@ func cannotResumePatch(pod Pod, image TargetImage) []Object {
 	return nil
 }
 
-// RestoreSidecarImage sets the image that the pod had when it was read, whatever else has changed since.
+// RestoreSidecarImage rolls the sidecar back to the image that the pod had when it was read, even if the pod has
+// changed since.
 func (a API) RestoreSidecarImage(pod Pod) error {
 	samePod := Object{"op": "test", "path": "/metadata/uid", "value": pod.Metadata.UID}
 	return a.patchPod(pod, jsonPatch, []Object{samePod, imagePatch(pod, pod.Sidecar().Image)}, false)
@@ -125,13 +131,14 @@ func imagePatch(pod Pod, image string) Object {
 	return Object{"op": "replace", "path": fmt.Sprintf("/spec/initContainers/%d/image", pod.sidecarIndex()), "value": image}
 }
 
-// RequestHandOver asks a holder to hand a lock over. If the holder has another token by then, nothing happens.
+// RequestHandOver annotates the holder's pod to request a hand-over of the lock to the successor. The request contains
+// the holder's fencing token, so it has no effect once that term has ended.
 func (a API) RequestHandOver(holder Pod, lock, successor string) error {
 	return a.setResignAnnotation(holder, lock, holder.FencingToken(lock)+" "+successor)
 }
 
-// RemoveHandOverRequest removes what RequestHandOver has written. In a rollout, the operator passes over a pod whose name an old
-// request has, and a StatefulSet uses its names again.
+// RemoveHandOverRequest removes the annotation that RequestHandOver has written. A leftover request is harmful: in a
+// rollout, the operator skips any pod that an old request names as successor, and a StatefulSet reuses its pod names.
 func (a API) RemoveHandOverRequest(pod Pod, lock string) error {
 	return a.setResignAnnotation(pod, lock, nil)
 }
@@ -145,7 +152,8 @@ func (a API) patchPod(pod Pod, contentType string, patch any, dryRun bool) error
 	return a.classifyPodError(err, pod, http.MethodPatch)
 }
 
-// mutate awaits its response after an interrupt, because the caller must know what to undo.
+// mutate sends a write request. Unless it is a dry run, it keeps waiting for the response after an interrupt, because
+// the caller must know what to undo.
 func mutate[T any](a API, request *rest.Request, contentType string, body any, dryRun bool) (T, error) {
 	if dryRun {
 		return doRequestWithBody[T](a, request.Param("dryRun", "All"), contentType, body)
@@ -153,13 +161,13 @@ func mutate[T any](a API, request *rest.Request, contentType string, body any, d
 	return doRequestWithBody[T](a.withGracePeriod(), request, contentType, body)
 }
 
-// CreatePod returns the pod as the API server has admitted it.
+// CreatePod creates a pod, and returns it with the changes of the admission webhooks.
 func (a API) CreatePod(namespace string, manifest Object, dryRun bool) (Pod, error) {
 	request := a.newRequest(http.MethodPost, coreAPIPath, Scope{Namespace: namespace}, "pods").Param("fieldManager", fieldManager)
 	return mutate[Pod](a, request, "application/json", manifest, dryRun)
 }
 
-// DeletePod deletes a pod, unless it has changed since it was read.
+// DeletePod deletes a pod. It returns ErrPodChanged if the pod has changed since it was read.
 func (a API) DeletePod(pod Pod) error {
 	unchanged := Object{"uid": pod.Metadata.UID, "resourceVersion": pod.Metadata.ResourceVersion}
 	options := Object{"apiVersion": "v1", "kind": "DeleteOptions", "preconditions": unchanged}
@@ -167,7 +175,7 @@ func (a API) DeletePod(pod Pod) error {
 	return a.classifyPodError(err, pod, http.MethodDelete)
 }
 
-// DeletePodByName deletes a pod if it exists, and does not wait for its end.
+// DeletePodByName deletes a pod if it exists, and does not wait for it to terminate.
 func (a API) DeletePodByName(namespace, name string) error {
 	pod := Metadata{Namespace: namespace, Name: name}
 	if _, err := doRequest[any](a.withGracePeriod(), a.newObjectRequest(http.MethodDelete, coreAPIPath, "pods", pod)); !isPodGone(err, pod) {
@@ -180,8 +188,8 @@ func isPodGone(err error, pod Metadata) bool {
 	return isObjectNotFound(err, "pods", pod.Name) || isObjectNotFound(err, "namespaces", pod.Namespace)
 }
 
-// classifyPodError interprets the error of a call that changes a pod. A read must confirm each NotFound, because the call may
-// have reached only a proxy.
+// classifyPodError maps the error of a write to a pod to ErrPodChanged or ErrPodGone where those apply. It confirms a
+// 404 by reading the pod, because the 404 may come from a proxy in front of the API server.
 func (a API) classifyPodError(err error, pod Pod, method string) error {
 	switch {
 	case apierrors.IsConflict(err):

@@ -16,13 +16,13 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// ErrInterrupted means that the user has ended the command.
+// ErrInterrupted means that the user has interrupted the command, as with Ctrl-C.
 var ErrInterrupted = errors.New("interrupted")
 
 const (
-	// defaultRequestTimeout applies without --request-timeout.
+	// defaultRequestTimeout applies unless the user passes --request-timeout.
 	defaultRequestTimeout = 2 * time.Minute
-	// cleanupGracePeriod is how long a request of a clean-up may take after an interrupt.
+	// cleanupGracePeriod is how long a clean-up request may still run after an interrupt.
 	cleanupGracePeriod = 5 * time.Second
 	pageSize           = "500"
 
@@ -31,16 +31,16 @@ const (
 	holdfastAPIPath = "apis/holdfast.dev/v1alpha1"
 )
 
-// Scope is one namespace, or all.
+// Scope selects one namespace, or all namespaces.
 type Scope struct {
 	Namespace string
 	All       bool
 }
 
-// clusterWide is also the scope of resources without a namespace.
+// clusterWide selects all namespaces. It is also used for cluster-scoped resources, such as nodes.
 var clusterWide = Scope{All: true}
 
-// KubectlFlag returns the option of kubectl that selects the scope.
+// KubectlFlag returns the flag that selects this scope: -A, or -n with the namespace.
 func (s Scope) KubectlFlag() string {
 	if s.All {
 		return "-A"
@@ -48,7 +48,8 @@ func (s Scope) KubectlFlag() string {
 	return "-n " + s.Namespace
 }
 
-// API makes the requests of one command, and ends them with its context. It is safe for concurrent use.
+// API is the Kubernetes API client of one command. Its requests are cancelled with the command's context. It is safe
+// for concurrent use.
 type API struct {
 	ctx                  context.Context
 	config               *rest.Config
@@ -56,19 +57,20 @@ type API struct {
 	interruptGracePeriod time.Duration
 }
 
-// Connect runs the user's credential program, if there is one. That may wait for the user until ctx ends.
+// Connect creates the client and logs in with the kubeconfig's exec credential plugin, if there is one. An interactive
+// login may block until ctx is cancelled.
 func Connect(ctx context.Context, config *rest.Config) (API, error) {
 	config = rest.CopyConfig(config)
 	config.NegotiatedSerializer = scheme.Codecs.WithoutConversion()
 	config.UserAgent = "kubectl-holdfast"
-	config.WarningHandler = rest.NoWarnings{} // They would be about the pods of dry runs.
+	config.WarningHandler = rest.NoWarnings{} // Any warnings would be about dry-run pods.
 	config.QPS = -1                           // The commands limit their own concurrency.
 	client, err := rest.UnversionedRESTClientFor(config)
 	api := API{ctx: ctx, config: config, client: client}
 	if err != nil || config.ExecProvider == nil {
 		return api, err
 	}
-	// One request goes first. Otherwise each concurrent request would repeat a login that has failed.
+	// Log in with a single request first. Otherwise each concurrent request would repeat a failed login.
 	_, err = callUntilCanceled(ctx, func() (any, error) { return nil, client.Get().AbsPath("version").MaxRetries(0).Do(ctx).Error() })
 	if _, responded := errors.AsType[*apierrors.StatusError](err); responded && !apierrors.IsUnauthorized(err) {
 		return api, nil
@@ -76,13 +78,13 @@ func Connect(ctx context.Context, config *rest.Config) (API, error) {
 	return api, addLoginHint(err)
 }
 
-// WithTimeout returns an API whose requests all end after this time.
+// WithTimeout returns a copy of the client whose requests share a deadline, which is this timeout from now.
 func (a API) WithTimeout(timeout time.Duration) (_ API, cancel func()) {
 	a.ctx, cancel = context.WithTimeout(a.ctx, timeout)
 	return a, cancel
 }
 
-// Interrupted returns ErrInterrupted once the user has ended the command.
+// Interrupted returns ErrInterrupted once the user has interrupted the command, and nil before.
 func (a API) Interrupted() error {
 	if errors.Is(a.ctx.Err(), context.Canceled) {
 		return ErrInterrupted
@@ -90,13 +92,15 @@ func (a API) Interrupted() error {
 	return nil
 }
 
-// withGracePeriod returns an API for requests that finish or undo a change, also after an interrupt.
+// withGracePeriod returns a copy of the client whose requests outlive an interrupt by cleanupGracePeriod. It is for
+// requests that complete or undo a change.
 func (a API) withGracePeriod() API {
 	a.interruptGracePeriod = cleanupGracePeriod
 	return a
 }
 
-// callUntilCanceled returns when ctx ends, although a credential program or a dialer ignores that.
+// callUntilCanceled runs call in a goroutine, and returns its result, or an error as soon as ctx is done. It is needed
+// because credential plugins and dialers ignore the context.
 func callUntilCanceled[T any](ctx context.Context, call func() (T, error)) (none T, _ error) {
 	var result T
 	done := make(chan error, 1)
@@ -118,7 +122,8 @@ func callUntilCanceled[T any](ctx context.Context, call func() (T, error)) (none
 	return none, errors.New("the request has timed out")
 }
 
-// newRequest keeps the path of the server's URL, by which a proxy such as Rancher selects the cluster.
+// newRequest builds a request for a resource. It keeps the path prefix of the server's URL, which a proxy such as
+// Rancher uses to select the cluster.
 func (a API) newRequest(method, group string, scope Scope, resource string) *rest.Request {
 	return a.client.Verb(method).AbsPath(group).NamespaceIfScoped(scope.Namespace, !scope.All).Resource(resource)
 }
@@ -131,6 +136,7 @@ func (a API) newPatchRequest(group, resource string, object Metadata) *rest.Requ
 	return a.newObjectRequest(http.MethodPatch, group, resource, object).Param("fieldManager", fieldManager)
 }
 
+// doRequest executes a request with the client's timeout and grace period, and decodes the JSON response.
 func doRequest[T any](a API, request *rest.Request) (result T, err error) {
 	ctx := a.ctx
 	if a.interruptGracePeriod > 0 {
@@ -167,7 +173,7 @@ func doRequestWithBody[T any](a API, request *rest.Request, contentType string, 
 	return doRequest[T](a, request.SetHeader("Content-Type", contentType).Body(content))
 }
 
-// A listOptions selects the objects of a list.
+// listOptions has the label and field selectors of a list request, and whether to fetch only metadata.
 type listOptions struct {
 	labels, fields string
 	onlyMetadata   bool
@@ -198,7 +204,8 @@ func list[T any](a API, group string, scope Scope, resource string, options list
 	}
 }
 
-// GetStream sends a request for a path with a query, and streams the response until ctx ends. The caller closes its body.
+// GetStream sends a GET request for target, which is a path with an optional query, and streams the response until ctx
+// is done. The caller must close the body.
 func (a API) GetStream(ctx context.Context, target string) (*http.Response, error) {
 	path, query, _ := strings.Cut(target, "?")
 	address := a.client.Get().AbsPath(path).URL()
@@ -209,24 +216,26 @@ func (a API) GetStream(ctx context.Context, target string) (*http.Response, erro
 	}
 	request.Header.Set("Accept", "application/json")
 	context.AfterFunc(ctx, func() {
-		// The other connections are probably dead too, and each would cost another timeout.
+		// After a timeout, the idle connections are probably dead too, and each would cost another timeout.
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 			utilnet.CloseIdleConnectionsFor(a.client.Client.Transport)
 		}
 	})
-	// The client's timeout would end a watch.
+	// Bypass http.Client, whose timeout would cut off a watch.
 	return a.client.Client.Transport.RoundTrip(request)
 }
 
-// IsRBACDenied reports whether the user may not make a request. A policy or a quota also says Forbidden, but in other words.
+// IsRBACDenied reports whether the user lacks the permission for a request. It matches the message, because admission
+// policies and quotas also respond with 403 Forbidden.
 func IsRBACDenied(err error) bool {
 	return err != nil && strings.Contains(err.Error(), "is forbidden: User ")
 }
 
-// IsNotFound is true for each 404. For a list, it means that the cluster lacks the definition of the resource.
+// IsNotFound reports whether err is any 404. For a list request, that means that the CRD is not installed.
 func IsNotFound(err error) bool { return apierrors.IsNotFound(err) }
 
-// isObjectNotFound reports whether the API server itself has said that an object does not exist. The 404 of a proxy proves nothing.
+// isObjectNotFound reports whether the API server itself has responded that this object does not exist. A 404 from a
+// proxy does not count.
 func isObjectNotFound(err error, resource, name string) bool {
 	status, ok := errors.AsType[*apierrors.StatusError](err)
 	if !ok || !IsNotFound(err) || apierrors.IsUnexpectedServerError(err) {

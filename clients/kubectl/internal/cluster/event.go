@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// ObjectEvent is an Event of a lock or a workload.
+// ObjectEvent is a Kubernetes Event about a lock, a node set or a workload.
 type ObjectEvent struct {
 	InvolvedObject struct{ APIVersion, Kind, Namespace, Name, UID string }
 	Related        struct{ Name string }
@@ -14,8 +14,8 @@ type ObjectEvent struct {
 	LastTimestamp  time.Time
 }
 
-// BlockingPod returns the holder that an Event with the reason RolloutBlocked is about. Operators up to 0.0.6 name it
-// only at the start of the message.
+// BlockingPod returns the name of the holder that a RolloutBlocked Event is about. Operators up to 0.0.6 do not set the
+// related object, so it falls back on the first word of the message.
 func (e ObjectEvent) BlockingPod() string {
 	if e.Related.Name != "" {
 		return e.Related.Name
@@ -24,7 +24,7 @@ func (e ObjectEvent) BlockingPod() string {
 	return pod
 }
 
-// IsAbout is false for the Events of a deleted lock that had the same name.
+// IsAbout reports whether the Event is about this lock, and not about a deleted lock of the same name.
 func (e ObjectEvent) IsAbout(lock Lock) bool {
 	about := e.InvolvedObject
 	return about.Namespace == lock.Metadata.Namespace && about.Name == lock.Metadata.Name && about.UID == lock.Metadata.UID

@@ -11,7 +11,7 @@ import (
 	"k8s.io/streaming/pkg/httpstream"
 )
 
-// PortForward calls use with a connection to a port of a pod, and returns its result. It opens no port on this computer.
+// PortForward calls use with a forwarded connection to a port of a pod, and returns its result. It opens no local port.
 func PortForward[T any](a API, pod Pod, port string, use func(io.ReadWriter) (T, error)) (T, error) {
 	return callUntilCanceled(a.ctx, func() (none T, _ error) {
 		connection, err := a.dialPortForward(pod)
@@ -21,7 +21,7 @@ func PortForward[T any](a API, pod Pod, port string, use func(io.ReadWriter) (T,
 		defer connection.Close()
 		defer context.AfterFunc(a.ctx, func() { connection.Close() })()
 		var stream httpstream.Stream
-		// The kubelet waits for both streams.
+		// The kubelet starts forwarding only when both the error stream and the data stream exist.
 		for _, kind := range []string{corev1.StreamTypeError, corev1.StreamTypeData} {
 			headers := http.Header{}
 			headers.Set(corev1.StreamType, kind)
@@ -30,14 +30,15 @@ func PortForward[T any](a API, pod Pod, port string, use func(io.ReadWriter) (T,
 			if stream, err = connection.CreateStream(headers); err != nil {
 				return none, err
 			} else if kind == corev1.StreamTypeError {
-				go io.Copy(io.Discard, stream) // An unread message would block the other stream.
+				go io.Copy(io.Discard, stream) // An unread error message would block the data stream.
 			}
 		}
 		return use(stream)
 	})
 }
 
-// dialPortForward tries WebSocket and then SPDY, as kubectl does, because some proxies pass only one of them.
+// dialPortForward opens a port-forward connection. Like kubectl, it tries WebSocket and then SPDY, because some proxies
+// support only one of them.
 func (a API) dialPortForward(pod Pod) (httpstream.Connection, error) {
 	address := a.newObjectRequest(http.MethodPost, coreAPIPath, "pods", pod.Metadata).SubResource("portforward").URL()
 	transport, upgrader, err := spdy.RoundTripperFor(a.config)

@@ -8,14 +8,14 @@ import (
 
 const (
 	lockResource = "distributedlocks"
-	// LockKind is the kind of a Lock.
+	// LockKind is the Kubernetes kind of a Lock.
 	LockKind = "DistributedLock"
-	// DefaultOperatorNamespace is where the manual installs the operator. It may be elsewhere.
+	// DefaultOperatorNamespace is where the manual installs the operator. Users may choose another namespace.
 	DefaultOperatorNamespace = "holdfast-system"
 	chartSelector            = "app.kubernetes.io/name=holdfast"
 )
 
-// Lease is the Lease of the operator's leader.
+// Lease is the Kubernetes Lease with which the operator's replicas elect their leader.
 type Lease struct {
 	Metadata Metadata
 	Spec     struct {
@@ -32,7 +32,8 @@ type WebhookConfiguration struct {
 	}
 }
 
-// listOperatorObjects looks in all namespaces. If the user may not, it tries the usual one, where finding nothing proves nothing.
+// listOperatorObjects lists objects of the operator in all namespaces. If RBAC denies that, it tries the default
+// operator namespace. If that has none, it returns the denial, because the operator may be installed elsewhere.
 func listOperatorObjects[T any](a API, group, resource string, options listOptions) ([]T, error) {
 	all, err := list[T](a, group, clusterWide, resource, options)
 	if IsRBACDenied(err) {
@@ -43,13 +44,13 @@ func listOperatorObjects[T any](a API, group, resource string, options listOptio
 	return all, err
 }
 
-// AllPods also lists the pods without the label.
+// AllPods lists all pods in the scope, with or without InjectLabel.
 func (a API) AllPods(scope Scope) ([]Pod, error) {
 	return list[Pod](a, coreAPIPath, scope, "pods", listOptions{})
 }
 
-// UnlabelledPods lists the pods that name a lock but ask for no sidecar. Most pods of a cluster have no lock, so it reads
-// whole pods only in the namespaces where their metadata shows one.
+// UnlabelledPods lists the pods that name a lock in their annotation, but lack InjectLabel. Most pods of a cluster use
+// no lock, so it lists only metadata first, and fetches whole pods only from the namespaces that have such a pod.
 func (a API) UnlabelledPods(scope Scope) (found []Pod, err error) {
 	const unlabelled = InjectLabel + "!=true"
 	hasNoLock := func(pod Pod) bool { return len(pod.LockNames()) == 0 }
@@ -69,13 +70,13 @@ func (a API) NodeSets(scope Scope) ([]NodeSet, error) {
 	return list[NodeSet](a, holdfastAPIPath, scope, "redisnodesets", listOptions{})
 }
 
-// ClusterNodeSets lists the RedisNodeSet of the cluster's Redis, if there is one.
+// ClusterNodeSets lists the default RedisNodeSet, which is named "cluster", if it exists.
 func (a API) ClusterNodeSets() ([]NodeSet, error) {
 	return listOperatorObjects[NodeSet](a, holdfastAPIPath, "redisnodesets", listOptions{fields: "metadata.name=" + ClusterNodeSetName})
 }
 
-// OperatorLeases lists the Lease of the current installation, if there is one. Uninstalling leaves a Lease behind, so of the
-// Leases in several namespaces, only the one that was renewed last counts.
+// OperatorLeases returns the operator's leader election Lease, if there is one. Uninstalling leaves a Lease behind, so
+// if several namespaces have one, only the most recently renewed is returned.
 func (a API) OperatorLeases() ([]Lease, error) {
 	leases, err := listOperatorObjects[Lease](a, "apis/coordination.k8s.io/v1", "leases", listOptions{fields: "metadata.name=holdfast-operator"})
 	if len(leases) > 1 {
@@ -84,7 +85,7 @@ func (a API) OperatorLeases() ([]Lease, error) {
 	return leases, err
 }
 
-// Webhooks lists the configurations of the chart.
+// Webhooks lists the MutatingWebhookConfigurations that the Helm chart has installed.
 func (a API) Webhooks() ([]WebhookConfiguration, error) {
 	return list[WebhookConfiguration](a, "apis/admissionregistration.k8s.io/v1", clusterWide, "mutatingwebhookconfigurations", listOptions{labels: chartSelector})
 }
@@ -95,12 +96,12 @@ func (a API) EventsOf(lock Lock) ([]ObjectEvent, error) {
 	return list[ObjectEvent](a, coreAPIPath, Scope{Namespace: lock.Metadata.Namespace}, "events", listOptions{fields: selector})
 }
 
-// WarningEvents lists the Events of type Warning about everything but pods.
+// WarningEvents lists the Events of type Warning about all objects except pods.
 func (a API) WarningEvents(scope Scope) ([]ObjectEvent, error) {
 	return list[ObjectEvent](a, coreAPIPath, scope, "events", listOptions{fields: "type=Warning,involvedObject.kind!=Pod"})
 }
 
-// Namespaces returns their names, or none if the user may not list them.
+// Namespaces returns the names of all namespaces, or nil if they cannot be listed.
 func (a API) Namespaces() []string { return a.listClusterScopedNames("namespaces", "") }
 
 func (a API) listClusterScopedNames(resource, fields string) (names []string) {
@@ -111,7 +112,7 @@ func (a API) listClusterScopedNames(resource, fields string) (names []string) {
 	return names
 }
 
-// IsNamespaceMissing reports whether the API server says that a namespace does not exist.
+// IsNamespaceMissing reports whether the API server confirms that a namespace does not exist.
 func (a API) IsNamespaceMissing(name string) (bool, error) {
 	_, err := doRequest[any](a, a.newRequest(http.MethodGet, coreAPIPath, clusterWide, "namespaces").Name(name))
 	if isObjectNotFound(err, "namespaces", name) {
@@ -125,11 +126,13 @@ func (a API) RereadLock(lock Lock) (Lock, error) {
 	return doRequest[Lock](a, a.newObjectRequest(http.MethodGet, holdfastAPIPath, lockResource, lock.Metadata))
 }
 
-// SetSuspend sets or removes spec.suspend, and returns what the API server has stored. An older definition drops the field.
+// SetSuspend sets or removes spec.suspend, and returns the lock as the API server has stored it. An older CRD silently
+// prunes the field.
 func (a API) SetSuspend(lock Lock, suspend bool) (Lock, error) {
 	spec := Object{"suspend": nil}
 	if suspend && lock.fluxWouldEndPause() {
-		// A patch that changes nothing gains no ownership, but a server-side apply does. The UID keeps it from creating a lock.
+		// Take ownership of the existing field with a server-side apply, because a patch that changes nothing gains no
+		// ownership. The UID keeps the apply from creating a new lock.
 		metadata := Object{"name": lock.Metadata.Name, "uid": lock.Metadata.UID}
 		manifest := Object{"apiVersion": "holdfast.dev/v1alpha1", "kind": LockKind, "metadata": metadata, "spec": Object{"suspend": true}}
 		return mutate[Lock](a, a.newPatchRequest(holdfastAPIPath, lockResource, lock.Metadata).Param("force", "true"), applyPatch, manifest, false)
@@ -139,7 +142,8 @@ func (a API) SetSuspend(lock Lock, suspend bool) (Lock, error) {
 	return a.patchLock(lock, Object{"spec": spec})
 }
 
-// RequestHandOverToCluster asks the operators to move a lock to the cluster that is the first word of the request.
+// RequestHandOverToCluster sets the annotation that makes the operators move a lock to another cluster. The first word
+// of the request is the name of that cluster.
 func (a API) RequestHandOverToCluster(lock Lock, request string) error {
 	_, err := a.patchLock(lock, Object{"metadata": Object{"annotations": Object{HandOverAnnotation: request}}})
 	return err
@@ -150,7 +154,8 @@ func (a API) patchLock(lock Lock, patch Object) (Lock, error) {
 	return mutate[Lock](a, request, mergePatch, patch, false)
 }
 
-// CRDSupportsSuspend reports whether the definition of locks has spec.suspend. Every user may ask that.
+// CRDSupportsSuspend reports whether the DistributedLock CRD has spec.suspend. It reads the OpenAPI schema, which needs
+// no special permission.
 func (a API) CRDSupportsSuspend() (bool, error) {
 	type schema struct{ Properties map[string]schema }
 	type document struct {

@@ -34,45 +34,45 @@ type Lock struct {
 		Holder                  *Term
 		Holders, History        []Term
 		Candidates, Transitions int
-		// Shards is the number in force.
+		// Shards is the shard count currently in effect, which may differ from the spec's.
 		Shards int
 		// Cluster is the name of this cluster, if clusters share the lock.
 		Cluster  string
 		Clusters []ClusterStatus
 		HandOver struct{ Request string }
-		// DegradedPods are those that the condition Degraded is about.
+		// DegradedPods names the pods that the Degraded condition is about.
 		DegradedPods []string
 	}
 }
 
-// Service leads to the holders of a lock.
+// Service is the spec of the Kubernetes Service that routes traffic to a lock's holders.
 type Service struct{ Ports []ServicePort }
 
-// ServicePort has a zero TargetPort if that is the same as Port.
+// ServicePort is a port of a lock's Service. A zero TargetPort defaults to Port.
 type ServicePort struct {
 	Name       string
 	Port       int
 	TargetPort intstr.IntOrString
 }
 
-// Term is the time in which a pod holds a lock with one token.
+// A Term is the period in which one pod holds a lock with one fencing token.
 type Term struct {
-	// Pod is pod.cluster for a pod of another cluster.
+	// Pod is the holder's name, in the form "pod.cluster" for a pod of another cluster.
 	Pod string `json:"pod"`
-	// Cluster is empty unless clusters share the lock.
+	// Cluster is the holder's cluster. It is empty unless several clusters share the lock.
 	Cluster string `json:"cluster,omitempty"`
-	// Slot is nil if the lock has one holder. In mode Shards, it is the shard.
+	// Slot is the slot or shard number. It is nil if the lock allows only one holder.
 	Slot         *int      `json:"slot,omitempty"`
 	FencingToken int64     `json:"fencingToken"`
 	Since        time.Time `json:"since"`
-	// Until is nil while the pod holds the lock.
+	// Until is the end of the term, or nil while the pod still holds the lock.
 	Until *time.Time `json:"until,omitempty"`
-	// Ended is a word such as HandedOver. Later operators may know more words.
+	// Ended is why the term ended, such as HandedOver. Newer operators may write other values.
 	Ended   TermEndReason `json:"ended,omitempty"`
 	Message string        `json:"message,omitempty"`
 }
 
-// SlotNumber is 0 if the lock has one holder.
+// SlotNumber returns the slot or shard number, or 0 if the lock allows only one holder.
 func (t Term) SlotNumber() int {
 	if t.Slot == nil {
 		return 0
@@ -85,12 +85,13 @@ func (l Lock) String() string {
 	return l.Metadata.Namespace + "/" + l.Metadata.Name
 }
 
-// Condition is empty if the lock has none of this type.
+// Condition returns the lock's condition of this type, or the zero value.
 func (l Lock) Condition(conditionType string) Condition {
 	return findCondition(l.Status.Conditions, conditionType)
 }
 
-// Holders returns the present turns in all clusters, by slot. The oldest operator writes only status.holder.
+// Holders returns the current terms in all clusters, ordered by slot. It falls back on status.holder, because the
+// oldest operator writes only that field.
 func (l Lock) Holders() []Term {
 	if term, isRemote := l.RemoteHolder(); isRemote {
 		return []Term{term}
@@ -101,7 +102,7 @@ func (l Lock) Holders() []Term {
 	return l.Status.Holders
 }
 
-// TermOf returns the present turn of a pod of this cluster, if the status names it as a holder.
+// TermOf returns the current term of a pod of this cluster, if the status lists the pod as a holder.
 func (l Lock) TermOf(pod string) (Term, bool) {
 	_, isRemote := l.RemoteHolder()
 	for _, term := range l.Holders() {
@@ -112,34 +113,38 @@ func (l Lock) TermOf(pod string) (Term, bool) {
 	return Term{}, false
 }
 
-// IsPaused reports whether the operator has proved, for the present spec, that no pod holds the lock or can take it.
+// IsPaused reports whether spec.suspend is set, and the operator has confirmed for the current generation that no pod
+// holds the lock or can acquire it.
 func (l Lock) IsPaused() bool {
 	suspended := l.Condition("Suspended")
 	return l.Spec.Suspend && suspended.Status == True && suspended.ObservedGeneration >= l.Metadata.Generation
 }
 
-// holderFaultReasons are the reasons of the condition Degraded that are about one holder.
+// holderFaultReasons are the reasons of the Degraded condition that concern a single holder.
 var holderFaultReasons = []Reason{HolderNotRunning, HolderWithoutWorker, HolderNotReady, HolderIdle, TargetPortMissing}
 
-// RedisContradictsPod reports whether the operator has found that Redis contradicts this pod's last report.
+// RedisContradictsPod reports whether the operator has found that the lock's state in Redis contradicts what this pod's
+// sidecar last reported.
 func (l Lock) RedisContradictsPod(pod string) bool {
 	return l.Condition("Degraded").Reason == PodNotReporting && slices.Contains(l.degradedPods(), pod)
 }
 
-// FaultOfHolder returns what the condition Degraded says about this holder, or "".
+// FaultOfHolder returns what the Degraded condition says is wrong with this holder, or "".
 func (l Lock) FaultOfHolder(pod string) string {
 	degraded := l.Condition("Degraded")
 	if !slices.Contains(holderFaultReasons, degraded.Reason) || !slices.Contains(l.degradedPods(), pod) {
 		return ""
 	}
-	// The caller's own sentence already says that the pod holds the lock.
+	// Drop the start of the message, because the caller's sentence already says that the pod holds the lock.
 	return strings.TrimPrefix(degraded.Message, "pod "+pod+holderFaultInfix)
 }
 
+// holderFaultInfix separates the pod's name from the fault in a message of the Degraded condition.
 const holderFaultInfix = " holds the lock, but "
 
-// degradedPods falls back on the message, because operators up to 0.0.6 do not write the field, and their definition of
-// the resource prunes it. A message names one holder, or the first few pods, as in "...: a, b and 3 more; ...".
+// degradedPods returns the names of the pods that the Degraded condition is about. It falls back on parsing the
+// message, because operators up to 0.0.6 do not write status.degradedPods, and their CRD prunes it. A message names
+// either one holder, or the first few pods, as in "...: a, b and 3 more; ...".
 func (l Lock) degradedPods() []string {
 	if len(l.Status.DegradedPods) > 0 {
 		return l.Status.DegradedPods
@@ -154,23 +159,24 @@ func (l Lock) degradedPods() []string {
 	return strings.Split(names, ", ")
 }
 
-// ExpectsPolling reports whether a pod counts as idle until its application asks for the lock.
+// ExpectsPolling reports whether a pod counts as idle until its application polls the sidecar for this lock.
 func (l Lock) ExpectsPolling() bool {
 	return !l.IsExposed() && !l.Spec.KeepIdleHolder
 }
 
-// IsMutex reports whether applications acquire keys of the lock.
+// IsMutex reports whether the lock has mode Mutex, in which applications acquire individual keys.
 func (l Lock) IsMutex() bool {
 	return l.Spec.Mode == "Mutex"
 }
 
-// LeaseDuration is 0 if the lock has no duration that can be read. The API server fills in the default.
+// LeaseDuration returns spec.leaseDuration, or 0 if it cannot be parsed. The API server fills in the default.
 func (l Lock) LeaseDuration() time.Duration {
 	lease, _ := time.ParseDuration(l.Spec.LeaseDuration)
 	return lease
 }
 
-// IsExposed reports whether clients reach the holder through a Service, and so only while it is Ready.
+// IsExposed reports whether the lock has a Service or a readiness gate. Clients then reach the holder through a
+// Service, and so only while it is Ready.
 func (l Lock) IsExposed() bool {
 	return l.Spec.Exposure.Service != nil || l.Spec.Exposure.ReadinessGate == "Holder"
 }

@@ -7,14 +7,14 @@ import (
 )
 
 const (
-	// fieldManager owns the fields that the plugin writes. It must not start with "kubectl": in each reconciliation, Flux
-	// removes the fields of all such managers.
+	// fieldManager is the Kubernetes field manager that owns the fields that the plugin writes. It must not start with
+	// "kubectl", because Flux removes the fields of all such managers in each reconciliation.
 	fieldManager          = "holdfast-plugin"
 	fluxManager           = "kustomize-controller"
 	lastAppliedAnnotation = "kubectl.kubernetes.io/last-applied-configuration"
 )
 
-// ManagedFields is an entry of metadata.managedFields, with only the fields of a lock that the plugin writes.
+// ManagedFields is an entry of metadata.managedFields, reduced to the lock fields that the plugin writes.
 type ManagedFields struct {
 	Manager, Operation string
 	FieldsV1           struct {
@@ -32,7 +32,8 @@ type ManagedFields struct {
 func (m ManagedFields) ownsSuspend() bool  { return m.FieldsV1.Spec.Suspend != nil }
 func (m ManagedFields) ownsHandOver() bool { return m.FieldsV1.Metadata.Annotations.HandOver != nil }
 
-// deployTool names the program whose manifest has these fields. It is empty for a single change, such as one by kubectl edit.
+// deployTool names the tool, such as Flux or Helm, that applies these fields from a manifest. It returns "" for a
+// one-off change, such as one by kubectl edit.
 func (m ManagedFields) deployTool() string {
 	switch {
 	case m.Manager == fluxManager || m.Manager == "helm-controller":
@@ -47,8 +48,8 @@ func (m ManagedFields) deployTool() string {
 	return ""
 }
 
-// patchFieldManager returns the field manager for a patch of the lock. A lock of Argo CD keeps the one of released plugins, because
-// an Application's ignoreDifferences may name it.
+// patchFieldManager returns the field manager with which to patch the lock. For a lock that Argo CD manages, that is
+// "kubectl-patch", as in older plugins, because an Application's ignoreDifferences may refer to that name.
 func (l Lock) patchFieldManager() string {
 	appliedBy := func(tool string) bool {
 		return slices.ContainsFunc(l.Metadata.ManagedFields, func(m ManagedFields) bool { return m.deployTool() == tool })
@@ -59,7 +60,8 @@ func (l Lock) patchFieldManager() string {
 	return fieldManager
 }
 
-// ToolRevertingSuspend names a tool whose manifest sets spec.suspend to the opposite value, or is empty.
+// ToolRevertingSuspend names the deployment tool whose next apply would revert this value of spec.suspend, because its
+// manifest has the opposite value. It returns "" if there is none.
 func (l Lock) ToolRevertingSuspend(suspend bool) string {
 	if tool := l.findDeployTool(ManagedFields.ownsSuspend); tool != "" && l.Spec.Suspend != suspend {
 		return tool
@@ -69,7 +71,8 @@ func (l Lock) ToolRevertingSuspend(suspend bool) string {
 	return ""
 }
 
-// ToolRevertingHandOver names a tool whose manifest sets the annotation holdfast.dev/hand-over, or is empty.
+// ToolRevertingHandOver names the deployment tool whose manifest sets the annotation holdfast.dev/hand-over, and so
+// would overwrite a request. It returns "" if there is none.
 func (l Lock) ToolRevertingHandOver() string {
 	if tool := l.findDeployTool(ManagedFields.ownsHandOver); tool != "" {
 		return tool
@@ -88,7 +91,7 @@ func (l Lock) findDeployTool(matches func(ManagedFields) bool) string {
 	return ""
 }
 
-// clientSideApplyTool names the writer of the last-applied annotation.
+// clientSideApplyTool names the tool that wrote the last-applied-configuration annotation: Argo CD or kubectl.
 func (l Lock) clientSideApplyTool() string {
 	if tool := l.findDeployTool(func(m ManagedFields) bool { return strings.HasPrefix(m.Manager, "argocd") }); tool != "" {
 		return tool
@@ -109,7 +112,8 @@ func (l Lock) lastApplied() (manifest lastAppliedManifest) {
 	return manifest
 }
 
-// fluxWouldEndPause reports whether Flux applies the lock, and only kubectl or a plugin of 0.0.7 or older has paused it.
+// fluxWouldEndPause reports whether Flux would remove spec.suspend in its next reconciliation. That happens if Flux
+// applies the lock, and only "kubectl" field managers own the field, which includes plugins up to 0.0.7.
 func (l Lock) fluxWouldEndPause() bool {
 	entries := l.Metadata.ManagedFields
 	return l.Spec.Suspend &&

@@ -24,7 +24,7 @@ type NodeSet struct {
 	}
 }
 
-// RedisNode is a Redis node.
+// RedisNode is the status of one Redis node in a node set.
 type RedisNode struct {
 	Name, Address, Reason string
 	State                 RedisNodeState
@@ -35,12 +35,13 @@ func (s NodeSet) String() string {
 	return s.Metadata.Namespace + "/" + s.Metadata.Name
 }
 
-// Condition is empty if the set has none of this type.
+// Condition returns the node set's condition of this type, or the zero value.
 func (s NodeSet) Condition(conditionType string) Condition {
 	return findCondition(s.Status.Conditions, conditionType)
 }
 
-// IsDurable reports whether each node keeps its memory through a restart. Storage counts for nodes that operators run.
+// IsDurable reports whether every Redis node keeps its data across a restart. That is so if the set declares
+// external.durable, or if it has storage and Holdfast's operators run all of its Redis nodes.
 func (s NodeSet) IsDurable() bool {
 	external := s.Spec.External
 	runsAll := len(external.Nodes) > 0
@@ -50,7 +51,7 @@ func (s NodeSet) IsDurable() bool {
 	return external.Durable || s.Spec.Storage != nil && runsAll
 }
 
-// Serves reports whether the lock votes on the nodes of this set.
+// Serves reports whether the lock uses this node set.
 func (s NodeSet) Serves(lock Lock) bool {
 	if lock.Spec.NodeSet == "" {
 		return s.Metadata.Name == ClusterNodeSetName

@@ -8,7 +8,7 @@ import (
 
 const operatorPodSelector = chartSelector + ",app.kubernetes.io/component=operator"
 
-// Deployment is that of the operator, or one of its ReplicaSets.
+// Deployment has the fields that the plugin reads of the operator's Deployment, or of one of its ReplicaSets.
 type Deployment struct {
 	Metadata Metadata
 	Spec     struct {
@@ -22,7 +22,7 @@ type Deployment struct {
 	}
 }
 
-// OperatorPodTemplate is the template of the operator's pods, with the fields that values of the chart set.
+// OperatorPodTemplate has those fields of the operator's pod template that Helm values set.
 type OperatorPodTemplate struct {
 	Metadata Metadata
 	Spec     struct {
@@ -33,7 +33,8 @@ type OperatorPodTemplate struct {
 	}
 }
 
-// helmValueByEnvVar has the chart's value for each variable of the operator. The other variables come from operator.extraEnv.
+// helmValueByEnvVar maps each environment variable of the operator to the Helm value that sets it. All other variables
+// come from operator.extraEnv.
 var helmValueByEnvVar = map[string]string{
 	"HOLDFAST_SIDECAR_IMAGE":              "sidecar.image",
 	"HOLDFAST_SIDECAR_PULL_POLICY":        "sidecar.image.pullPolicy",
@@ -56,7 +57,7 @@ var helmValueByEnvVar = map[string]string{
 	"HOLDFAST_HOST_NETWORK_CIDRS":         "operator.hostNetworkCIDRs",
 }
 
-// helmValueFingerprints returns a text for each value of the chart. The text changes when the value does.
+// helmValueFingerprints maps the name of each Helm value to a string that changes whenever that value does.
 func (t OperatorPodTemplate) helmValueFingerprints() map[string]string {
 	spec := t.Spec
 	values := map[string]string{
@@ -82,7 +83,8 @@ func (t OperatorPodTemplate) helmValueFingerprints() map[string]string {
 	return values
 }
 
-// joinUserDefinedEntries leaves out the labels and annotations of the chart itself, of Kubernetes and of kubectl.
+// joinUserDefinedEntries returns labels or annotations as sorted key=value lines, without those that the chart,
+// Kubernetes or kubectl add.
 func joinUserDefinedEntries(entries map[string]string) string {
 	var lines []string
 	for key, value := range entries {
@@ -94,7 +96,8 @@ func joinUserDefinedEntries(entries map[string]string) string {
 	return strings.Join(lines, "\n")
 }
 
-// PendingHelmValues returns the sorted names of the chart's values that some replicas of these ReplicaSets do not have yet.
+// PendingHelmValues returns the sorted names of the Helm values that have not yet reached all pods of these
+// ReplicaSets.
 func (d Deployment) PendingHelmValues(replicaSets []Deployment) (names []string) {
 	wanted := d.Spec.Template.helmValueFingerprints()
 	for _, set := range replicaSets {
@@ -114,7 +117,7 @@ func (d Deployment) PendingHelmValues(replicaSets []Deployment) (names []string)
 // HasOldReplicas reports whether a rollout has begun and is not complete.
 func (d Deployment) HasOldReplicas() bool { return d.Status.Replicas > d.Status.UpdatedReplicas }
 
-// Condition is empty if the Deployment has none of this type.
+// Condition returns the Deployment's condition of this type, or the zero value.
 func (d Deployment) Condition(conditionType string) Condition {
 	return findCondition(d.Status.Conditions, conditionType)
 }
@@ -133,19 +136,20 @@ func (d Deployment) envValue(name string) string {
 // SidecarImage returns the image that the operator gives to new pods, or "".
 func (d Deployment) SidecarImage() string { return d.envValue("HOLDFAST_SIDECAR_IMAGE") }
 
-// WatchesNamespace reports whether the chart's watchNamespaces is empty or has this namespace.
+// WatchesNamespace reports whether the operator watches this namespace, according to the Helm value watchNamespaces. An
+// empty list means all namespaces.
 func (d Deployment) WatchesNamespace(namespace string) bool {
 	watched := d.envValue("HOLDFAST_WATCH_NAMESPACES")
 	return watched == "" || slices.Contains(strings.Split(strings.ReplaceAll(watched, " ", ""), ","), namespace)
 }
 
-// DisablesClusterRedis reports whether the chart's clusterNodeSet.enabled is false. It is false for a chart without
-// HOLDFAST_OWN_NODE_SET, because the oldest ones name their variables differently.
+// DisablesClusterRedis reports whether the Helm value clusterNodeSet.enabled is false. Without the variable
+// HOLDFAST_OWN_NODE_SET it returns false, because the oldest charts name their variables differently.
 func (d Deployment) DisablesClusterRedis() bool {
 	return d.envValue("HOLDFAST_OWN_NODE_SET") != "" && d.envValue("HOLDFAST_CLUSTER_NODE_SET") == ""
 }
 
-// OperatorDeployments lists one Deployment for each installation.
+// OperatorDeployments lists the operator's Deployments, one for each installation of Holdfast.
 func (a API) OperatorDeployments() ([]Deployment, error) {
 	return listOperatorObjects[Deployment](a, appsAPIPath, "deployments", listOptions{labels: operatorPodSelector})
 }

@@ -9,12 +9,14 @@ import (
 	"time"
 )
 
-// IsUneditedNamespaceSet reports whether the operator has created the set for its namespace, and nobody has changed its spec.
+// IsUneditedNamespaceSet reports whether this is the dedicated node set that the operator has created for a namespace,
+// and nobody has changed its spec since.
 func (s NodeSet) IsUneditedNamespaceSet() bool {
 	return s.Metadata.Labels["holdfast.dev/nodes"] == "own" && s.Metadata.Name == "own" && s.Metadata.Generation == 1
 }
 
-// NamespaceSetTemplate returns the set that this operator would create for a namespace with its own Redis nodes.
+// NamespaceSetTemplate returns the node set that this operator would create for a namespace that has its own Redis
+// nodes.
 func (d Deployment) NamespaceSetTemplate() (set NodeSet, isKnown bool) {
 	for _, container := range d.Spec.Template.Spec.Containers {
 		for _, variable := range container.Env {
@@ -27,8 +29,8 @@ func (d Deployment) NamespaceSetTemplate() (set NodeSet, isKnown bool) {
 	return set, false
 }
 
-// FieldsDifferingFrom returns the sorted names of the fields in which a stored set differs from one of NewOwnSet. That
-// one lacks the API server's defaults.
+// FieldsDifferingFrom returns the sorted names of the spec fields in which this stored node set differs from wanted.
+// That comes from NamespaceSetTemplate and lacks the API server's defaults, so the comparison applies them.
 func (s NodeSet) FieldsDifferingFrom(wanted NodeSet) []string {
 	has, wants := s.Spec, wanted.Spec
 	usesTLS := func(value string) bool { return value == "Enabled" || value == "On" }

@@ -6,15 +6,17 @@ import (
 	"strings"
 )
 
-// CordonedNodes is empty if the user may not list machines, which the role view does not allow.
+// CordonedNodes returns the names of the cordoned Kubernetes nodes. It returns nil if they cannot be listed, as with
+// the built-in "view" role.
 func (a API) CordonedNodes() []string {
 	return a.listClusterScopedNames("nodes", "spec.unschedulable=true")
 }
 
 const revisionHashLabel = "controller-revision-hash"
 
-// OutdatedPods names those of these pods whose workload has a newer revision among them, as the operator decides it. It asks
-// only during a rollout. A pod whose owner cannot be read is not old.
+// OutdatedPods returns the names of the pods for which another of these pods has a newer revision of the same workload.
+// That is the operator's rule too. It sends requests only during a rollout. A pod whose controller cannot be read is
+// not outdated.
 func (a API) OutdatedPods(pods []Pod) (names []string) {
 	pods = slices.DeleteFunc(slices.Clone(pods), Pod.IsTerminatingOrFinished)
 	isReplaced := func(pod Pod) bool {
@@ -39,13 +41,14 @@ func (a API) OutdatedPods(pods []Pod) (names []string) {
 	return names
 }
 
-// revisionLookup returns a function whose number is greater for a newer template of the same workload.
+// revisionLookup reads the ReplicaSets and StatefulSets of a namespace, and returns a function that gives a pod's
+// revision. Within a workload, a newer pod template has a higher number.
 func (a API) revisionLookup(namespace string) func(Pod) (revision int, isKnown bool) {
 	var owners []Workload
 	for _, kind := range []string{"ReplicaSet", "StatefulSet"} {
 		found, _ := list[Workload](a, appsAPIPath, Scope{Namespace: namespace}, strings.ToLower(kind)+"s", listOptions{})
 		for _, owner := range found {
-			owner.Kind = kind // The items of a list have none.
+			owner.Kind = kind // The API server omits the kind in list items.
 			owners = append(owners, owner)
 		}
 	}

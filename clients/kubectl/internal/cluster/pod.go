@@ -1,5 +1,5 @@
-// Package cluster reads and changes the pods and locks of a cluster. It knows the names that compatibility/FORMATS.md
-// lists, and ignores all other fields.
+// Package cluster is the plugin's Kubernetes client, with types for the pods, locks and other objects that it reads and
+// changes. It relies only on the names that compatibility/FORMATS.md lists, and ignores all other fields.
 package cluster
 
 import (
@@ -10,19 +10,19 @@ import (
 	"time"
 )
 
-// The names on which the webhook, the sidecar and the plugin agree.
+// Names and ports that the plugin shares with the webhook and the sidecar.
 const (
 	SidecarName     = "holdfast"
 	InjectLabel     = "holdfast.dev/inject"
 	LocksAnnotation = "holdfast.dev/locks"
 	HealthPort      = 4041
-	// waitContainerName is the init container that exits when a WhenHeld pod holds its locks.
+	// waitContainerName names the init container that blocks a WhenHeld pod until it holds its locks.
 	waitContainerName = "holdfast-wait"
-	// ClusterNodeSetName is the node set of locks that name none. It is in the operator's namespace.
+	// ClusterNodeSetName names the default node set, for locks without spec.nodeSet. It is in the operator's namespace.
 	ClusterNodeSetName = "cluster"
 )
 
-// Metadata is that of any object.
+// Metadata has the fields of a Kubernetes ObjectMeta that the plugin reads.
 type Metadata struct {
 	Name, Namespace, UID, ResourceVersion string
 	Labels, Annotations                   map[string]string
@@ -33,13 +33,14 @@ type Metadata struct {
 	ManagedFields                         []ManagedFields
 }
 
-// OwnerReference refers to the object that created another.
+// OwnerReference is an entry of metadata.ownerReferences.
 type OwnerReference struct {
 	Kind, Name string
 	Controller bool
 }
 
-// Pod has the fields of a pod that the plugin reads. It only copies those that are raw.
+// Pod has the fields of a pod that the plugin reads. Those of type json.RawMessage are only copied, and not
+// interpreted.
 type Pod struct {
 	Metadata Metadata
 	Spec     struct {
@@ -66,7 +67,7 @@ type Container struct {
 	ReadinessProbe               *Probe
 }
 
-// EnvVar is a variable of a container's environment.
+// EnvVar is an environment variable of a container.
 type EnvVar struct{ Name, Value string }
 
 // Condition is a condition of a pod, a lock or a node set.
@@ -81,30 +82,30 @@ type Condition struct {
 // ContainerStatus is what the kubelet reports about a container.
 type ContainerStatus struct {
 	Name, Image, ContainerID string
-	// Started is whether the startup probe has passed. From Kubernetes 1.35 on, a new container may show the value of the
-	// last one for a second, and a restarted kubelet may set it without a probe.
+	// Started is whether the startup probe has passed. It is not fully reliable from Kubernetes 1.35 on: a new
+	// container may show its predecessor's value for a second, and a restarted kubelet may set it without probing.
 	Started          bool
 	RestartCount     int
 	State, LastState ContainerState
 }
 
-// ContainerState has at most one field that is not nil.
+// ContainerState is a container's state as the kubelet reports it. At most one field is not nil.
 type ContainerState struct {
 	Waiting    *ContainerWaiting
 	Running    *ContainerRunning
 	Terminated *ContainerTerminated
 }
 
-// ContainerWaiting says why a container does not run.
+// ContainerWaiting says why a container is not running yet.
 type ContainerWaiting struct {
 	Reason  Reason
 	Message string
 }
 
-// ContainerRunning has the start of a container, by the clock of its machine.
+// ContainerRunning has a running container's start time, by the clock of its Kubernetes node.
 type ContainerRunning struct{ StartedAt time.Time }
 
-// ContainerTerminated says how a container has ended.
+// ContainerTerminated says how a container has exited.
 type ContainerTerminated struct {
 	ExitCode   int
 	FinishedAt time.Time
@@ -129,7 +130,8 @@ func (s ContainerState) CannotStart() bool {
 	return s.Waiting != nil && !slices.Contains([]Reason{"", ContainerCreating, PodInitializing}, s.Waiting.Reason)
 }
 
-// IsBlockedBySidecar reports whether the container lacks only the pod's locks. The kubelet names the empty variable.
+// IsBlockedBySidecar reports whether the container is only waiting for the pod to acquire its locks. In that case, the
+// kubelet's message names the variable HOLDFAST_MAY_START, which is still empty.
 func (s ContainerState) IsBlockedBySidecar() bool {
 	return s.Waiting != nil && strings.Contains(s.Waiting.Message, "HOLDFAST_MAY_START")
 }
@@ -148,12 +150,12 @@ func (p Pod) HasSidecar() bool {
 	return p.sidecarIndex() >= 0
 }
 
-// Sidecar returns the sidecar as the pod's spec wants it. The pod must have one.
+// Sidecar returns the sidecar container from the pod's spec. It panics unless HasSidecar is true.
 func (p Pod) Sidecar() Container {
 	return p.Spec.InitContainers[p.sidecarIndex()]
 }
 
-// SidecarStatus is empty until the kubelet has reported the pod.
+// SidecarStatus returns the sidecar's container status, or the zero value until the kubelet has reported it.
 func (p Pod) SidecarStatus() ContainerStatus {
 	for _, status := range p.Status.InitContainerStatuses {
 		if status.Name == SidecarName {
@@ -163,12 +165,12 @@ func (p Pod) SidecarStatus() ContainerStatus {
 	return ContainerStatus{}
 }
 
-// IsSidecarRunning is also true before the startup probe has passed.
+// IsSidecarRunning reports whether the sidecar container is running, even if its startup probe has not passed yet.
 func (p Pod) IsSidecarRunning() bool {
 	return p.SidecarStatus().State.Running != nil
 }
 
-// SidecarEnv returns a variable of the sidecar, or "".
+// SidecarEnv returns the value of an environment variable of the sidecar, or "".
 func (p Pod) SidecarEnv(name string) string {
 	for _, variable := range p.Sidecar().Env {
 		if variable.Name == name {
@@ -178,7 +180,8 @@ func (p Pod) SidecarEnv(name string) string {
 	return ""
 }
 
-// StartsWhenHeld reports whether the application relies on the pod's locks without asking for them.
+// StartsWhenHeld reports whether the pod has the start policy WhenHeld: its application starts only when the pod holds
+// its locks, and relies on them without polling the sidecar.
 func (p Pod) StartsWhenHeld() bool {
 	return p.SidecarEnv("HOLDFAST_START") == "WhenHeld"
 }
@@ -192,22 +195,24 @@ func (p Pod) ApplicationHasStarted() bool {
 		})
 }
 
-// HasWaitContainer reports whether more than a startup probe keeps a WhenHeld pod from starting.
+// HasWaitContainer reports whether the pod has the init container holdfast-wait. Without it, only the sidecar's startup
+// probe keeps a WhenHeld pod from starting.
 func (p Pod) HasWaitContainer() bool {
 	return slices.ContainsFunc(p.Spec.InitContainers, func(c Container) bool { return c.Name == waitContainerName })
 }
 
-// IsTerminatingOrFinished reports whether the pod ends or has ended.
+// IsTerminatingOrFinished reports whether the pod is being deleted, or has the phase Succeeded or Failed.
 func (p Pod) IsTerminatingOrFinished() bool {
 	return p.Metadata.DeletionTimestamp != nil || p.Status.Phase == PodSucceeded || p.Status.Phase == PodFailed
 }
 
-// LockNames returns the names of the pod's locks.
+// LockNames returns the lock names in the pod's annotation holdfast.dev/locks.
 func (p Pod) LockNames() []string {
 	return strings.Fields(strings.ReplaceAll(p.Metadata.Annotations[LocksAnnotation], ",", " "))
 }
 
-// Workload returns what creates the pod. For a pod without a controller, that is the pod.
+// Workload returns the pod's controller, or the Deployment if that is a Deployment's ReplicaSet. A pod without a
+// controller is its own workload.
 func (p Pod) Workload() OwnerReference {
 	for _, owner := range p.Metadata.OwnerReferences {
 		if !owner.Controller {
@@ -222,7 +227,7 @@ func (p Pod) Workload() OwnerReference {
 	return OwnerReference{Kind: "Pod", Name: p.Metadata.Name}
 }
 
-// Condition is empty if the pod has none of this type.
+// Condition returns the pod's condition of this type, or the zero value.
 func (p Pod) Condition(conditionType string) Condition {
 	return findCondition(p.Status.Conditions, conditionType)
 }
@@ -236,18 +241,20 @@ func findCondition(conditions []Condition, conditionType string) Condition {
 	return Condition{}
 }
 
-// IsConditionTrue reports whether a condition such as Ready is true.
+// IsConditionTrue reports whether the pod's condition of this type, such as Ready, has the status True.
 func (p Pod) IsConditionTrue(conditionType string) bool {
 	return p.Condition(conditionType).Status == True
 }
 
-// HasReadinessGate reports whether the pod is Ready only while it holds this lock.
+// HasReadinessGate reports whether the pod has this lock's readiness gate, so that it is Ready only while it holds the
+// lock.
 func (p Pod) HasReadinessGate(lock string) bool {
 	return slices.Contains(p.Spec.ReadinessGates, struct{ ConditionType string }{"holdfast.dev/" + lock})
 }
 
-// LockCondition returns what the running sidecar says about a Leader lock. It is empty if only an earlier sidecar of the pod
-// has said something. Both times come from the clock of the pod's machine.
+// LockCondition returns the pod condition in which the sidecar reports its state for a lock. It returns the zero value
+// if the sidecar is not running, or if the condition is older than the running container. Both timestamps come from the
+// clock of the pod's Kubernetes node, so they are comparable.
 func (p Pod) LockCondition(lock string) Condition {
 	condition, running := p.Condition("holdfast.dev/"+lock), p.SidecarStatus().State.Running
 	if running == nil || condition.LastTransitionTime.Before(running.StartedAt) {
@@ -256,17 +263,18 @@ func (p Pod) LockCondition(lock string) Condition {
 	return condition
 }
 
-// IsCampaigning reports whether the pod waits for a Leader lock, and would take it.
+// IsCampaigning reports whether the pod is waiting for a lock, and would acquire it if it were free.
 func (p Pod) IsCampaigning(lock string) bool {
 	return p.LockCondition(lock).Reason == Campaigning
 }
 
-// HoldsOrCampaigns reports whether the pod holds a lock or shards of it, or waits for that.
+// HoldsOrCampaigns reports whether the pod holds a lock or some of its shards, or is campaigning for it.
 func (p Pod) HoldsOrCampaigns(lock string) bool {
 	return p.IsCampaigning(lock) || p.LockCondition(lock).Status == True
 }
 
-// IsOnUnreachableNode recognizes the node controller's mark. A kubelet always gives a reason.
+// IsOnUnreachableNode reports whether Kubernetes has lost contact with the pod's node. The node controller then sets
+// Ready to False without a reason, whereas a kubelet always gives one.
 func (p Pod) IsOnUnreachableNode() bool {
 	ready := p.Condition("Ready")
 	return ready.Status == False && ready.Reason == "" && p.IsConditionTrue("ContainersReady")

@@ -21,12 +21,12 @@ type ContainerPort struct {
 	ContainerPort int
 }
 
-// Probe has the port to which the kubelet connects. All three are zero for a command.
+// Probe has the port of a container's probe. All three ports are zero for an exec probe.
 type Probe struct {
 	HTTPGet, TCPSocket, GRPC struct{ Port intstr.IntOrString }
 }
 
-// PortNumber is 0 for a name that no container has.
+// PortNumber resolves a named or numeric port to its number. It returns 0 for a name that no container declares.
 func (p Pod) PortNumber(port intstr.IntOrString) int {
 	for _, container := range slices.Concat(p.Spec.Containers, p.Spec.InitContainers) {
 		for _, declared := range container.Ports {
@@ -46,8 +46,9 @@ func (p Pod) HasReadinessProbeOn(port int) bool {
 	})
 }
 
-// ListensOnLoopback connects to a port from inside the pod, and sends nothing. The kubelet closes the stream if it cannot
-// connect, so a greeting or silence shows a server.
+// ListensOnLoopback reports whether a server listens on this port of the pod's loopback address. It connects by port
+// forwarding, and sends nothing. The kubelet closes the stream if it cannot connect, so both incoming data and a stream
+// that stays open indicate a server.
 func (a API) ListensOnLoopback(pod Pod, port int) (bool, error) {
 	return PortForward(a, pod, strconv.Itoa(port), func(connection io.ReadWriter) (bool, error) {
 		const readTimeout = 2 * time.Second
@@ -58,7 +59,8 @@ func (a API) ListensOnLoopback(pod Pod, port int) (bool, error) {
 	})
 }
 
-// RefusesConnections lets the API server send a GET request to the pod's IP address, which is what a Service leads to.
+// RefusesConnections reports whether the pod refuses connections on this port of its IP address, to which a Service
+// routes. It sends a GET request through the API server's pod proxy.
 func (a API) RefusesConnections(pod Pod, port int) (bool, error) {
 	target := pod.Metadata
 	target.Name += ":" + strconv.Itoa(port)
@@ -67,7 +69,8 @@ func (a API) RefusesConnections(pod Pod, port int) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	// A client would follow the application's redirects, with the user's credentials.
+	// Use the bare transport, because an http.Client would follow the application's redirects with the user's
+	// credentials.
 	transport, err := rest.TransportFor(a.config)
 	if err != nil {
 		return false, err

@@ -1,16 +1,16 @@
 package cluster
 
-// This file has all that the plugin reads from the message of a sidecar's condition.
+// This file parses the message of the pod condition that a sidecar writes for each lock.
 
 import (
 	"regexp"
 	"strings"
 )
 
-// NotHeldCause says why a pod does not hold a lock. The codes are those of CandidateReport in the contract.
+// NotHeldCause is a code that says why a pod does not hold a lock. The Java class CandidateReport defines the codes.
 type NotHeldCause string
 
-// The causes that have a rule.
+// The causes that the plugin handles specially.
 const (
 	Stopping            NotHeldCause = "stopping"
 	Unhealthy           NotHeldCause = "unhealthy"
@@ -20,10 +20,11 @@ const (
 
 var causeCodePattern = regexp.MustCompile(`(?:^|[,;] )([a-z-]+)(?:: |$)`)
 
-// Sidecars up to 0.0.4 write these words in place of a code.
+// legacyCausePhrases has the phrases that sidecars up to 0.0.4 write instead of a code.
 var legacyCausePhrases = map[NotHeldCause]string{Unhealthy: "not healthy", AwaitingEarlierLock: "an earlier lock", NotPolling: "not ask"}
 
-// NotHeldCause reads a condition with the reason NotHeld. It also returns the message without its code, for people.
+// NotHeldCause extracts the cause from a condition with the reason NotHeld, or returns "" as the cause. It also returns
+// the message without the code, for display.
 func (c Condition) NotHeldCause() (NotHeldCause, string) {
 	if c.Reason != NotHeld {
 		return "", c.Message
@@ -44,14 +45,14 @@ func (p Pod) UsesHoldfastRun(lock string) bool {
 	return strings.HasPrefix(p.LockCondition(lock).Message, "with holdfast-run, ")
 }
 
-// LacksWorker reports whether all workers of the pod have ended or fallen silent. A holder says so only if no other pod takes
-// over. The words are those of ConditionMessage.Flag in the contract.
+// LacksWorker reports whether all workers of the pod have exited or stopped polling. A holder reports that only if no
+// other pod takes over. The phrase must match ConditionMessage.Flag in the Java module contract.
 func (p Pod) LacksWorker(lock string) bool {
 	return strings.Contains(p.LockCondition(lock).Message, "without a worker, ")
 }
 
-// LacksCPU reports whether the sidecar says that it waits too long for a processor. The words are those of
-// ConditionMessage.Flag in the contract.
+// LacksCPU reports whether the sidecar says that it is starved of CPU. The phrase must match ConditionMessage.Flag in
+// the Java module contract.
 func (p Pod) LacksCPU(lock string) bool {
 	return strings.Contains(p.LockCondition(lock).Message, "short of CPU, ")
 }
@@ -59,13 +60,14 @@ func (p Pod) LacksCPU(lock string) bool {
 // IsFailing reports whether the sidecar says that the pod's containers do not run.
 func (p Pod) IsFailing(lock string) bool { return p.hasConditionFlag(lock, "failing") }
 
-// HasNeverPolled reports whether the sidecar says that the application has never asked for the lock.
+// HasNeverPolled reports whether the sidecar says that the application has never polled it for the lock.
 func (p Pod) HasNeverPolled(lock string) bool { return p.hasConditionFlag(lock, "never asked") }
 
-// IsPolling reports whether the sidecar says that the pod has a worker for the lock, or keeps asking for it.
+// IsPolling reports whether the sidecar says that the pod has a worker for the lock, or keeps polling for it.
 func (p Pod) IsPolling(lock string) bool { return p.hasConditionFlag(lock, "asking") }
 
-// hasConditionFlag takes the words of a ConditionMessage.Flag in the contract. Older sidecars lack the newer flags.
+// hasConditionFlag reports whether the message of the pod's lock condition has a flag. The flag's words must match a
+// ConditionMessage.Flag in the Java module contract. Older sidecars do not write the newer flags.
 func (p Pod) hasConditionFlag(lock, words string) bool {
 	return strings.Contains(", "+p.LockCondition(lock).Message, ", "+words+", ")
 }

@@ -5,20 +5,22 @@ import (
 	"slices"
 )
 
-// IsSharded reports whether pods divide the shards of the lock among them.
+// IsSharded reports whether the lock has mode Shards, in which pods divide its shards among them.
 func (l Lock) IsSharded() bool {
 	return l.Spec.Mode == "Shards"
 }
 
-// maxShards is above what the definition allows, and bounds the loops over a status that anybody may have written.
+// maxShards caps the shard count, so that loops stay bounded even if somebody has written a bogus status. It is above
+// the CRD's own limit.
 const maxShards = 1024
 
-// ShardCount is the number in force. It differs from that of the spec while old pods live.
+// ShardCount returns the shard count currently in effect. After a resize, it differs from the spec's until the old pods
+// are gone.
 func (l Lock) ShardCount() int {
 	return min(max(0, cmp.Or(l.Status.Shards, l.Spec.Shards)), maxShards)
 }
 
-// ShardsOf returns the shards that the status gives to a pod, in rising order.
+// ShardsOf returns the shards that a pod owns according to the lock's status, in ascending order.
 func (l Lock) ShardsOf(pod string) (shards []int) {
 	for _, term := range l.Holders() {
 		if term.Pod == pod {

@@ -7,32 +7,33 @@ import (
 	"time"
 )
 
-// HandOverAnnotation on a lock asks the operators to move it to a cluster.
+// HandOverAnnotation is the annotation on a lock that requests a hand-over to a cluster.
 const HandOverAnnotation = "holdfast.dev/hand-over"
 
-// remoteTermEndMessage is the message of each turn of another cluster that has ended.
+// remoteTermEndMessage is the message that the operator writes into the history when another cluster's term has ended.
 const remoteTermEndMessage = "the lock's history in that cluster says why"
 
-// ClusterStatus is the part that one cluster has in a lock.
+// ClusterStatus is the state of one cluster that shares a multi-cluster lock.
 type ClusterStatus struct {
 	Name string `json:"name"`
-	// Candidates counts the holder too.
+	// Candidates is the number of the cluster's pods that compete for the lock, including the holder.
 	Candidates int  `json:"candidates"`
 	Suspended  bool `json:"suspended,omitempty"`
 }
 
-// IsMultiCluster reports whether clusters share the lock.
+// IsMultiCluster reports whether several clusters share the lock.
 func (l Lock) IsMultiCluster() bool {
 	return l.Status.Cluster != ""
 }
 
-// IsRemoteStateUnknown reports whether a pod of another cluster may hold or pause the lock although the status does not show it.
+// IsRemoteStateUnknown reports whether the status of a multi-cluster lock lists neither clusters nor holders, as when
+// the operator cannot read a Redis quorum. Another cluster may then hold or pause the lock unnoticed.
 func (l Lock) IsRemoteStateUnknown() bool {
 	return l.IsMultiCluster() && len(l.Status.Clusters) == 0 && len(l.Holders()) == 0
 }
 
-// RemoteHolder returns the turn of a holder in another cluster. Its pod is pod.cluster, as in the history, because this
-// cluster may have a pod of the same name.
+// RemoteHolder returns the current term if a pod of another cluster holds the lock. The pod's name has the form
+// "pod.cluster", as in the history, because this cluster may have a pod of the same name.
 func (l Lock) RemoteHolder() (Term, bool) {
 	holder := l.Status.Holder
 	if holder == nil || holder.Cluster == "" || holder.Cluster == l.Status.Cluster {
@@ -43,21 +44,22 @@ func (l Lock) RemoteHolder() (Term, bool) {
 	return term, true
 }
 
-// ClusterOf is "" unless clusters share the lock. A dot alone proves nothing, because the name of a pod may have one.
+// ClusterOf returns the name of the cluster in which a term's holder ran, or "" for a single-cluster lock. A suffix of
+// the pod's name counts only with further evidence, because ordinary pod names may contain dots too.
 func (l Lock) ClusterOf(term Term) string {
 	dot := strings.LastIndex(term.Pod, ".")
 	if dot < 0 || !l.IsMultiCluster() {
 		return l.Status.Cluster
 	}
 	holder, _ := l.RemoteHolder()
-	// The status lists no clusters without a quorum, and none that was removed.
+	// The list of clusters is not enough: it is empty without a Redis quorum, and lacks removed clusters.
 	if name := term.Pod[dot+1:]; slices.Contains(l.ClusterNames(), name) || term.Pod == holder.Pod || term.Message == remoteTermEndMessage {
 		return name
 	}
 	return l.Status.Cluster
 }
 
-// ClusterNames is empty while too few nodes answer.
+// ClusterNames returns the clusters that share the lock. It is empty while no quorum of Redis nodes responds.
 func (l Lock) ClusterNames() []string {
 	return l.clusterNamesMatching(func(ClusterStatus) bool { return true })
 }
@@ -81,8 +83,8 @@ func (l Lock) clusterNamesMatching(keep func(ClusterStatus) bool) (names []strin
 	return names
 }
 
-// FreeSince is the start of the present time without a holder. The condition Held stays False when a turn of another
-// cluster ends, so only the history has that time.
+// FreeSince returns since when the lock has had no holder. For a multi-cluster lock it also checks the history, because
+// the Held condition stays False when another cluster's term ends.
 func (l Lock) FreeSince() time.Time {
 	since := l.Condition("Held").LastTransitionTime
 	for _, term := range l.Status.History {
@@ -93,7 +95,8 @@ func (l Lock) FreeSince() time.Time {
 	return since
 }
 
-// HasNewerRemoteHolder reports whether a pod of another cluster has acquired the lock after the one with this token.
+// HasNewerRemoteHolder reports whether a pod of another cluster holds the lock with a higher fencing token than this
+// one.
 func (l Lock) HasNewerRemoteHolder(token string) bool {
 	holder, isRemote := l.RemoteHolder()
 	number, err := strconv.ParseInt(token, 10, 64)

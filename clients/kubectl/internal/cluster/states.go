@@ -1,20 +1,22 @@
 package cluster
 
-// This file names the states for which the plugin has a rule. Later versions of Holdfast and Kubernetes may write others.
+// This file defines the status values and reasons that the plugin handles. Newer versions of Holdfast and Kubernetes
+// may write others.
 
-// ConditionStatus is empty if the condition is absent.
+// ConditionStatus is the status of a Kubernetes condition. It is empty if the condition is absent.
 type ConditionStatus string
 
-// A condition may also be Unknown.
+// The statuses that the plugin tests for. Kubernetes also has Unknown.
 const (
 	True  ConditionStatus = "True"
 	False ConditionStatus = "False"
 )
 
-// Reason is that of a condition, or of a container that waits.
+// Reason is the reason field of a condition, or of a waiting container.
 type Reason string
 
-// The reasons of a sidecar's condition, as in ConditionReasons of the contract. A lock may have NoQuorum too.
+// The reasons of the pod condition that a sidecar writes, as defined by the Java class ConditionReasons. NoQuorum also
+// occurs in the conditions of a lock.
 const (
 	Campaigning Reason = "Campaigning"
 	NoQuorum    Reason = "NoQuorum"
@@ -58,10 +60,10 @@ const (
 	PodInitializing   Reason = "PodInitializing"
 )
 
-// TermEndReason says how a term has ended.
+// TermEndReason says why a term has ended.
 type TermEndReason string
 
-// The endings that have a rule.
+// The end reasons that the plugin handles specially.
 const (
 	EndedLostQuorum TermEndReason = "LostQuorum"
 	EndedPodDeleted TermEndReason = "PodDeleted"
@@ -74,7 +76,7 @@ const (
 // EventReason is the reason of an Event.
 type EventReason string
 
-// The Events that have a rule.
+// The Event reasons that the plugin handles specially.
 const (
 	EventAcquired             EventReason = "Acquired"
 	EventAuthorityExpiring    EventReason = "AuthorityExpiring"
@@ -85,7 +87,7 @@ const (
 	EventSuspensionBroken     EventReason = "SuspensionBroken"
 )
 
-// PodPhase is that of a pod.
+// PodPhase is the value of a pod's status.phase.
 type PodPhase string
 
 // The phases of a pod that has ended.
@@ -94,7 +96,7 @@ const (
 	PodFailed    PodPhase = "Failed"
 )
 
-// RedisNodeState says whether a Redis node votes.
+// RedisNodeState says whether a Redis node can vote in its node set's quorum.
 type RedisNodeState string
 
 // Voting is the state of a healthy Redis node.

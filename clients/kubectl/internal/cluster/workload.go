@@ -21,7 +21,7 @@ type Workload struct {
 	}
 }
 
-// WorkloadOf returns the object of an Event. It is empty if that no longer exists.
+// WorkloadOf reads the workload that an Event is about. It returns the zero value if that workload no longer exists.
 func (a API) WorkloadOf(event ObjectEvent) (Workload, error) {
 	about := event.InvolvedObject
 	group, resource := "apis/"+about.APIVersion, strings.ToLower(about.Kind)+"s"
@@ -35,20 +35,21 @@ func (a API) WorkloadOf(event ObjectEvent) (Workload, error) {
 	return found, err
 }
 
-// LacksPods reports whether its controller still tries to create pods.
+// LacksPods reports whether the workload has fewer pods than it wants, so that its controller is still trying to create
+// some.
 func (w Workload) LacksPods() bool {
-	if w.Kind == "Job" { // Each condition of a Job says that it is over or suspended.
+	if w.Kind == "Job" { // Any true condition of a Job means that it is finished or suspended.
 		return w.Status.Active == 0 && !slices.ContainsFunc(w.Status.Conditions, func(c Condition) bool { return c.Status == True })
 	}
 	return w.Status.Replicas < w.Spec.Replicas || w.Status.CurrentNumberScheduled < w.Status.DesiredNumberScheduled
 }
 
-// Owns reports whether it has created the pod.
+// Owns reports whether the workload is the pod's controller.
 func (w Workload) Owns(pod Pod) bool {
 	return pod.Metadata.Namespace == w.Metadata.Namespace && pod.controllerRef() == OwnerReference{w.Kind, w.Metadata.Name, true}
 }
 
-// TemplatePod returns its template as a pod of it, without a name.
+// TemplatePod returns the pod that the workload would create from its template. The pod has no name.
 func (w Workload) TemplatePod() Pod {
 	pod := w.Spec.Template
 	pod.Metadata.Name, pod.Metadata.Namespace = "", w.Metadata.Namespace
