@@ -7,7 +7,7 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
-// FormatClusters writes the names of one or more clusters.
+// FormatClusters returns "cluster a" for one name, and "clusters a, b" for several.
 func FormatClusters(names []string) string {
 	if len(names) == 1 {
 		return "cluster " + names[0]
@@ -15,7 +15,8 @@ func FormatClusters(names []string) string {
 	return "clusters " + strings.Join(names, ", ")
 }
 
-// NoStandbyMessage says which clusters could not take a lock over. It is empty if all could, or if that is unknown.
+// NoStandbyMessage returns the operator's message about the clusters that have no standby for the lock. It returns ""
+// if all have one, or if that is unknown.
 func NoStandbyMessage(lock cluster.Lock) string {
 	if standby := lock.Condition("StandbyReady"); standby.Reason == cluster.NoStandby {
 		return standby.Message
@@ -23,7 +24,8 @@ func NoStandbyMessage(lock cluster.Lock) string {
 	return ""
 }
 
-// ClusterDisagreement says why the clusters of a set do not agree. It is empty if they do, or if the set is nil.
+// ClusterDisagreement returns the message that says on what the clusters of a shared node set disagree. It returns ""
+// if they agree, or if the set is nil.
 func ClusterDisagreement(set *cluster.NodeSet) string {
 	if set != nil && set.Condition("ClustersAgree").Status == cluster.False {
 		return set.Condition("ClustersAgree").Message
@@ -31,7 +33,7 @@ func ClusterDisagreement(set *cluster.NodeSet) string {
 	return ""
 }
 
-// countRemoteStandbys counts the pods of other clusters that can take over, or acquire keys.
+// countRemoteStandbys counts the pods of other clusters that can take the lock over, or acquire its keys.
 func countRemoteStandbys(lock cluster.Lock) (sum int) {
 	if lock.Spec.Suspend || len(lock.RemoteClustersPausing()) > 0 {
 		return 0
@@ -47,14 +49,16 @@ func countRemoteStandbys(lock cluster.Lock) (sum int) {
 	return sum
 }
 
-// mayHideRemoteTerms reports whether pods of another cluster may have held the lock after this turn without a trace here. The
-// operator sees their turns only while it reaches the nodes, and their times come from other clocks.
+// mayHideRemoteTerms reports whether pods of another cluster may have held the lock between two recorded terms, which
+// makes the gap between them unknown. The operator sees remote terms only while it reaches the Redis nodes, and their
+// timestamps come from other clocks.
 func mayHideRemoteTerms(lock cluster.Lock, before, next cluster.Term) bool {
 	here := lock.Status.Cluster
 	return lock.IsMultiCluster() && before.Ended != cluster.EndedSuspended && (before.Cluster != here || next.Cluster != here || before.Ended == cluster.EndedLostQuorum)
 }
 
-// assessNotReady adds what the set says, because a shared set does not start until its clusters agree.
+// assessNotReady assesses a lock whose Ready condition is not True. If the Redis nodes are the cause, it appends any
+// disagreement between clusters, because a shared node set does not start until they agree.
 func (a lockAssessor) assessNotReady(ready cluster.Condition, isNew bool) Assessment {
 	why := ready.Message
 	isAboutNodes := slices.Contains([]cluster.Reason{cluster.NoQuorum, cluster.NodeSetStarting, cluster.ClusterNameMissing, cluster.ClusterNameTaken}, ready.Reason)
@@ -86,7 +90,7 @@ func (a lockAssessor) assessRemoteStateUnknown() Assessment {
 	return Assessment{Group: NeedsAttention, Why: why, Next: a.pluginCommand("check")}
 }
 
-// assessOnlyRemoteCandidates is about a free lock whose only candidates are in other clusters.
+// assessOnlyRemoteCandidates assesses a lock without a holder whose candidates are all in other clusters.
 func (a lockAssessor) assessOnlyRemoteCandidates(isOverdue bool) Assessment {
 	where := FormatClusters(a.Lock.RemoteClustersWithCandidates())
 	if isOverdue {
@@ -95,7 +99,7 @@ func (a lockAssessor) assessOnlyRemoteCandidates(isOverdue bool) Assessment {
 	return Assessment{Group: Idle, Why: "a pod of " + where + " is about to acquire it"}
 }
 
-// ClusterRole says what a cluster does about a lock.
+// ClusterRole describes one cluster's role in a multi-cluster lock, such as "holds it" or "can take over".
 func ClusterRole(lock cluster.Lock, member cluster.ClusterStatus) string {
 	switch holders := lock.Holders(); {
 	case member.Suspended:

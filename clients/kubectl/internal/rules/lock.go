@@ -9,24 +9,24 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
-// HealthGroup says whether a lock needs a person.
+// HealthGroup classifies a lock by whether it needs the user's attention.
 type HealthGroup string
 
 // The groups, in the order in which lists show them.
 const (
 	NeedsAttention HealthGroup = "needs-you"
 	Healthy        HealthGroup = "fine"
-	// Idle means that nobody holds the lock, and that this is no fault.
+	// Idle means that nobody holds the lock, and that this is normal.
 	Idle HealthGroup = "idle"
 )
 
-// UnusedMessage is the reason of a lock without living pods.
+// UnusedMessage is the explanation for a lock that no active pod uses.
 const UnusedMessage = "no pod uses it now"
 
-// LockSnapshot is what is known about a lock.
+// LockSnapshot is a lock with its pods and node set, as read from the cluster. It is the input of Assess.
 type LockSnapshot struct {
 	Lock cluster.Lock
-	// Pods are those of its namespace that name the lock.
+	// Pods are the pods of the lock's namespace that name it in their annotation.
 	Pods []cluster.Pod
 	// PodsUnknown is whether the pods could not be read.
 	PodsUnknown bool
@@ -34,31 +34,32 @@ type LockSnapshot struct {
 	NodeSet *cluster.NodeSet
 }
 
-// Assessment is the state of a lock, and the reason.
+// Assessment is the diagnosis of a lock: its health, the reason, and the state of each pod.
 type Assessment struct {
 	Group HealthGroup `json:"group"`
-	// Why is empty if there is nothing to say.
+	// Why explains the group to the user. It may be empty.
 	Why string `json:"why,omitempty"`
-	// Next is the command that helps, if there is one.
+	// Next is a suggested command to run next, or "".
 	Next string `json:"next,omitempty"`
-	// HasCaveat is whether no pod seems to work with the lock, although that is no fault, or none yet.
+	// HasCaveat is whether Why is a warning that is not a fault (yet), such as that no pod seems to use the lock.
 	HasCaveat bool `json:"hasCaveat,omitempty"`
 	// Standby counts the pods that can take over, or acquire keys, in all clusters.
 	Standby int `json:"standby"`
 	// Pods are sorted by state, then by name.
 	Pods []PodVerdict `json:"pods"`
-	// Shards is nil in other modes.
+	// Shards is nil unless the lock has mode Shards.
 	Shards *ShardSummary `json:"shards,omitempty"`
 }
 
+// lockAssessor has the inputs that the rules of Assess share.
 type lockAssessor struct {
 	LockSnapshot
 	now time.Time
-	// activePods has the verdicts of all pods that are neither Off nor Ended.
+	// activePods has the verdicts of all pods that are neither PodDisabled nor PodEnded.
 	activePods []PodVerdict
 }
 
-// Assess says whether a lock needs a person.
+// Assess diagnoses a lock and each of its pods, and decides whether the lock needs the user's attention.
 func Assess(snapshot LockSnapshot, now time.Time) Assessment {
 	verdicts := []PodVerdict{}
 	for _, pod := range snapshot.Pods {
@@ -127,7 +128,7 @@ func (a lockAssessor) assessMutex() Assessment {
 	return a.assessWithoutCandidate()
 }
 
-// findHolderFault is about the first holder that fails or is gone.
+// findHolderFault returns an assessment for the first holder that is faulty, or whose pod no longer exists.
 func (a lockAssessor) findHolderFault() (fault Assessment, exists bool) {
 	for _, holder := range a.podsInState(PodHolding) {
 		if holder.NeedsPerson {
@@ -167,7 +168,8 @@ func (a lockAssessor) assessHeld() Assessment {
 	return Assessment{Group: Healthy, Why: why, HasCaveat: true}
 }
 
-// standbyCaveat is empty unless the standbys suggest that no holder works, or that a failover would not help.
+// standbyCaveat returns a warning if only a standby has a worker while no holder has ever polled, or if every standby
+// has a caveat, so that a failover would not help. Otherwise it returns "".
 func (a lockAssessor) standbyCaveat(holders []PodVerdict) string {
 	name, standbys := a.Lock.Metadata.Name, filterVerdicts(a.activePods, isStandby)
 	mayWork := func(pod cluster.Pod) bool {
@@ -186,6 +188,7 @@ func allHaveCaveats(verdicts []PodVerdict) bool {
 	return len(verdicts) > 0 && !slices.ContainsFunc(verdicts, func(v PodVerdict) bool { return !v.HasCaveat })
 }
 
+// assessStandbys assesses a lock with healthy holders by whether other pods could take over or fill its free slots.
 func (a lockAssessor) assessStandbys() Assessment {
 	_, isRemote := a.Lock.RemoteHolder()
 	broken, free := a.podsInState(PodBroken), a.Lock.Spec.Holders-len(a.podsInState(PodHolding))
@@ -203,7 +206,8 @@ func (a lockAssessor) assessStandbys() Assessment {
 	return Assessment{Group: Healthy, Why: "no other pod can take over: " + broken[0].Why, Next: broken[0].Next}
 }
 
-// assessHealthy mentions a cluster or a node that is missing, because the next failure may stop the lock.
+// assessHealthy returns the assessment of a working lock. It mentions lost redundancy, such as a cluster without a
+// standby or a Redis node that does not vote, because the next failure may stop the lock.
 func (a lockAssessor) assessHealthy() Assessment {
 	if why := NoStandbyMessage(a.Lock); why != "" {
 		return Assessment{Group: Healthy, Why: why, Next: a.describeLockCommand()}
@@ -222,7 +226,8 @@ func (a lockAssessor) assessHealthy() Assessment {
 	return Assessment{Group: Healthy}
 }
 
-// failoverTimeout is how long a take-over may last. The lease of a holder that has vanished must expire first.
+// failoverTimeout returns how long a failover may take before it counts as a fault. It covers the expiry of a crashed
+// holder's lease, the lockDelay, and the operator's update of the status.
 func (a lockAssessor) failoverTimeout() time.Duration {
 	delay, _ := time.ParseDuration(a.Lock.Spec.LockDelay)
 	return a.Lock.LeaseDuration() + delay + statusUpdateGracePeriod
@@ -255,7 +260,8 @@ func (a lockAssessor) assessUnheld() Assessment {
 		Next: "kubectl -n " + a.Lock.Metadata.Namespace + " logs " + first + " -c " + cluster.SidecarName}
 }
 
-// hasResigned reads the history, because a pod does not report its standDown. Any other release has a message there.
+// hasResigned reports whether the pod resigned from its last term recently enough to still be in its standDown period.
+// Pods do not report that period, so this reads the history, where a resignation is the only release without a message.
 func (a lockAssessor) hasResigned(pod string) bool {
 	const maxStandDown = 24 * time.Hour
 	var last cluster.Term
@@ -267,7 +273,8 @@ func (a lockAssessor) hasResigned(pod string) bool {
 	return last.Ended == cluster.EndedReleased && last.Message == "" && last.Until != nil && a.now.Sub(*last.Until) < maxStandDown
 }
 
-// assessWithoutCandidate knows that the lock of a Job has no pods for most of the day.
+// assessWithoutCandidate assesses a lock that no pod can acquire now. Having no pods at all is not a fault, because a
+// Job's lock has none for most of the day.
 func (a lockAssessor) assessWithoutCandidate() Assessment {
 	if len(a.activePods) == 0 {
 		return Assessment{Group: Idle, Why: UnusedMessage}
@@ -280,7 +287,8 @@ func (a lockAssessor) assessWithoutCandidate() Assessment {
 	return Assessment{Group: Idle, Why: why}
 }
 
-// mostCommonReason returns the reason that most of these pods have. Among equals, the first one wins.
+// mostCommonReason returns the most frequent explanation among these verdicts, with its suggested command. The first
+// one wins a tie.
 func (a lockAssessor) mostCommonReason(verdicts []PodVerdict) (why, next string) {
 	counts := map[string]int{}
 	for _, verdict := range verdicts {
@@ -305,7 +313,7 @@ func (a lockAssessor) pluginCommand(arguments string) string {
 	return "kubectl holdfast " + arguments + " -n " + a.Lock.Metadata.Namespace
 }
 
-// DescribeNodeSetCommand returns the command that shows the nodes of a set.
+// DescribeNodeSetCommand returns the kubectl describe command for a node set.
 func DescribeNodeSetCommand(set cluster.NodeSet) string {
 	return "kubectl -n " + set.Metadata.Namespace + " describe rns " + set.Metadata.Name
 }
@@ -316,7 +324,8 @@ func filterVerdicts(verdicts []PodVerdict, keep func(PodVerdict) bool) []PodVerd
 	return slices.DeleteFunc(slices.Clone(verdicts), func(v PodVerdict) bool { return !keep(v) })
 }
 
-// ListenGracePeriod is how long a new holder may need to open its ports, because some applications start only in their term.
+// ListenGracePeriod returns how long a new holder may take to open its ports. Some applications start listening only
+// once they hold the lock.
 func ListenGracePeriod(lock cluster.Lock) time.Duration {
 	if lock.Spec.AppHealth == nil {
 		return startupGracePeriod

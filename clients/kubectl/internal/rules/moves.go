@@ -5,17 +5,17 @@ import (
 	"time"
 )
 
-// shardMoveTolerance is how far apart the times of shards that move together may be.
+// shardMoveTolerance is the most by which the timestamps of terms may differ to be grouped into one ShardMove.
 const shardMoveTolerance = 2 * time.Second
 
-// ShardMove stands for the turns of shards that one pod got together, and lost together for the same reason. It has the times
-// of the first of them, and the longest gap.
+// A ShardMove groups the terms of the shards that one pod acquired together, and lost together for the same reason. It
+// has the timestamps of the first of these terms, and the longest of their gaps.
 type ShardMove struct {
 	TermWithGap
 	Shards []int `json:"shards"`
 }
 
-// GroupShardMoves joins the turns of a Shards lock, newest last.
+// GroupShardMoves groups the terms of a sharded lock into moves, oldest first.
 func GroupShardMoves(terms []TermWithGap) []ShardMove {
 	moves := []ShardMove{}
 	for _, term := range terms {

@@ -8,21 +8,23 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
-// PodState is what a pod does about one lock.
+// PodState is a pod's state with respect to one lock.
 type PodState string
 
 // The states, in the order in which lists show them.
 const (
 	PodHolding PodState = "holds"
-	// PodStandby means that the pod can take over, acquire keys, or take shards.
+	// PodStandby means that the pod can take the lock over, acquire keys, or take shards.
 	PodStandby PodState = "ready"
-	// PodWaiting means that its containers wait for this lock, or that it waits for an earlier lock or for other Redis nodes.
+	// PodWaiting means that the pod's containers start only once it holds this lock, or that the pod waits for an
+	// earlier lock of its list, or for the lock's switch to new Redis nodes.
 	PodWaiting PodState = "waits"
 	PodPaused  PodState = "paused"
-	// PodStarting means that the pod is not ready, which is normal at its age.
+	// PodStarting means that the pod is not ready yet, but is new enough for that to be normal.
 	PodStarting PodState = "starts"
-	PodBroken   PodState = "cannot"
-	// PodDisabled means that the pod takes no locks, on purpose.
+	// PodBroken means that a fault keeps the pod from acquiring or using the lock.
+	PodBroken PodState = "cannot"
+	// PodDisabled means that the pod deliberately takes no locks.
 	PodDisabled PodState = "off"
 	PodEnded    PodState = "ended"
 )
@@ -30,13 +32,14 @@ const (
 var podStateOrder = []PodState{PodHolding, PodStandby, PodWaiting, PodPaused, PodStarting, PodBroken, PodDisabled, PodEnded}
 
 const (
-	// startupGracePeriod is how long a new pod, sidecar or lock may need without a fault.
+	// startupGracePeriod is how long a new pod, sidecar or lock may be unready before that counts as a fault.
 	startupGracePeriod = time.Minute
-	// firstReportGracePeriod is how long a running sidecar may need for its first report. It usually needs two seconds.
+	// firstReportGracePeriod is how long a running sidecar may take to write its first pod condition. It usually takes
+	// two seconds.
 	firstReportGracePeriod = 20 * time.Second
-	// statusUpdateGracePeriod is how long the operator may need to show a new holder.
+	// statusUpdateGracePeriod is how long the operator may take to show a new holder in the lock's status.
 	statusUpdateGracePeriod = 10 * time.Second
-	// exitCodePortInUse is an exit code of the sidecar.
+	// exitCodePortInUse is the sidecar's exit code if one of its ports is already in use.
 	exitCodePortInUse = 3
 )
 
@@ -46,32 +49,33 @@ const (
 	lacksCPUMessage = "its sidecar lacks CPU; " + raiseCPUAdvice
 )
 
-// PodVerdict is the state of a pod, and the reason.
+// PodVerdict is the diagnosis of one pod for one lock: its state, and the reason.
 type PodVerdict struct {
 	Pod   string   `json:"pod"`
 	State PodState `json:"state"`
 	Why   string   `json:"why"`
-	// Next is the command that helps, if there is one.
-	Next        string `json:"next,omitempty"`
-	NeedsPerson bool   `json:"needsPerson,omitempty"`
-	// HasCaveat is whether Why names something that is no fault, but keeps the pod from working as it should.
+	// Next is a suggested command to run next, or "".
+	Next string `json:"next,omitempty"`
+	// NeedsPerson is whether the pod has a fault that needs the user's attention.
+	NeedsPerson bool `json:"needsPerson,omitempty"`
+	// HasCaveat is whether Why names something that is not a fault, but keeps the pod from working normally.
 	HasCaveat bool `json:"hasCaveat,omitempty"`
 	// CanTakeOver is whether a hand-over to this pod would work.
 	CanTakeOver bool `json:"canTakeOver,omitempty"`
-	// Shards are those that the lock's status gives to the pod.
+	// Shards are the shards that the pod owns according to the lock's status.
 	Shards []int `json:"shards,omitempty"`
-	// Rank is nil unless the lock has prefer.
+	// Rank is the pod's PreferenceRank, or nil if the lock has no spec.prefer.
 	Rank *int `json:"rank,omitempty"`
 }
 
-// podDiagnoser is a pod that names a lock.
+// podDiagnoser has the inputs that the rules of DiagnosePod share.
 type podDiagnoser struct {
 	lock cluster.Lock
 	pod  cluster.Pod
 	now  time.Time
 }
 
-// DiagnosePod says why a pod does or does not hold a lock that it names.
+// DiagnosePod explains why a pod does or does not hold one of its locks.
 func DiagnosePod(lock cluster.Lock, pod cluster.Pod, now time.Time) PodVerdict {
 	verdict := podDiagnoser{lock, pod, now}.diagnose()
 	verdict.Pod = pod.Metadata.Name
@@ -90,7 +94,7 @@ func (d podDiagnoser) diagnose() PodVerdict {
 	if pod.Status.Phase == cluster.PodSucceeded || pod.Status.Phase == cluster.PodFailed {
 		return PodVerdict{State: PodEnded, Why: "the pod has ended"}
 	}
-	// A sidecar may acquire a lock before the kubelet shows that it runs.
+	// Check for a holder first, because a sidecar may acquire a lock before the kubelet reports it as running.
 	if term, isShown := d.lock.TermOf(pod.Metadata.Name); isShown && pod.IsConditionTrue(d.conditionType()) {
 		return d.diagnoseHolder(term.Since)
 	}
@@ -119,7 +123,7 @@ func (d podDiagnoser) diagnose() PodVerdict {
 	return d.diagnoseFromCondition()
 }
 
-// diagnoseInjection is about pods that lack the label or the sidecar.
+// diagnoseInjection returns a verdict and true if the pod lacks the inject label or the sidecar.
 func (d podDiagnoser) diagnoseInjection() (PodVerdict, bool) {
 	label := d.pod.Metadata.Labels[cluster.InjectLabel]
 	switch hasSidecar := d.pod.HasSidecar(); {
@@ -128,7 +132,7 @@ func (d podDiagnoser) diagnoseInjection() (PodVerdict, bool) {
 	case label == "true":
 		return brokenVerdict("the pod has no sidecar, because the webhook did not add one", d.kubectlCommand("delete pod "+d.pod.Metadata.Name)), true
 	case hasSidecar && d.pod.LockCondition(d.lock.Metadata.Name).Type != "":
-		// A sidecar reads the label only at its start.
+		// The sidecar reads the label only at startup, so it keeps competing for the lock.
 		return brokenVerdict("the pod has lost its label, so the operator does not see whether it holds the lock",
 			d.kubectlCommand("label --overwrite pod "+d.pod.Metadata.Name+" "+cluster.InjectLabel+"=true")), true
 	case hasSidecar:
@@ -139,13 +143,13 @@ func (d podDiagnoser) diagnoseInjection() (PodVerdict, bool) {
 	return brokenVerdict(`the pod has no sidecar, because its template lacks the label holdfast.dev/inject: "true"`, ""), true
 }
 
-// diagnoseFromCondition reads the condition that a running sidecar has written.
+// diagnoseFromCondition diagnoses a pod with a running sidecar from the pod condition that the sidecar writes.
 func (d podDiagnoser) diagnoseFromCondition() PodVerdict {
 	report, logs := d.pod.LockCondition(d.lock.Metadata.Name), d.logsCommand(cluster.SidecarName)
 	cause, text := report.NotHeldCause()
 	switch {
 	case d.lock.RedisContradictsPod(d.pod.Metadata.Name):
-		// The lock's Service may lead to this pod, so deleting it could end the traffic.
+		// Do not suggest deleting the pod: the lock's Service may route to it, so that could stop the traffic.
 		return brokenVerdict("Redis contradicts its last report, and it may hold the lock; check whether it reaches the API server before you restart it", logs)
 	case report.Type == "" && d.now.Sub(d.pod.SidecarStatus().State.Running.StartedAt) < firstReportGracePeriod:
 		return PodVerdict{State: PodStarting, Why: "its sidecar has not reported yet"}
@@ -166,7 +170,7 @@ func (d podDiagnoser) diagnoseFromCondition() PodVerdict {
 	case d.lock.IsSharded() && (report.Reason == cluster.Campaigning || report.Reason == cluster.NotHeld && cause != cluster.Stopping):
 		return d.diagnoseWithoutShard(report)
 	case (d.lock.Spec.Suspend || len(d.lock.RemoteClustersPausing()) > 0) && (report.Reason == cluster.Suspended || report.Reason == cluster.Campaigning):
-		// An older sidecar campaigns during a pause, and the nodes refuse it.
+		// An older sidecar keeps campaigning during a pause, and the Redis nodes reject it.
 		return d.unlessContainerFails(PodVerdict{State: PodPaused, Why: "the lock is paused"})
 	case report.Reason == cluster.Suspended && d.lock.IsRemoteStateUnknown():
 		return PodVerdict{State: PodPaused, Why: "another cluster may pause the lock"}
@@ -207,7 +211,7 @@ func (d podDiagnoser) diagnoseHolder(since time.Time) PodVerdict {
 	if fault == "" && reported != "" {
 		fault, next = reported, d.describePodCommand()
 	}
-	// The time of a deletion is the end of the grace period.
+	// DeletionTimestamp is the end of the termination grace period, not its start.
 	switch end := d.pod.Metadata.DeletionTimestamp; {
 	case d.pod.IsOnUnreachableNode():
 		fault, next = d.describeUnreachableNode()
@@ -222,14 +226,15 @@ func (d podDiagnoser) diagnoseHolder(since time.Time) PodVerdict {
 	return PodVerdict{State: PodHolding, Why: held.Why + ", but " + fault, Next: next, NeedsPerson: true}
 }
 
-// withCaveat only repeats what the pod shows. The operator decides when that becomes a fault of the lock.
+// withCaveat adds a caveat to the verdict if the pod is failing, idle or unready, or lacks its readiness gate. It marks
+// no fault, because the operator decides when such a state degrades the lock.
 func (d podDiagnoser) withCaveat(verdict PodVerdict) PodVerdict {
 	switch name := d.lock.Metadata.Name; {
 	case d.pod.IsFailing(name):
 		verdict.Why += ", but it is failing: its containers do not run"
 	case d.lock.ExpectsPolling() && d.pod.HasNeverPolled(name):
 		verdict.Why += ", but it is idle: its application has never asked for the lock"
-	// A Service of the user's may select the holder's label.
+	// A holder's readiness matters even without exposure, because the user's own Service may select the holder label.
 	case (d.lock.IsExposed() || verdict.State == PodHolding) && d.pod.Condition("ContainersReady").Status == cluster.False:
 		verdict.Why += ", but its containers are not ready"
 	case d.lock.IsExposed() && verdict.State == PodHolding && d.pod.Condition("Ready").Status == cluster.False:
@@ -254,7 +259,8 @@ func (d podDiagnoser) diagnoseUnhealthy() PodVerdict {
 	return d.startingOrBroken("its application does not run", d.describePodCommand())
 }
 
-// unlessContainerFails knows that a failing pod still campaigns. It would do no work with the lock.
+// unlessContainerFails returns the verdict, or a PodBroken verdict if an application container fails. Such a pod still
+// campaigns, but would do no work with the lock.
 func (d podDiagnoser) unlessContainerFails(verdict PodVerdict) PodVerdict {
 	if fault, next := d.findFailingContainer(); fault != "" {
 		return brokenVerdict(fault, next)
@@ -262,7 +268,8 @@ func (d podDiagnoser) unlessContainerFails(verdict PodVerdict) PodVerdict {
 	return verdict
 }
 
-// findFailingContainer describes the first container of the application that fails. It is empty if none does.
+// findFailingContainer describes the first failing application container, and suggests a command. Both results are ""
+// if none fails.
 func (d podDiagnoser) findFailingContainer() (fault, next string) {
 	for _, container := range slices.Concat(d.pod.Status.InitContainerStatuses, d.pod.Status.ContainerStatuses) {
 		switch ended := container.State.Terminated; {
@@ -276,7 +283,7 @@ func (d podDiagnoser) findFailingContainer() (fault, next string) {
 	return "", ""
 }
 
-// describeStartFailure describes a container that cannot start.
+// describeStartFailure explains why a container cannot start, and suggests a command.
 func (d podDiagnoser) describeStartFailure(container cluster.ContainerStatus, subject string) (fault, next string) {
 	switch container.State.Waiting.Reason {
 	case cluster.ErrImagePull, cluster.ImagePullBackOff, cluster.ErrImageNeverPull, cluster.InvalidImageName:
@@ -294,7 +301,7 @@ func (d podDiagnoser) describeUnreachableNode() (fault, next string) {
 	return "its Kubernetes node " + d.pod.Spec.NodeName + " does not answer", "kubectl describe node " + d.pod.Spec.NodeName
 }
 
-// startingOrBroken is a fault only in a pod that has had the time to start.
+// startingOrBroken returns a PodStarting verdict during the pod's startup grace period, and PodBroken after it.
 func (d podDiagnoser) startingOrBroken(why, next string) PodVerdict {
 	if d.now.Sub(d.pod.Metadata.CreationTimestamp) < startupGracePeriod {
 		return PodVerdict{State: PodStarting, Why: why}

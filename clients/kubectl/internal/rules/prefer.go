@@ -8,8 +8,8 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
-// PreferenceRank is Preference.rank of the contract: the first entry of prefer whose labels the pod has all, from 0 for the best.
-// Pods that match none come last, so without entries all pods have rank 0.
+// PreferenceRank returns the index of the first entry of spec.prefer whose labels all match the pod, so 0 is best. A
+// pod that matches no entry ranks last, and without entries all pods have rank 0. It mirrors Preference.rank in Java.
 func PreferenceRank(lock cluster.Lock, pod cluster.Pod) int {
 	rank := slices.IndexFunc(lock.Spec.Prefer, func(entry map[string]string) bool {
 		for key, wanted := range entry {
@@ -25,7 +25,7 @@ func PreferenceRank(lock cluster.Lock, pod cluster.Pod) int {
 	return rank
 }
 
-// FormatRank writes a rank with the labels that give it.
+// FormatRank formats a preference rank with the labels of its spec.prefer entry, as in "0 (zone=a)".
 func FormatRank(lock cluster.Lock, rank int) string {
 	if rank >= len(lock.Spec.Prefer) {
 		return fmt.Sprintf("%d (no entry matches)", rank)
@@ -38,7 +38,7 @@ func FormatRank(lock cluster.Lock, rank int) string {
 	return fmt.Sprintf("%d (%s)", rank, strings.Join(labels, ","))
 }
 
-// FormatPreferredCondition writes the condition of that name. It is empty for a lock without prefer.
+// FormatPreferredCondition formats the lock's Preferred condition. It returns "" for a lock without spec.prefer.
 func FormatPreferredCondition(lock cluster.Lock) string {
 	switch preferred := lock.Condition("Preferred"); {
 	case len(lock.Spec.Prefer) == 0:

@@ -6,11 +6,12 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
-// A shorter quarantine is not worth a remark.
+// longQuarantineThreshold is the quarantine duration above which the plugin warns.
 const longQuarantineThreshold = 30 * time.Second
 
-// ExplainLongQuarantine says why a lock keeps its namespace from a short quarantine on the cluster's Redis, and what to do.
-// Both are empty if it does not, or if the set is nil. The operator's rule is LockFile.quarantine.
+// ExplainLongQuarantine returns a warning and advice if this lock's long leases force a long quarantine on its whole
+// namespace when a node of the default Redis node set restarts. Both are "" otherwise, or if the set is nil. The
+// calculation mirrors the operator's LockFile.quarantine.
 func ExplainLongQuarantine(lock cluster.Lock, set *cluster.NodeSet) (why, next string) {
 	if set == nil || lock.Spec.NodeSet != "" || set.Spec.Storage != nil {
 		return "", ""
@@ -32,7 +33,7 @@ func ExplainLongQuarantine(lock cluster.Lock, set *cluster.NodeSet) (why, next s
 	return "this lock keeps the quarantine of its namespace at " + quarantine.String() + ", so two Redis restarts can stop all locks of the namespace for that long", next
 }
 
-// parseDurationOrZero is 0 for a field that is not set.
+// parseDurationOrZero parses a duration, and returns 0 if it is empty or invalid.
 func parseDurationOrZero(field string) time.Duration {
 	duration, _ := time.ParseDuration(field)
 	return duration

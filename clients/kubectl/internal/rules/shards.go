@@ -10,18 +10,18 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
-// ShardSummary says where the shards of a lock are. Verdict.Shards has those of each pod.
+// ShardSummary is the overall state of a lock's shards. PodVerdict.Shards lists the shards of each pod.
 type ShardSummary struct {
-	// Of is the number in force.
+	// Of is the shard count currently in effect.
 	Of int `json:"of"`
-	// Waiting is another number in the spec, which waits for the end of all pods.
+	// Waiting is the spec's shard count if that differs. It takes effect when all pods have terminated.
 	Waiting      int   `json:"waiting,omitempty"`
 	WithoutOwner []int `json:"withoutOwner"`
-	// Restless are the shards that a poison message may drive from pod to pod.
+	// Restless are the flapping shards: they keep changing owner, possibly because a poison message crashes each one.
 	Restless []int `json:"restless"`
 }
 
-// FormatRanges writes rising numbers such as 0-3, 7.
+// FormatRanges formats ascending numbers as ranges, such as "0-3, 7".
 func FormatRanges(numbers []int) string {
 	var parts []string
 	for first, last := 0, 0; first < len(numbers); first = last + 1 {
@@ -37,7 +37,7 @@ func FormatRanges(numbers []int) string {
 	return strings.Join(parts, ", ")
 }
 
-// FormatShards writes the numbers of one or more shards.
+// FormatShards formats shard numbers, such as "shard 3" or "shards 0-3, 7".
 func FormatShards(numbers []int) string {
 	if len(numbers) == 1 {
 		return "shard " + FormatRanges(numbers)
@@ -52,7 +52,7 @@ func formatShardsWithVerb(numbers []int) string {
 	return FormatShards(numbers) + " have"
 }
 
-// DescribeHolding continues a sentence about a pod in the state Holds.
+// DescribeHolding returns the rest of a sentence that starts with a holder's name, such as "holds it for 5 min".
 func DescribeHolding(lock cluster.Lock, verdict PodVerdict) string {
 	if lock.IsSharded() {
 		return "holds " + verdict.Why
@@ -60,7 +60,7 @@ func DescribeHolding(lock cluster.Lock, verdict PodVerdict) string {
 	return "holds it " + verdict.Why
 }
 
-// UnownedShards returns the shards that the status gives to no pod.
+// UnownedShards returns the shards that have no owner according to the lock's status.
 func UnownedShards(lock cluster.Lock) []int {
 	free := []int{}
 	for shard := range lock.ShardCount() {
@@ -83,15 +83,17 @@ func (a lockAssessor) shardSummary() *ShardSummary {
 	return &shards
 }
 
-// The first two are those of the chart's alert. The history is short, and a crash moves all shards of a pod. So it may
-// never show that many changes of one shard, and fewer are enough if they were crashes.
+// A shard is flapping if it loses its owner more than maxOwnerChanges times within flappingWindow, as in the chart's
+// alert, or more than maxOwnerCrashes times by a crash. Crashes have a lower limit because the history is short, and
+// each crash adds an entry for every shard of the pod, so it may never show that many changes of one shard.
 const (
 	flappingWindow  = 10 * time.Minute
 	maxOwnerChanges = 5
 	maxOwnerCrashes = 2
 )
 
-// flappingShards returns the suspects that have lost their owner most often, and how often. Rollouts and pauses do not count.
+// flappingShards returns those flapping shards that have lost their owner most often, and how often. Terms that ended
+// by a pod deletion, as in a rollout, or by a pause do not count.
 func (a lockAssessor) flappingShards() (shards []int, times int) {
 	shards = []int{}
 	for shard := range a.Lock.ShardCount() {
@@ -115,7 +117,8 @@ func (a lockAssessor) flappingShards() (shards []int, times int) {
 	return shards, times
 }
 
-// endedInCrash also asks the pod, because a sidecar that outlives its application releases the shards in good order.
+// endedInCrash reports whether a finished term ended because its holder crashed. It also checks the exit codes of the
+// pod's containers, because a sidecar that outlives its application releases the shards gracefully.
 func (a lockAssessor) endedInCrash(term cluster.Term) bool {
 	crashedDuringTerm := func(state cluster.ContainerState) bool {
 		end := state.Terminated
@@ -134,7 +137,7 @@ func (a lockAssessor) assessShardCountChange() Assessment {
 		Next: "kubectl -n " + a.Lock.Metadata.Namespace + " wait --for=condition=Ready --timeout=5m dlock/" + a.Lock.Metadata.Name}
 }
 
-// assessShards is about a Shards lock that is Ready.
+// assessShards assesses a sharded lock that is Ready.
 func (a lockAssessor) assessShards() Assessment {
 	if flapping, times := a.flappingShards(); len(flapping) > 0 {
 		return Assessment{Group: NeedsAttention, Next: a.pluginCommand(fmt.Sprintf("history %s --shard %d", a.Lock.Metadata.Name, flapping[0])),
@@ -159,7 +162,8 @@ func (a lockAssessor) assessShards() Assessment {
 	return result
 }
 
-// assessShardsFromStatus has only the status. A lock without any owner may have no pods.
+// assessShardsFromStatus assesses a sharded lock whose pods could not be read. If no shard has an owner, the lock
+// counts as idle, because it may simply have no pods.
 func (a lockAssessor) assessShardsFromStatus(free []int) Assessment {
 	switch {
 	case len(a.Lock.Holders()) == 0:
@@ -196,7 +200,8 @@ func (a lockAssessor) assessUnownedShards(free []int) Assessment {
 		}
 		return Assessment{Group: Healthy, Why: "pods are about to acquire " + FormatShards(free)}
 	}
-	// Nothing records more=false. But a pod that asks without it takes any number of shards, unless it is too slow.
+	// Nothing records whether a pod polls with more=false. But without that parameter a pod accepts any number of
+	// shards unless it is too slow, so these are the two possible causes.
 	why, next := lack+"; the pods that ask send more=false, or their sidecars lack CPU; add pods, or raise the CPU limit", a.describeLockCommand()
 	if broken := a.podsInState(PodBroken); len(broken) > 0 {
 		var fault string
@@ -206,7 +211,7 @@ func (a lockAssessor) assessUnownedShards(free []int) Assessment {
 	return Assessment{Group: NeedsAttention, Why: why, Next: next}
 }
 
-// diagnoseWithoutShard reads the condition of a pod that has no shard.
+// diagnoseWithoutShard diagnoses a pod that owns no shard from its lock condition.
 func (d podDiagnoser) diagnoseWithoutShard(report cluster.Condition) PodVerdict {
 	cause, text := report.NotHeldCause()
 	switch {

@@ -10,26 +10,26 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
-// TermWithGap is a turn with the gap before it.
+// TermWithGap is a term, plus the time without a holder that preceded it.
 type TermWithGap struct {
 	cluster.Term
-	// GapSeconds is for how long nobody held the slot before. It is nil if that is not known.
+	// GapSeconds is how long the slot had no holder before this term, or nil if that is unknown.
 	GapSeconds *int64 `json:"gapSeconds,omitempty"`
-	// AfterPause is whether the gap was wanted.
+	// AfterPause is whether the gap was intended, because the lock was paused.
 	AfterPause bool `json:"afterPause,omitempty"`
 }
 
-// HasCurrentHistory reports whether status.history is up to date. An older operator writes none, and after a rollback it
-// leaves that of a newer one as it is.
+// HasCurrentHistory reports whether status.history is up to date. An older operator writes no history, and after a
+// rollback it leaves the newer operator's history unchanged.
 func HasCurrentHistory(lock cluster.Lock) bool {
-	if lock.IsSharded() { // Each operator that knows this mode writes a history, and its Events do not name each turn.
+	if lock.IsSharded() { // Every operator with mode Shards writes a history, and its Events do not cover each term.
 		return true
 	}
 	isMissing := func(holder cluster.Term) bool { return !slices.ContainsFunc(lock.Status.History, isSameTermAs(holder)) }
 	return len(lock.Status.History) > 0 && !slices.ContainsFunc(lock.Holders(), isMissing)
 }
 
-// TermHistory returns who held a lock when, newest last. It needs the Events only without HasHistory.
+// TermHistory returns the lock's terms, oldest first. It uses the Events only if HasCurrentHistory is false.
 func TermHistory(lock cluster.Lock, events []cluster.ObjectEvent) []TermWithGap {
 	known := slices.Clone(lock.Status.History)
 	if !HasCurrentHistory(lock) {
@@ -41,7 +41,8 @@ func TermHistory(lock cluster.Lock, events []cluster.ObjectEvent) []TermWithGap 
 		next.Cluster = lock.ClusterOf(next)
 		term := TermWithGap{Term: next}
 		if index, exists := last[next.SlotNumber()]; exists && terms[index].Until == nil {
-			// Nobody saw that turn end. Its pod may have vanished long before the next one began.
+			// The end of the previous term was not recorded, so the gap is unknown: its pod may have crashed long
+			// before.
 			terms[index].Until = &known[i].Since
 		} else if exists && !mayHideRemoteTerms(lock, terms[index].Term, next) {
 			gap := max(0, int64(next.Since.Sub(*terms[index].Until)/time.Second))
@@ -75,7 +76,7 @@ func termsFromEvents(lock cluster.Lock, events []cluster.ObjectEvent) []cluster.
 			}
 		}
 	}
-	// Times have whole seconds, and come from several clocks. Tokens always rise.
+	// Sort by fencing token, which always increases. Timestamps have only whole seconds, and come from several clocks.
 	slices.SortFunc(terms, func(a, b cluster.Term) int {
 		return cmp.Or(cmp.Compare(a.FencingToken, b.FencingToken), a.SlotNumber()-b.SlotNumber())
 	})
@@ -87,12 +88,13 @@ func termsFromEvents(lock cluster.Lock, events []cluster.ObjectEvent) []cluster.
 	return terms
 }
 
-// inferTermEnd is nil if only the next turn shows that this one is over.
+// inferTermEnd estimates when a past term ended, from the times of Released Events or else from the Held condition. It
+// returns nil if the start of the next term is the only evidence.
 func inferTermEnd(lock cluster.Lock, term cluster.Term, later []cluster.Term, releases []time.Time) *time.Time {
 	next := slices.IndexFunc(later, func(other cluster.Term) bool { return other.SlotNumber() == term.SlotNumber() })
 	slices.SortFunc(releases, time.Time.Compare)
 	for _, release := range releases {
-		// A holder's own time may be a second before the Event of the release.
+		// The next holder's own timestamp may be up to a second earlier than the Released Event.
 		if !release.Before(term.Since) && (next < 0 || !release.After(later[next].Since.Add(time.Second))) {
 			return &release
 		}

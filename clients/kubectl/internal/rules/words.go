@@ -1,7 +1,8 @@
-// Package rules says whether a lock needs a person, why each of its pods does or does not hold it, and who held it when.
-// All functions are pure.
+// Package rules diagnoses locks and pods: whether a lock needs attention, why each pod does or does not hold it, and
+// who held it when. All functions are pure.
 //
-// The commands and the page show these verdicts. testdata/examples.json tests them, so begin a change there.
+// The commands and the web page display these results. testdata/examples.json has the test cases, so start a change
+// there.
 package rules
 
 import (
@@ -9,7 +10,7 @@ import (
 	"time"
 )
 
-// FormatDuration writes a duration with one unit, rounded down.
+// FormatDuration formats a duration in a single unit, rounded down, such as "5 min".
 func FormatDuration(d time.Duration) string {
 	switch seconds := max(0, int64(d/time.Second)); {
 	case seconds < 100:
@@ -23,7 +24,8 @@ func FormatDuration(d time.Duration) string {
 	}
 }
 
-// FormatElapsed is the Span since a time. The API server does not require the time of a condition.
+// FormatElapsed formats the time from then until now. It returns "an unknown time" if then is zero, because the API
+// server does not require a condition to have a timestamp.
 func FormatElapsed(then, now time.Time) string {
 	if then.IsZero() {
 		return "an unknown time"
@@ -31,7 +33,7 @@ func FormatElapsed(then, now time.Time) string {
 	return FormatDuration(now.Sub(then))
 }
 
-// FormatCount writes a number with a noun whose plural ends in s.
+// FormatCount formats a number with a noun, such as "1 pod" or "2 pods". The noun's plural must end in s.
 func FormatCount(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun
@@ -39,7 +41,7 @@ func FormatCount(n int, noun string) string {
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
-// appendDetail appends a detail that may be empty.
+// appendDetail returns "sentence: detail", or only the sentence if the detail is empty.
 func appendDetail(sentence, detail string) string {
 	if detail == "" {
 		return sentence
