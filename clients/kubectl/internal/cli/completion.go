@@ -13,13 +13,14 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// completionTimeout keeps a shell responsive while the cluster is not.
+// completionTimeout limits shell completion, so that an unresponsive cluster does not block the shell.
 const completionTimeout = 5 * time.Second
 
-// CompletionSource lists what may follow the operands so far. The word has a kind or another scope if it has a slash.
+// A CompletionSource lists the names that may follow the operands typed so far. The word is the one being completed. If
+// it contains a slash, it carries a kind or a namespace.
 type CompletionSource func(operands []string, word ResourceName) []string
 
-// CompletionFunc returns a completion that asks the cluster. It is silent about errors, as kubectl's is.
+// CompletionFunc returns a shell completion function that queries the cluster. Like kubectl, it ignores errors.
 func (s *Session) CompletionFunc(candidates CompletionSource) cobra.CompletionFunc {
 	return func(command *cobra.Command, operands []string, input string) (matches []string, _ cobra.ShellCompDirective) {
 		ctx, cancel := context.WithTimeout(command.Context(), completionTimeout)
@@ -37,7 +38,7 @@ func (s *Session) CompletionFunc(candidates CompletionSource) cobra.CompletionFu
 	}
 }
 
-// LockNames are the Candidates for a lock.
+// LockNames is the CompletionSource for the names of locks.
 func (s *Session) LockNames(_ []string, word ResourceName) (names []string) {
 	locks, _ := s.API.Locks(word.Scope)
 	for _, lock := range locks {

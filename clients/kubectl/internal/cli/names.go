@@ -13,10 +13,10 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
-// ResourceName is an operand of the form NAME, TYPE/NAME or NAMESPACE/NAME.
+// ResourceName is a parsed operand of the form NAME, TYPE/NAME or NAMESPACE/NAME.
 type ResourceName struct {
 	Scope cluster.Scope
-	// Kind is empty unless the operand has a type.
+	// Kind is empty unless the operand has the form TYPE/NAME.
 	Kind, Name string
 }
 
@@ -24,7 +24,7 @@ var kindByShortName = map[string]string{
 	"po": "Pod", "deploy": "Deployment", "sts": "StatefulSet", "ds": "DaemonSet", "rs": "ReplicaSet", "cj": "CronJob", "dlock": cluster.LockKind,
 }
 
-// resolveKind returns the one of the kinds that kubectl understands by a word such as dlock or Deployments.v1.apps, or "".
+// resolveKind returns which of the kinds a kubectl resource type such as dlock or Deployments.v1.apps refers to, or "".
 func resolveKind(word string, kinds []string) string {
 	word, _, _ = strings.Cut(strings.ToLower(word), ".")
 	for _, kind := range kinds {
@@ -35,7 +35,8 @@ func resolveKind(word string, kinds []string) string {
 	return ""
 }
 
-// ParseName takes the word before a slash for a namespace, unless it means one of the kinds.
+// ParseName parses an operand. The part before a slash is a type if it refers to one of the kinds, and a namespace
+// otherwise.
 func ParseName(input string, scope cluster.Scope, kinds ...string) ResourceName {
 	first, rest, hasSlash := strings.Cut(input, "/")
 	if !hasSlash || first == "" {
@@ -46,7 +47,8 @@ func ParseName(input string, scope cluster.Scope, kinds ...string) ResourceName 
 	return ResourceName{cluster.Scope{Namespace: first}, "", rest}
 }
 
-// ParseInOneScope parses operands, and returns their common scope. Without operands, that is the given one.
+// ParseInOneScope parses operands and returns their common scope, or the given scope if there are none. It fails if
+// they are in different namespaces.
 func ParseInOneScope(operands []string, scope cluster.Scope, parse func(string) (ResourceName, error)) (names []ResourceName, _ cluster.Scope, _ error) {
 	for _, input := range operands {
 		name, err := parse(input)
@@ -60,7 +62,7 @@ func ParseInOneScope(operands []string, scope cluster.Scope, parse func(string) 
 	return names, scope, nil
 }
 
-// ParsePodName accepts NAME and pod/NAME.
+// ParsePodName returns NAME for both NAME and pod/NAME.
 func ParsePodName(input string) string {
 	if name := ParseName(input, cluster.Scope{}, "Pod"); name.Kind != "" && name.Name != "" {
 		return name.Name
@@ -68,7 +70,7 @@ func ParsePodName(input string) string {
 	return input
 }
 
-// StartsWithType reports whether the operands have the form TYPE NAME..., with one of the kinds.
+// StartsWithType reports whether the operands have the form TYPE NAME..., where TYPE refers to one of the kinds.
 func StartsWithType(operands []string, kinds ...string) bool {
 	return len(operands) > 1 && !strings.Contains(operands[0], "/") && resolveKind(operands[0], kinds) != ""
 }
@@ -84,7 +86,7 @@ func JoinTypeAndNames(operands []string, kinds ...string) (joined []string) {
 	return joined
 }
 
-// TrimLockType removes a type before the name of a lock, if there are more operands than a command takes.
+// TrimLockType removes a leading type, such as dlock in "dlock pay", if there are more than maxArgs operands.
 func TrimLockType(operands []string, maxArgs int) []string {
 	if len(operands) > maxArgs && StartsWithType(operands, cluster.LockKind) {
 		return operands[1:]
@@ -92,7 +94,8 @@ func TrimLockType(operands []string, maxArgs int) []string {
 	return operands
 }
 
-// ArgCountBetween checks their number. It refuses an empty one, because an unset variable must not let the command choose.
+// ArgCountBetween returns a validator for the number of operands. It also rejects an empty operand, so that an unset
+// shell variable does not make the command fall back on a default.
 func ArgCountBetween(minArgs, maxArgs int) cobra.PositionalArgs {
 	return func(command *cobra.Command, operands []string) error {
 		switch operands = TrimLockType(operands, maxArgs); {
@@ -105,10 +108,10 @@ func ArgCountBetween(minArgs, maxArgs int) cobra.PositionalArgs {
 	}
 }
 
-// LabelSelector is the option -l. Without it, everything matches.
+// LabelSelector is the value of the -l flag. Without that flag, everything matches.
 type LabelSelector struct{ labels.Selector }
 
-// AddSelectorFlag adds the option to a command.
+// AddSelectorFlag adds the -l flag to a command. The help text uses what as the name of the selected objects.
 func AddSelectorFlag(command *cobra.Command, what string) *LabelSelector {
 	s := &LabelSelector{labels.Everything()}
 	command.Flags().FuncP("selector", "l", "Only the "+what+" whose labels match this `selector`", func(input string) (err error) {
@@ -118,7 +121,8 @@ func AddSelectorFlag(command *cobra.Command, what string) *LabelSelector {
 	return s
 }
 
-// SelectorOrNamesArgs accepts either the selector or names.
+// SelectorOrNamesArgs returns a validator that accepts either -l or names, but not both. With isRequired, one of them
+// must be given.
 func (s *LabelSelector) SelectorOrNamesArgs(isRequired bool) cobra.PositionalArgs {
 	return func(command *cobra.Command, operands []string) error {
 		if !s.Empty() && len(operands) > 0 {
@@ -135,7 +139,7 @@ func (s *LabelSelector) Selects(object cluster.Metadata) bool {
 	return s.Matches(labels.Set(object.Labels))
 }
 
-// FilterLocks returns those that match.
+// FilterLocks returns the locks whose labels match.
 func (s *LabelSelector) FilterLocks(all []cluster.Lock) []cluster.Lock {
 	return slices.DeleteFunc(slices.Clone(all), func(lock cluster.Lock) bool { return !s.Selects(lock.Metadata) })
 }

@@ -17,20 +17,21 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// OutputFlags is the option -o, with --template and --no-headers.
+// OutputFlags implements the flags -o, --template and --no-headers.
 type OutputFlags struct {
-	// NoHeaders leaves only the rows of a table.
+	// NoHeaders is whether to print only the rows of a table.
 	NoHeaders bool
 
 	session   *Session
 	format    string
 	templates *genericclioptions.KubeTemplatePrintFlags
-	// listField is the field whose items are the rows of custom columns, and name is the JSONPath template of an item for -o name.
+	// listField names the JSON array whose items are the rows for -o custom-columns and -o name. nameTemplate is the
+	// JSONPath template that prints one item for -o name.
 	listField, nameTemplate string
 	printDocument           func(document map[string]any) error
 }
 
-// AddOutputFlags adds the options to a command, and sets its PreRunE.
+// AddOutputFlags adds the output flags to a command, and sets its PreRunE to validate them.
 func (s *Session) AddOutputFlags(command *cobra.Command, list, name string) *OutputFlags {
 	o := &OutputFlags{session: s, templates: genericclioptions.NewKubeTemplatePrintFlags(), listField: list, nameTemplate: name}
 	formats := append([]string{"json", "yaml", "name", "wide", "custom-columns"}, o.templates.AllowedFormats()...)
@@ -48,7 +49,7 @@ func (s *Session) AddOutputFlags(command *cobra.Command, list, name string) *Out
 	return o
 }
 
-// IsText reports whether the command prints its own text for people. Otherwise it calls Print.
+// IsText reports whether the command should print its own human-readable text. Otherwise it must call Print.
 func (o *OutputFlags) IsText() bool { return o.printDocument == nil && o.format != "json" }
 
 // IsWide reports whether the user wants more columns.
@@ -85,7 +86,8 @@ func (o *OutputFlags) selectPrinter() error {
 
 var nextCommandPattern = regexp.MustCompile(`"next":"(?:[^"\\]|\\.)*"`)
 
-// Print writes a value in the chosen format. Its JSON names the fields. Each field "next" gets the user's Options.
+// Print writes a value in the chosen format, with the field names of its JSON encoding. It inserts the user's
+// connection flags into the suggested command in each "next" field.
 func (o *OutputFlags) Print(value map[string]any) error {
 	content, err := json.Marshal(value)
 	if err != nil {
@@ -95,10 +97,10 @@ func (o *OutputFlags) Print(value map[string]any) error {
 	content = nextCommandPattern.ReplaceAllFunc(content, func(field []byte) []byte {
 		return []byte(insertConnectionFlags(string(field), string(quoted[1:len(quoted)-1])))
 	})
-	if o.format == "json" { // This keeps the order of the fields.
+	if o.format == "json" { // Printing the raw JSON keeps the order of the fields.
 		return text.PrintJSON(o.session.RawOut, json.RawMessage(content))
 	}
-	// Unlike encoding/json, this keeps a fencing token an integer.
+	// Unlike encoding/json, this decoder keeps a fencing token an integer instead of converting it to float64.
 	var document map[string]any
 	if err := kubejson.Unmarshal(content, &document); err != nil {
 		return err

@@ -1,4 +1,4 @@
-// Package cli has what all commands share: kubectl's options, the names of resources, output formats and completion.
+// Package cli has what all commands share: kubectl's global flags, resource names, output formats and shell completion.
 package cli
 
 import (
@@ -20,20 +20,21 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/survey"
 )
 
-// Session is one run of the plugin. API and Scope are valid within a function that was given to Connected.
+// Session is the state of one run of the plugin. API and Scope are valid only inside a function passed to
+// WithConnection.
 type Session struct {
 	API   cluster.API
 	Scope cluster.Scope
 	Clock survey.Clock
-	// Out is for sentences; see Terminal. Raw is for data that must stay as it is.
+	// Out is standard output for messages, filtered by TerminalWriter. RawOut is unfiltered, for data.
 	Out, RawOut io.Writer
 
 	config *genericclioptions.ConfigFlags
-	// connectionFlags has the options that select a cluster and a user.
+	// connectionFlags has kubectl's flags that select a cluster and a user.
 	connectionFlags *pflag.FlagSet
 }
 
-// NewSession adds kubectl's global options to the root command.
+// NewSession creates the session, and adds kubectl's global flags to the root command.
 func NewSession(root *cobra.Command, clock survey.Clock) *Session {
 	s := &Session{
 		Clock:           clock,
@@ -54,7 +55,7 @@ func NewSession(root *cobra.Command, clock survey.Clock) *Session {
 	return s
 }
 
-// WithConnection returns a function for cobra.Command.RunE, which logs in before it calls run.
+// WithConnection returns a function for cobra.Command.RunE that connects to the cluster and then calls run.
 func (s *Session) WithConnection(run func(ctx context.Context, operands []string) error) func(*cobra.Command, []string) error {
 	return func(command *cobra.Command, operands []string) error {
 		if err := s.connect(command.Context()); err != nil {
@@ -80,13 +81,13 @@ func (s *Session) ClusterName() string {
 	return cmp.Or(*s.config.APIServer, *s.config.ClusterName, *s.config.Context, s.kubeconfig().CurrentContext)
 }
 
-// kubeconfig is empty if it cannot be read, which connect reports.
+// kubeconfig returns the user's kubeconfig, or an empty one if it cannot be read. connect reports that error.
 func (s *Session) kubeconfig() clientcmdapi.Config {
 	config, _ := s.config.ToRawKubeConfigLoader().RawConfig()
 	return config
 }
 
-// ReadLock reads the namespace of a lock that the user has named.
+// ReadLock resolves a lock name that the user has typed, and returns the lock with a survey of its namespace.
 func (s *Session) ReadLock(input string, parts ...survey.Resource) (*survey.Survey, cluster.Lock, error) {
 	name, err := s.ResolveLockName(input)
 	if err != nil {
@@ -100,7 +101,7 @@ func (s *Session) ReadLock(input string, parts ...survey.Resource) (*survey.Surv
 	return read, lock, err
 }
 
-// ResolveLockName parses the name of a lock. With -A, it looks for its namespace.
+// ResolveLockName parses the name of a lock. With -A, it searches all namespaces for the lock.
 func (s *Session) ResolveLockName(input string) (ResourceName, error) {
 	name := ParseName(input, s.Scope, cluster.LockKind)
 	if !name.Scope.All {
@@ -115,7 +116,8 @@ func (s *Session) ResolveLockName(input string) (ResourceName, error) {
 	return name, err
 }
 
-// RunPerLock makes a command run for each lock that its operands or -l select. It goes on after a failure, as kubectl does.
+// RunPerLock configures a command to call run for each lock that its operands or -l select. Like kubectl, it continues
+// after a failure.
 func (s *Session) RunPerLock(command *cobra.Command, run func(ctx context.Context, input string) error) *cobra.Command {
 	selector := AddSelectorFlag(command, "locks")
 	command.Args = selector.SelectorOrNamesArgs(true)
@@ -126,7 +128,7 @@ func (s *Session) RunPerLock(command *cobra.Command, run func(ctx context.Contex
 	return command
 }
 
-// ForEachLock calls run for each of the names, or else for each lock that matches the selector.
+// ForEachLock calls run for each of the names or, without names, for each lock that matches the selector.
 func (s *Session) ForEachLock(ctx context.Context, selector *LabelSelector, names []string, run func(context.Context, string) error) error {
 	if len(names) == 0 {
 		all, err := survey.Read(s.API, s.Clock, s.Scope)
@@ -136,7 +138,7 @@ func (s *Session) ForEachLock(ctx context.Context, selector *LabelSelector, name
 		for _, lock := range selector.FilterLocks(all.Locks) {
 			names = append(names, lock.String())
 		}
-		if len(names) == 0 { // The exit code 0 of pause is a promise.
+		if len(names) == 0 { // Fail, because exit code 0 of pause guarantees that locks are paused.
 			return fmt.Errorf("no lock in %s matches %v", all.ScopeDescription(), selector)
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// TerminalWriter returns a writer that adds the user's Options to each kubectl command in a text. It also removes control
-// characters, because pods write some of the messages. Each write must have whole lines.
+// TerminalWriter returns a writer that inserts the user's connection flags into each kubectl command in the text. It
+// also strips control characters, because some messages come from pods. Each write must consist of whole lines.
 func (s *Session) TerminalWriter(out io.Writer) io.Writer { return terminalWriter{s, out} }
 
 type terminalWriter struct {
@@ -29,16 +29,17 @@ func (t terminalWriter) Write(text []byte) (int, error) {
 }
 
 var (
-	// A plugin's options must follow its name.
+	// kubectlCommandPattern matches the start of a kubectl command. Its first group includes "holdfast", because flags
+	// must follow a plugin's name.
 	kubectlCommandPattern = regexp.MustCompile(`\b(kubectl(?: holdfast)?) ([\w-]+)`)
 	shellSafePattern      = regexp.MustCompile(`^[\w@%+=:,./-]*$`)
 )
 
-// insertConnectionFlags also completes the commands in the operator's messages.
+// insertConnectionFlags inserts flags into each kubectl command in a text, including those in the operator's messages.
 func insertConnectionFlags(text, options string) string {
 	return kubectlCommandPattern.ReplaceAllStringFunc(text, func(start string) string {
 		parts := kubectlCommandPattern.FindStringSubmatch(start)
-		// The first is for another cluster, and the second is only ever mentioned.
+		// A command with --context targets another cluster, and kubectl debug is only mentioned, never suggested.
 		if parts[2] == "--context" || parts[2] == "debug" {
 			return start
 		}
@@ -46,8 +47,8 @@ func insertConnectionFlags(text, options string) string {
 	})
 }
 
-// ConnectionFlags returns the options with which the user has selected a cluster and an identity, for a shell. Each begins with a
-// space. A variable takes the place of a secret.
+// ConnectionFlags returns the flags with which the user has selected a cluster and an identity, quoted for a shell and
+// each with a leading space. A token or password is replaced by a shell variable.
 func (s *Session) ConnectionFlags() (options string) {
 	s.connectionFlags.VisitAll(func(option *pflag.Flag) {
 		if !option.Changed || option.Name == "namespace" {

@@ -9,14 +9,14 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// ConfigureHelp lists the many global options only in the help of the root command.
+// ConfigureHelp sets up help and usage errors. Only the root command's help lists the many global flags.
 func ConfigureHelp(root *cobra.Command) {
 	root.SetUsageTemplate(strings.Replace(root.UsageTemplate(), "{{.InheritedFlags.FlagUsages | trimTrailingWhitespaces}}",
 		"  -n, -A, --context, --as, -v and the others are those of kubectl. See kubectl holdfast help", 1))
 	root.SetFlagErrorFunc(func(command *cobra.Command, err error) error {
 		return fmt.Errorf("%w; see %s --help", err, command.CommandPath())
 	})
-	// Cobra's own help ends with code 0 for a command that does not exist.
+	// Make "help" fail for an unknown command. By default, Cobra exits with code 0.
 	root.InitDefaultHelpCmd()
 	help, _, _ := root.Find([]string{"help"})
 	help.Args = func(_ *cobra.Command, operands []string) error {
@@ -25,7 +25,8 @@ func ConfigureHelp(root *cobra.Command) {
 	}
 }
 
-// NormalizeArgs rewrites what released versions accept and Cobra does not: -namespace, --n, and options after "-- KEY".
+// NormalizeArgs rewrites the spellings that older plugin releases accept but Cobra does not: -namespace, --n, and flags
+// after "-- KEY".
 func NormalizeArgs(root *cobra.Command, words []string) []string {
 	if len(words) > 0 && strings.HasPrefix(words[0], cobra.ShellCompRequestCmd) {
 		return words
