@@ -5,20 +5,20 @@ import (
 	"time"
 )
 
-// Clock lets tests choose the time. Commands print times in the zone of Now.
+// Clock abstracts time, so that tests can control it. Commands print times in the time zone of Now.
 type Clock interface {
 	Now() time.Time
-	// Sleep returns early when ctx ends.
+	// Sleep waits for d, or until ctx is done.
 	Sleep(ctx context.Context, d time.Duration)
 }
 
-// SystemClock is the clock of this computer.
+// SystemClock is the Clock that uses real time.
 type SystemClock struct{}
 
 // Now returns the local time.
 func (SystemClock) Now() time.Time { return time.Now() }
 
-// Sleep waits.
+// Sleep waits for d, or until ctx is done.
 func (SystemClock) Sleep(ctx context.Context, d time.Duration) {
 	select {
 	case <-ctx.Done():

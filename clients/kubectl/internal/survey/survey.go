@@ -1,5 +1,5 @@
-// Package survey reads locks, pods and node sets for the commands, with a few lists at the same time. Only the locks
-// must be readable.
+// Package survey reads a snapshot of locks, pods and node sets for the commands, with concurrent list requests. The
+// user needs permission to list locks, and all other permissions are optional.
 package survey
 
 import (
@@ -18,16 +18,17 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// ErrNotInstalled means that the cluster does not know DistributedLocks.
+// ErrNotInstalled means that the cluster lacks the DistributedLock CRD.
 var ErrNotInstalled = errors.New("this cluster has no DistributedLocks; choose another with --context, or install Holdfast")
 
-// operatorLeaseStaleAge is twice the length of the operator's Lease. By then another replica leads.
+// operatorLeaseStaleAge is how long the operator's Lease may go without renewal before the operator counts as down. It
+// is twice the Lease's duration, so another replica would have taken over by then.
 const operatorLeaseStaleAge = 30 * time.Second
 
-// Resource is what a command needs besides the locks.
+// Resource selects what Read lists in addition to the locks.
 type Resource int
 
-// The parts. A command asks for one kind of pods at most.
+// The resources. A command requests at most one of the three that list pods.
 const (
 	LabelledPods Resource = iota
 	// PodsWithLocks also finds the pods that name a lock but lack the label.
@@ -37,15 +38,15 @@ const (
 	OperatorLease
 )
 
-// Survey is what was read. Each error says why a part is missing.
+// Survey is a snapshot of the locks in a scope and their related objects. Each error field says why the corresponding
+// objects could not be read.
 type Survey struct {
-	Scope    cluster.Scope
-	Now      time.Time
-	Locks    []cluster.Lock
-	Pods     []cluster.Pod
-	NodeSets []cluster.NodeSet
-	Leases   []cluster.Lease
-	// IsNamespaceMissing is whether the namespace does not exist.
+	Scope              cluster.Scope
+	Now                time.Time
+	Locks              []cluster.Lock
+	Pods               []cluster.Pod
+	NodeSets           []cluster.NodeSet
+	Leases             []cluster.Lease
 	IsNamespaceMissing bool
 
 	PodsErr, NodeSetsErr, ClusterSetErr, LeasesErr, NamespaceErr error
@@ -53,7 +54,7 @@ type Survey struct {
 	podsByLock map[string][]cluster.Pod
 }
 
-// RunConcurrently runs functions at the same time, and returns when all have.
+// RunConcurrently runs the functions concurrently, and waits for all of them.
 func RunConcurrently(functions ...func()) {
 	var running sync.WaitGroup
 	for _, function := range functions {
@@ -62,7 +63,7 @@ func RunConcurrently(functions ...func()) {
 	running.Wait()
 }
 
-// ForEachConcurrently calls a function with each number below n, a few at a time, and returns when all calls have.
+// ForEachConcurrently calls a function with each index below n, with limited concurrency, and waits for all calls.
 func ForEachConcurrently(n int, call func(i int)) {
 	const concurrency = 6
 	var running errgroup.Group
@@ -73,7 +74,7 @@ func ForEachConcurrently(n int, call func(i int)) {
 	_ = running.Wait() // No call fails.
 }
 
-// Read lists the locks of a scope, and the parts.
+// Read lists the locks of a scope, and the requested resources.
 func Read(api cluster.API, clock Clock, scope cluster.Scope, resources ...Resource) (*Survey, error) {
 	s := &Survey{Scope: scope}
 	var err error
@@ -94,7 +95,7 @@ func Read(api cluster.API, clock Clock, scope cluster.Scope, resources ...Resour
 			calls = append(calls, func() { s.Leases, s.LeasesErr = api.OperatorLeases() })
 		}
 	}
-	// The time of the start, because a long list of pods must not make the Lease look old.
+	// Take the time before the requests, so that a slow list of pods does not make the operator's Lease look stale.
 	s.Now = clock.Now()
 	RunConcurrently(calls...)
 	switch {
@@ -111,7 +112,7 @@ func Read(api cluster.API, clock Clock, scope cluster.Scope, resources ...Resour
 	case s.PodsErr != nil && !cluster.IsRBACDenied(s.PodsErr):
 		return nil, s.PodsErr
 	}
-	// A list succeeds in a namespace that does not exist.
+	// An empty result may mean a missing namespace, because listing in one is not an error.
 	if !scope.All && len(s.Locks)+len(s.Pods) == 0 {
 		s.IsNamespaceMissing, s.NamespaceErr = api.IsNamespaceMissing(scope.Namespace)
 	}
@@ -124,7 +125,7 @@ func Read(api cluster.API, clock Clock, scope cluster.Scope, resources ...Resour
 	return s, nil
 }
 
-// SetPods also sorts the pods by their locks, which Situation needs.
+// SetPods stores the pods, and indexes them by lock for LockSnapshot.
 func (s *Survey) SetPods(pods []cluster.Pod) {
 	s.Pods, s.podsByLock = pods, map[string][]cluster.Pod{}
 	for _, pod := range pods {
@@ -145,7 +146,7 @@ func listPodsWithLocks(api cluster.API, scope cluster.Scope) ([]cluster.Pod, err
 	return append(labelled, others...), cmp.Or(err, othersErr)
 }
 
-// DistinctLockNames returns each lock that a pod names once.
+// DistinctLockNames returns the names of a pod's locks, without duplicates.
 func DistinctLockNames(pod cluster.Pod) []string {
 	var names []string
 	for _, name := range pod.LockNames() {
@@ -156,7 +157,7 @@ func DistinctLockNames(pod cluster.Pod) []string {
 	return names
 }
 
-// FindLock returns the lock of this name, or an error that suggests others.
+// FindLock returns the lock of this name, or an error that suggests similar names.
 func (s *Survey) FindLock(name string) (cluster.Lock, error) {
 	var found cluster.Lock
 	var names, matches []string
@@ -179,7 +180,7 @@ func (s *Survey) FindLock(name string) (cluster.Lock, error) {
 	return found, nil
 }
 
-// ScopeDescription names the scope.
+// ScopeDescription returns "all namespaces" or "namespace NAME", for messages.
 func (s *Survey) ScopeDescription() string {
 	if s.Scope.All {
 		return "all namespaces"
@@ -187,7 +188,7 @@ func (s *Survey) ScopeDescription() string {
 	return "namespace " + s.Scope.Namespace
 }
 
-// DisplayName has the namespace only if the survey has several.
+// DisplayName returns an object's name, prefixed with its namespace if the survey covers all namespaces.
 func (s *Survey) DisplayName(object cluster.Metadata) string {
 	if s.Scope.All {
 		return object.Namespace + "/" + object.Name
@@ -195,7 +196,7 @@ func (s *Survey) DisplayName(object cluster.Metadata) string {
 	return object.Name
 }
 
-// LockSnapshot collects what the rules need.
+// LockSnapshot returns a lock with its pods and node set, as input for package rules.
 func (s *Survey) LockSnapshot(lock cluster.Lock) rules.LockSnapshot {
 	snapshot := rules.LockSnapshot{Lock: lock, Pods: s.podsByLock[lock.String()], PodsUnknown: s.PodsErr != nil}
 	if i := slices.IndexFunc(s.NodeSets, func(set cluster.NodeSet) bool { return set.Serves(lock) }); i >= 0 {
@@ -204,12 +205,12 @@ func (s *Survey) LockSnapshot(lock cluster.Lock) rules.LockSnapshot {
 	return snapshot
 }
 
-// Assess applies the rules to a lock.
+// Assess diagnoses a lock with rules.Assess, as of the time of the survey.
 func (s *Survey) Assess(lock cluster.Lock) rules.Assessment {
 	return rules.Assess(s.LockSnapshot(lock), s.Now)
 }
 
-// RequirePods is an error if the pods could not be read.
+// RequirePods returns an error if the pods could not be read.
 func (s *Survey) RequirePods() error {
 	if s.PodsErr != nil {
 		return fmt.Errorf("you may not list pods in %s; ask for the role view there", s.ScopeDescription())
@@ -217,12 +218,12 @@ func (s *Survey) RequirePods() error {
 	return nil
 }
 
-// IsLeaseStale reports whether no replica renews this Lease.
+// IsLeaseStale reports whether the operator's Lease has not been renewed for so long that the operator must be down.
 func (s *Survey) IsLeaseStale(lease cluster.Lease) bool {
 	return s.Now.Sub(lease.Spec.RenewTime) > operatorLeaseStaleAge
 }
 
-// Warnings say why the picture may be old or incomplete.
+// Warnings returns the messages that say why the survey may be stale or incomplete.
 func (s *Survey) Warnings() []string {
 	warnings := []string{}
 	for _, lease := range s.Leases {
@@ -237,7 +238,7 @@ func (s *Survey) Warnings() []string {
 	return warnings
 }
 
-// PrintWarnings prints the warnings, before all else.
+// PrintWarnings prints the Warnings. Commands call it before any other output.
 func (s *Survey) PrintWarnings(out io.Writer) {
 	for _, warning := range s.Warnings() {
 		text.PrintLinef(out, "!! %s", warning)
