@@ -1,4 +1,4 @@
-// Package text lays out what the commands print.
+// Package text formats the commands' output: lines, tables, JSON and spelling suggestions.
 package text
 
 import (
@@ -11,8 +11,8 @@ import (
 	"unicode/utf8"
 )
 
-// SanitizeLine puts a text from the cluster on one line, so that it cannot pose as a line of the plugin. It also removes the
-// characters that turn the direction of writing.
+// SanitizeLine turns untrusted text from the cluster into a single line, so that it cannot pose as a line of the
+// plugin's own output. It also removes control and format characters, such as bidirectional overrides.
 func SanitizeLine(text string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
@@ -25,12 +25,12 @@ func SanitizeLine(text string) string {
 	}, text)
 }
 
-// PrintLinef prints one line.
+// PrintLinef formats, sanitizes and prints one line.
 func PrintLinef(out io.Writer, format string, arguments ...any) {
 	fmt.Fprintln(out, strings.TrimRight(SanitizeLine(fmt.Sprintf(format, arguments...)), " "))
 }
 
-// PrintTable prints columns that are as wide as their content. A column whose cells are all empty takes no room.
+// PrintTable prints rows in aligned columns. A column whose cells are all empty is omitted.
 func PrintTable(out io.Writer, indent string, rows [][]string) {
 	var widths []int
 	for _, row := range rows {
@@ -54,14 +54,14 @@ func PrintTable(out io.Writer, indent string, rows [][]string) {
 
 func cellWidth(cell string) int { return utf8.RuneCountInString(SanitizeLine(cell)) }
 
-// PrintJSON prints a value for programs.
+// PrintJSON prints a value as indented JSON.
 func PrintJSON(out io.Writer, value any) error {
 	encoder := json.NewEncoder(out)
 	encoder.SetIndent("", "  ")
 	return encoder.Encode(value)
 }
 
-// AbbreviateList lists the first names, and counts the others.
+// AbbreviateList joins names with commas. It cuts a long list off with "and N more".
 func AbbreviateList(names []string) string {
 	const maxNames = 8
 	if len(names) <= maxNames {
@@ -70,7 +70,7 @@ func AbbreviateList(names []string) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames], ", "), len(names)-maxNames)
 }
 
-// ClosestMatch returns the name that a person has probably meant, or "".
+// ClosestMatch returns the name that the user probably meant to type, or "".
 func ClosestMatch(typed string, names []string) string {
 	typed = strings.ToLower(typed)
 	best, minDistance := "", max(1, len(typed)/3)+1
@@ -86,7 +86,8 @@ func ClosestMatch(typed string, names []string) string {
 	return best
 }
 
-// SuggestionSuffix ends the message about a name that does not exist.
+// SuggestionSuffix returns the end of an error message about an unknown name: "; did you mean ...?", or else the
+// existing names.
 func SuggestionSuffix(typed string, names []string) string {
 	if nearest := ClosestMatch(typed, names); nearest != "" {
 		return "; did you mean " + nearest + "?"
@@ -96,7 +97,7 @@ func SuggestionSuffix(typed string, names []string) string {
 	return ""
 }
 
-// editDistance counts the letters that are missing, surplus, wrong, or swapped with their neighbour.
+// editDistance counts the insertions, deletions, substitutions and adjacent transpositions that turn a into b.
 func editDistance(a, b string) int {
 	d := make([][]int, len(a)+1)
 	for i := range d {
