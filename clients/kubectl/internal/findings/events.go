@@ -9,22 +9,24 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/survey"
 )
 
-// RejectedWorkload is about a workload whose pods the API server refuses.
+// RejectedWorkload is a workload whose new pods the API server rejects.
 type RejectedWorkload struct {
-	// Pod is the one that it tries to create. It has no name.
+	// Pod is the pod that the workload tries to create. It has no name.
 	Pod cluster.Pod
-	// Finding is in the list only if the workload uses Holdfast.
+	// Finding describes the rejection. It is also in Report.Findings only if the workload uses Holdfast.
 	Finding *Finding
 }
 
-// A warningEvent is the last Event of its object and reason. For FailedCreate, it has the present state of that object.
+// A warningEvent is the latest Warning Event for one object and reason. For FailedCreate, it also has the current state
+// of the workload.
 type warningEvent struct {
 	cluster.ObjectEvent
 	workload    cluster.Workload
 	workloadErr error
 }
 
-// readWarningEvents reads Events, because nothing else says for each kind of workload why the API server refuses its pods.
+// readWarningEvents reads the latest Warning Event of each object and reason. Events are the only source that says, for
+// every kind of workload, why the API server rejects its pods.
 func readWarningEvents(api cluster.API, scope cluster.Scope) (warnings []warningEvent, _ error) {
 	events, err := api.WarningEvents(scope)
 	slices.SortStableFunc(events, func(a, b cluster.ObjectEvent) int { return b.LastTimestamp.Compare(a.LastTimestamp) })
@@ -42,7 +44,8 @@ func readWarningEvents(api cluster.API, scope cluster.Scope) (warnings []warning
 	return warnings, err
 }
 
-// checkWarningEvents leaves out the Events whose cause also shows in a condition, which is more up to date.
+// checkWarningEvents adds the findings that come from Warning Events. It skips Events whose cause also appears in a
+// condition, because the condition is more current.
 func (r *Report) checkWarningEvents(warnings []warningEvent, err error) {
 	r.reportIfUnreadable(SubjectWorkloads, "the Events of "+r.ScopeDescription(), err)
 	for _, w := range warnings {
@@ -64,15 +67,16 @@ func (r *Report) checkWarningEvents(warnings []warningEvent, err error) {
 	}
 }
 
-// isOnlyReportOfRefusedValues reports whether an operator up to 0.0.7, which has no condition Configured, has recorded
-// a refusal of the chart's values. Only those versions end the message with these words. The Event of a later version
-// is outdated if the condition is gone, as after a rollback.
+// isOnlyReportOfRefusedValues reports whether this Event is the only record that the operator has rejected Helm values.
+// That is so for operators up to 0.0.7, which have no Configured condition, and are the only ones whose message has
+// this suffix. A later version's Event is stale if the condition is gone, as after a rollback.
 func (w warningEvent) isOnlyReportOfRefusedValues(set cluster.NodeSet) bool {
 	return w.Reason == cluster.EventConfigurationRefused && set.Condition("Configured").Type == "" &&
 		strings.HasSuffix(w.Message, "; the old configuration stays")
 }
 
-// checkFailedCreate knows that an Event outlives its cause by an hour.
+// checkFailedCreate adds a finding for a FailedCreate Event, unless the workload has recovered since. An Event outlives
+// its cause by an hour.
 func (r *Report) checkFailedCreate(w warningEvent, datedMessage string) {
 	about, pod := w.InvolvedObject, w.workload.TemplatePod()
 	isNewer := func(pod cluster.Pod) bool {

@@ -1,5 +1,5 @@
-// Package findings looks at an installation and its locks, and lists each cause of trouble once. The commands status, why
-// and check are three views of that list.
+// Package findings checks a Holdfast installation and its locks, and reports each root cause once. The commands status,
+// why and check are three views of that list.
 package findings
 
 import (
@@ -12,13 +12,13 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/survey"
 )
 
-// Severity says whether a finding needs a person.
+// Severity says how serious a finding is. Only a Fault needs the user's attention.
 type Severity string
 
-// The severities, in the order of the list.
+// The severities, in the order in which findings are listed.
 const (
 	Fault Severity = "fault"
-	// Unknown is about something that could not be read.
+	// Unknown means that something could not be read or checked.
 	Unknown Severity = "unknown"
 	Remark  Severity = "remark"
 	OK      Severity = "ok"
@@ -26,34 +26,35 @@ const (
 
 var severityOrder = []Severity{Fault, Unknown, Remark, OK}
 
-// Marker begins the line of a finding.
+// Marker returns the two characters with which a finding's line starts, such as "!!" for a Fault.
 func (s Severity) Marker() string {
 	return []string{"!!", "??", "--", "ok"}[slices.Index(severityOrder, s)]
 }
 
-// Some of the subjects.
+// The values of Finding.Subject that are used in more than one place.
 const (
 	SubjectLocks     = "locks"
 	SubjectPods      = "pods"
 	SubjectWorkloads = "workloads"
 )
 
-// Finding is one cause, with all that it affects.
+// Finding is the result of one check: one root cause, with all the objects that it affects.
 type Finding struct {
 	Severity Severity `json:"severity"`
 	Subject  string   `json:"subject"`
-	// Namespace and Objects, such as pod/pay-0, are empty for a finding about the whole installation or scope.
+	// Namespace and Objects identify the affected objects, such as pod/pay-0. Both are empty for a finding about the
+	// whole installation or scope.
 	Namespace string   `json:"namespace,omitempty"`
 	Objects   []string `json:"objects,omitempty"`
 	Message   string   `json:"message"`
-	// Next is a command, or a sentence that says what to do.
+	// Next is the suggested fix, as a command or a sentence.
 	Next string `json:"next,omitempty"`
 
-	// affectedLocks has namespace/name of the locks that it affects.
+	// affectedLocks is keyed by the locks' namespace/name.
 	affectedLocks map[string]bool
 }
 
-// AffectsAny reports whether the finding matters for one of these locks.
+// AffectsAny reports whether the finding affects any of these locks. A finding without objects affects all locks.
 func (f *Finding) AffectsAny(locks ...cluster.Lock) bool {
 	return len(f.Objects) == 0 || slices.ContainsFunc(locks, func(lock cluster.Lock) bool { return f.affectedLocks[lock.String()] })
 }
@@ -69,10 +70,10 @@ func (f *Finding) addObject(kind string, object cluster.Metadata) *Finding {
 type Report struct {
 	*survey.Survey
 	Findings []*Finding
-	// RejectedWorkloads has the workloads that lack pods.
+	// RejectedWorkloads has the workloads that lack pods because the API server rejects them.
 	RejectedWorkloads []RejectedWorkload
 
-	// The keys of these maps are namespace/name.
+	// In the keys of these maps, an object is identified by namespace/name.
 	locksByName      map[string]cluster.Lock
 	assessments      map[string]rules.Assessment
 	findingByNodeSet map[string]*Finding
@@ -83,10 +84,11 @@ type Report struct {
 
 type podLockKey struct{ pod, lock string }
 
-// A findingKey is the same for objects that share a finding.
+// A findingKey identifies a root cause. Objects with the same key share one finding.
 type findingKey struct{ subject, namespace, source, message string }
 
-// Read makes its requests at the same time. A webhook that takes longer than webhookTimeout is reported as unknown.
+// Read reads the cluster with concurrent requests, and runs the checks. If the webhook takes longer than
+// webhookTimeout, its state is reported as Unknown.
 func Read(api cluster.API, clock survey.Clock, scope cluster.Scope, pods survey.Resource, webhookTimeout time.Duration) (*Report, error) {
 	r := &Report{
 		locksByName: map[string]cluster.Lock{}, assessments: map[string]rules.Assessment{}, findingByNodeSet: map[string]*Finding{},
@@ -107,7 +109,7 @@ func Read(api cluster.API, clock survey.Clock, scope cluster.Scope, pods survey.
 	}
 	webhookAPI, cancel := api.WithTimeout(webhookTimeout)
 	defer cancel()
-	// Causes come before their effects, which then add no finding of their own.
+	// The order matters: root causes are checked before their symptoms, which then add no finding of their own.
 	r.checkHelmValues(api, installed.operators)
 	image := r.checkInstallation(webhookAPI, installed)
 	r.checkNodeSets()
@@ -127,13 +129,13 @@ func (r *Report) sortBySeverity() {
 	})
 }
 
-// LockOfPod returns a lock that a pod names, if it exists.
+// LockOfPod returns the lock of this name in the pod's namespace, if it exists.
 func (r *Report) LockOfPod(pod cluster.Pod, name string) (cluster.Lock, bool) {
 	lock, exists := r.locksByName[pod.Metadata.Namespace+"/"+name]
 	return lock, exists
 }
 
-// Assess is what the rules say about a lock, corrected by the findings.
+// Assess returns the lock's assessment from package rules, as overridden by any findings.
 func (r *Report) Assess(lock cluster.Lock) rules.Assessment { return r.assessments[lock.String()] }
 
 // CauseOfLock returns the finding that explains the lock's assessment, or nil.
@@ -144,7 +146,7 @@ func (r *Report) CauseOfPod(pod cluster.Pod, lock string) *Finding {
 	return r.findingByPodLock[podLockKey{pod.String(), lock}]
 }
 
-// RetainFindings drops all other findings.
+// RetainFindings removes the findings for which keep returns false.
 func (r *Report) RetainFindings(keep func(*Finding) bool) {
 	r.Findings = slices.DeleteFunc(r.Findings, func(f *Finding) bool { return !keep(f) })
 }
@@ -165,7 +167,7 @@ func (r *Report) add(severity Severity, subject, message, next string) *Finding 
 	return f
 }
 
-// addOrMerge returns the earlier finding of the same cause, if there is one.
+// addOrMerge adds a finding, or returns the existing one with the same key.
 func (r *Report) addOrMerge(severity Severity, c findingKey, next string) *Finding {
 	if r.findingByKey[c] == nil {
 		r.findingByKey[c] = r.add(severity, c.subject, c.message, next)
@@ -173,7 +175,8 @@ func (r *Report) addOrMerge(severity Severity, c findingKey, next string) *Findi
 	return r.findingByKey[c]
 }
 
-// reportIfUnreadable adds the finding about something that could not be read, unless err is nil.
+// reportIfUnreadable adds an Unknown finding that something could not be read, unless err is nil. It reports whether it
+// did.
 func (r *Report) reportIfUnreadable(subject, what string, err error) bool {
 	if cluster.IsRBACDenied(err) {
 		r.add(Unknown, subject, "you may not read "+what, "")

@@ -17,7 +17,7 @@ const (
 	installChartAdvice   = "Install or upgrade the whole chart; see docs/install.md"
 )
 
-// installation has the objects of the chart. Each error says why some are unknown.
+// installation has the objects that the Helm chart has installed. Each error field says why some could not be read.
 type installation struct {
 	operators          []cluster.Deployment
 	webhooks           []cluster.WebhookConfiguration
@@ -34,7 +34,8 @@ func readInstallation(api cluster.API) (i installation) {
 	return i
 }
 
-// checkInstallation returns the image of the sidecar that new pods get, or "".
+// checkInstallation checks the CRDs, the operator and the webhook. It returns the sidecar image that new pods get, or
+// "" if that is unknown.
 func (r *Report) checkInstallation(api cluster.API, i installation) (image string) {
 	switch {
 	case cluster.IsNotFound(r.NodeSetsErr):
@@ -58,7 +59,8 @@ func (r *Report) checkInstallation(api cluster.API, i installation) (image strin
 	return image
 }
 
-// checkOperatorReplicas reports whether a replica may be running.
+// checkOperatorReplicas checks the operator's Deployments. It returns false if no replica is ready, and true if one is
+// or if that is unknown.
 func (r *Report) checkOperatorReplicas(i installation) (mayRun bool) {
 	const effect = ", so the status of locks is old, and new pods get no sidecar"
 	if r.reportIfUnreadable("operator", "its Deployment", i.operatorsErr) {
@@ -98,7 +100,8 @@ func (r *Report) checkOperatorLeader() {
 	}
 }
 
-// checkWebhookRegistration reports whether the API server may be calling the webhook.
+// checkWebhookRegistration checks the webhook's configuration. It returns false if the API server certainly cannot call
+// the webhook.
 func (r *Report) checkWebhookRegistration(i installation) bool {
 	if r.reportIfUnreadable("webhook", "its configuration", i.webhooksErr) {
 		return true
@@ -118,8 +121,8 @@ func (r *Report) checkWebhookRegistration(i installation) bool {
 	return false
 }
 
-// probeWebhook creates a pod as a dry run, because only that proves that the API server reaches the webhook. It returns the
-// image of the pod's sidecar, or "".
+// probeWebhook creates a pod as a dry run, which is the only way to prove that the API server reaches the webhook. It
+// returns the injected sidecar's image, or "".
 func (r *Report) probeWebhook(api cluster.API) string {
 	index := slices.IndexFunc(r.Locks, func(lock cluster.Lock) bool {
 		return lock.Condition("Ready").Status == cluster.True && r.CauseOfLock(lock) == nil
@@ -146,7 +149,8 @@ func (r *Report) probeWebhook(api cluster.API) string {
 
 var injectionFailurePattern = regexp.MustCompile(`ValidatingAdmissionPolicy 'holdfast|calling webhook "[^"]*holdfast\.dev"`)
 
-// webhookProbePod meets Pod Security "restricted", and has resources for the sake of quotas.
+// webhookProbePod returns the manifest of the pod for probeWebhook. It meets the Pod Security level "restricted", and
+// declares resources so that quotas admit it.
 func webhookProbePod(lock cluster.Lock) cluster.Object {
 	resources := cluster.Object{"cpu": "10m", "memory": "16Mi"}
 	return cluster.Object{

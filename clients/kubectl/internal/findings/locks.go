@@ -42,7 +42,7 @@ func (r *Report) checkLock(lock cluster.Lock) {
 		r.addLockFinding(Remark, lock, assessment.Why, assessment.Next)
 	}
 	if why := rules.NoStandbyMessage(lock); why != "" {
-		severity := Remark // No cluster has a candidate between the runs of a Job.
+		severity := Remark // It is normal that no cluster has a candidate between the runs of a Job.
 		if slices.ContainsFunc(lock.Status.Clusters, func(member cluster.ClusterStatus) bool { return member.Candidates > 0 }) {
 			severity = Fault
 		}
@@ -59,7 +59,8 @@ func (r *Report) checkLock(lock cluster.Lock) {
 	}
 }
 
-// addLockFinding gives one finding to locks with the same message and remedy, such as two locks of one failing pod.
+// addLockFinding adds a finding about a lock. Locks with the same message and fix share one finding, such as two locks
+// of one failing pod.
 func (r *Report) addLockFinding(severity Severity, lock cluster.Lock, message, next string) {
 	f := r.addOrMerge(severity, findingKey{SubjectLocks, lock.Metadata.Namespace, next, message}, next).addObject("distributedlock", lock.Metadata)
 	f.affectedLocks[lock.String()] = true
@@ -70,7 +71,7 @@ func (r *Report) addLockFinding(severity Severity, lock cluster.Lock, message, n
 	}
 }
 
-// overrideAssessment records a fault of a lock that the rules do not see.
+// overrideAssessment marks a lock as needing attention because of a finding that package rules cannot detect.
 func (r *Report) overrideAssessment(lock cluster.Lock, f *Finding) {
 	assessment := r.Assess(lock)
 	assessment.Group, assessment.Why, assessment.Next = rules.NeedsAttention, f.Message, f.Next

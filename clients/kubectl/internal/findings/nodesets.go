@@ -46,8 +46,9 @@ func (r *Report) checkNodeSet(set cluster.NodeSet) {
 	}
 }
 
-// checkNamespaceSets names the chart's values that have changed since a namespace got its own set. That is no fault, because
-// the set belongs to the team. A set that the team has edited may differ on purpose.
+// checkNamespaceSets adds a remark for each namespace's dedicated node set that lacks Helm values which changed after
+// its creation. That is not a fault, because the set belongs to the namespace's team. Edited sets are skipped, because
+// they may differ on purpose.
 func (r *Report) checkNamespaceSets(operators []cluster.Deployment) {
 	if len(operators) != 1 {
 		return
@@ -62,14 +63,15 @@ func (r *Report) checkNamespaceSets(operators []cluster.Deployment) {
 	}
 }
 
-// describeMissingVotes joins what the conditions and the nodes say, because one failed node shows in several of them.
+// describeMissingVotes explains why not all Redis nodes of a set vote, or returns "". It merges the messages of the
+// conditions and nodes without repeats, because one failed Redis node appears in several of them.
 func describeMissingVotes(set cluster.NodeSet) (why string) {
 	appendOnce := func(part string) {
 		if !strings.Contains(why, part) {
 			why = strings.TrimPrefix(why+"; "+part, "; ")
 		}
 	}
-	// FullStrength is the name in the oldest release.
+	// The oldest release calls this condition FullStrength.
 	switch ready, votes := set.Condition("Ready"), cmp.Or(set.Condition("AllNodesVoting"), set.Condition("FullStrength")); {
 	case ready.Type == "":
 		appendOnce("the operator has not seen it")

@@ -13,8 +13,8 @@ import (
 
 const subjectKubelets = "kubelets"
 
-// CheckPlatform adds the findings about kubelets and controllers with which Holdfast cannot keep a promise. It is not part
-// of Read, because the list of Kubernetes nodes can be large.
+// CheckPlatform adds findings about kubelet versions and workload controllers that break a guarantee of Holdfast. It is
+// separate from Read, because the list of Kubernetes nodes can be large.
 func (r *Report) CheckPlatform(api cluster.API) {
 	pods := slices.DeleteFunc(slices.Clone(r.Pods), func(pod cluster.Pod) bool { return !pod.HasSidecar() || pod.IsTerminatingOrFinished() })
 	r.checkKubelets(api, pods)
@@ -54,13 +54,15 @@ func (r *Report) checkKubelets(api cluster.API, pods []cluster.Pod) {
 	}
 }
 
-// isVersionAtLeast is false for a version that is unknown.
+// isVersionAtLeast reports whether a kubelet version is minVersion or later. It returns false if the version cannot be
+// parsed.
 func isVersionAtLeast(kubelet, minVersion string) bool {
 	parsed, err := version.ParseGeneric(kubelet)
 	return err == nil && parsed.AtLeast(version.MustParseGeneric(minVersion))
 }
 
-// checkUnsupportedControllers names the workloads whose new pods would get the lock first if they belonged to a Deployment.
+// checkUnsupportedControllers adds a remark for each workload whose kind gets no hand-over during a rollout, although
+// its lock would move to the new pods first under a Deployment.
 func (r *Report) checkUnsupportedControllers(pods []cluster.Pod) {
 	for _, pod := range pods {
 		kind, name := pod.Workload().Kind, pod.Workload().Name

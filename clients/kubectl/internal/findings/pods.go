@@ -63,18 +63,20 @@ func (r *Report) checkPod(pod cluster.Pod, name string) *Finding {
 	return f
 }
 
-// isBlockedByLock reports whether a pod fails only because a lock is not Ready. Without the lock's Secret, no sidecar starts.
+// isBlockedByLock reports whether a pod fails only because this lock is not Ready. No sidecar can start without the
+// lock's Secret.
 func isBlockedByLock(lock cluster.Lock, pod cluster.Pod) bool {
 	state := pod.SidecarStatus().State
 	return lock.Condition("Ready").Status != cluster.True && (pod.LockCondition(lock.Metadata.Name).Reason == cluster.NoQuorum || state.Waiting != nil && !state.CannotStart())
 }
 
-// addPodFinding gives one finding to the pods of a workload that have the same fault.
+// addPodFinding adds a finding about a pod. Pods of one workload with the same message share one finding.
 func (r *Report) addPodFinding(severity Severity, pod cluster.Pod, message, next string) *Finding {
 	return r.addOrMerge(severity, findingKey{SubjectPods, pod.Metadata.Namespace, pod.Workload().Name, message}, next).addObject("pod", pod.Metadata)
 }
 
-// checkSidecarImages finds no fault, because several versions may run side by side.
+// checkSidecarImages reports the sidecars whose image differs from this one. That is only a remark, because several
+// versions may run side by side.
 func (r *Report) checkSidecarImages(image string) {
 	var outdated []string
 	all := 0

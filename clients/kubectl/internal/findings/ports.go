@@ -15,7 +15,7 @@ import (
 
 const portProbeTimeout = 10 * time.Second
 
-// An endpoint is a port of a holder to which the lock's Service leads.
+// An endpoint is a holder's port to which the lock's Service routes traffic.
 type endpoint struct {
 	lock   cluster.Lock
 	pod    cluster.Pod
@@ -23,8 +23,8 @@ type endpoint struct {
 	isHTTP bool
 }
 
-// CheckPorts finds Ready holders that do not listen where the lock's Service leads. No object shows that, and the operator
-// never connects to an application.
+// CheckPorts finds Ready holders that do not listen on the target port of the lock's Service. It has to connect to
+// them, because no Kubernetes object shows that, and the operator never connects to an application.
 func (r *Report) CheckPorts(api cluster.API, locks []cluster.Lock) {
 	var endpoints []endpoint
 	for _, lock := range locks {
@@ -37,7 +37,7 @@ func (r *Report) CheckPorts(api cluster.API, locks []cluster.Lock) {
 	for i, e := range endpoints {
 		switch {
 		case refused[i]:
-			// The line about sound locks has counted this one.
+			// Remove the OK finding that counts the healthy locks, because it has counted this one.
 			r.RetainFindings(func(f *Finding) bool { return f.Severity != OK || f.Subject != SubjectLocks })
 			r.addLockFinding(Fault, e.lock, fmt.Sprintf("its Service leads to port %d of %s, which refuses connections", e.port, e.pod.Metadata.Name),
 				"Correct targetPort, or let the application listen on that port on all addresses; then give the port a readiness probe")
@@ -67,8 +67,9 @@ func (r *Report) unprobedEndpoints(lock cluster.Lock) (endpoints []endpoint) {
 	return endpoints
 }
 
-// refusesConnections avoids sending HTTP to a server that may speak another protocol. So it does not notice if such a server listens only
-// on the loopback address.
+// refusesConnections reports whether the endpoint refuses connections. Unless the port is named http, it first connects
+// through loopback and stops if a server listens there, to avoid sending HTTP to another protocol. So it misses a
+// non-HTTP server that listens only on the loopback address.
 func (e endpoint) refusesConnections(api cluster.API) (bool, error) {
 	api, cancel := api.WithTimeout(portProbeTimeout)
 	defer cancel()

@@ -12,10 +12,11 @@ import (
 // operatorStartupGracePeriod is how long a new replica of the operator may be unready without a known cause.
 const operatorStartupGracePeriod = time.Minute
 
-// deferredSpreadPhrase is in the message of the condition NodesSpread while the operator does not enforce spread: Required.
+// deferredSpreadPhrase occurs in the message of the NodesSpread condition while the operator is not yet enforcing
+// "spread: Required".
 const deferredSpreadPhrase = "spread: Required takes effect when"
 
-// checkHelmValues finds the values of the chart that Helm has accepted, but that have no effect or leave locks unusable.
+// checkHelmValues finds Helm values that were accepted, but have not taken effect or leave locks unusable.
 func (r *Report) checkHelmValues(api cluster.API, operators []cluster.Deployment) {
 	if len(operators) != 1 {
 		return
@@ -25,7 +26,7 @@ func (r *Report) checkHelmValues(api cluster.API, operators []cluster.Deployment
 		r.checkOperatorRollout(api, operator)
 	}
 	for _, lock := range r.Locks {
-		// The status of such a lock may still say that it is Ready.
+		// Check the values directly, because the status of an affected lock may still say Ready.
 		switch {
 		case !operator.WatchesNamespace(lock.Metadata.Namespace):
 			r.addHelmValueFault(lock, "the chart's watchNamespaces lacks this namespace, so the operator ignores its locks, and new pods are refused",
@@ -43,10 +44,11 @@ func (r *Report) addHelmValueFault(lock cluster.Lock, message, next string) {
 	r.overrideAssessment(lock, f)
 }
 
-// checkOperatorRollout is needed because the old replicas stay ready while their successors cannot start.
+// checkOperatorRollout reports an unfinished or stuck rollout of the operator. The count of ready replicas hides that,
+// because old replicas stay ready while new ones cannot start.
 func (r *Report) checkOperatorRollout(api cluster.API, operator cluster.Deployment) {
 	effect := "old replicas still run"
-	// Without the ReplicaSets, the finding only lacks the names.
+	// Ignore the error: without the ReplicaSets, the finding only lacks the names of the pending values.
 	replicaSets, _ := api.OperatorReplicaSets(operator)
 	if pending := operator.PendingHelmValues(replicaSets); len(pending) > 0 {
 		effect = "these values of the chart are not in effect: " + strings.Join(pending, ", ")
@@ -60,7 +62,7 @@ func (r *Report) checkOperatorRollout(api cluster.API, operator cluster.Deployme
 	}
 }
 
-// rolloutObstacle says why the rollout does not advance. It is empty if there is no sign of that.
+// rolloutObstacle says why the operator's rollout is stuck, or returns "" if there is no sign that it is.
 func (r *Report) rolloutObstacle(operator cluster.Deployment, pods []cluster.Pod) string {
 	if operator.Spec.Paused {
 		return "the Deployment is paused"
@@ -95,13 +97,14 @@ func (r *Report) replicaObstacle(pod cluster.Pod) string {
 	return ""
 }
 
-// checkClusterNodeSet amends the findings about the cluster's Redis whose cause also blocks a value of the chart.
+// checkClusterNodeSet amends the findings about the default Redis node set whose cause also keeps a Helm value from
+// taking effect.
 func (r *Report) checkClusterNodeSet() {
 	for _, set := range r.NodeSets {
 		if set.Metadata.Name != cluster.ClusterNodeSetName {
 			continue
 		}
-		// The replacement of pods stops at the first Redis node that does not work with the new values.
+		// The rolling replacement of Redis pods stops at the first one that does not work with the new values.
 		if f := r.findingByNodeSet[set.String()]; f != nil && set.Condition("UpToDate").Reason == "Replacing" {
 			f.Message += "; until all Redis nodes vote, a change of the chart's clusterNodeSet does not reach the others"
 		}
