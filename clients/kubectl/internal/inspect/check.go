@@ -15,10 +15,11 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// checkWebhookTimeout outlasts the longest timeout that Kubernetes allows for a webhook.
+// checkWebhookTimeout is how long the check command waits for the webhook. It exceeds the longest webhook timeout that
+// Kubernetes allows.
 const checkWebhookTimeout = time.Minute
 
-// NewCheckCommand returns "kubectl holdfast check".
+// NewCheckCommand returns the command "kubectl holdfast check".
 func NewCheckCommand(session *cli.Session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "check [-n NAMESPACE | -A] [-l SELECTOR]",

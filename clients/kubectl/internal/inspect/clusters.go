@@ -25,7 +25,7 @@ func clusterRows(lock cluster.Lock) [][]string {
 	return rows
 }
 
-// clusterLabel marks the cluster to which the person is connected.
+// clusterLabel returns a cluster's name, followed by "(this one)" if the user is connected to it.
 func clusterLabel(lock cluster.Lock, name string) string {
 	if name != "" && name == lock.Status.Cluster {
 		return name + " (this one)"
@@ -33,7 +33,7 @@ func clusterLabel(lock cluster.Lock, name string) string {
 	return name
 }
 
-// holderClusterLabel is "" unless a pod holds a shared lock.
+// holderClusterLabel returns the label of the holder's cluster, or "" unless a pod holds a multi-cluster lock.
 func holderClusterLabel(lock cluster.Lock) string {
 	if holders := lock.Holders(); len(holders) > 0 {
 		return clusterLabel(lock, holders[0].Cluster)
@@ -41,7 +41,7 @@ func holderClusterLabel(lock cluster.Lock) string {
 	return ""
 }
 
-// holderClusterSuffix ends a sentence about the holder.
+// holderClusterSuffix returns " in cluster NAME" for the end of a sentence about the holder, or "".
 func holderClusterSuffix(lock cluster.Lock) string {
 	if name := holderClusterLabel(lock); name != "" {
 		return " in cluster " + name

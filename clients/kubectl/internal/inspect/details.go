@@ -12,7 +12,7 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// maxTermsInDetails is how many turns the status of one lock shows.
+// maxTermsInDetails is how many recent terms the status of a single lock shows.
 const maxTermsInDetails = 5
 
 func (p reportPrinter) printDetails(api cluster.API, lock cluster.Lock) {
@@ -72,6 +72,7 @@ func headline(s *survey.Survey, lock cluster.Lock) string {
 	}
 }
 
+// factRows returns the label and value rows of a lock's details, such as its node set and fencing token.
 func factRows(snapshot rules.LockSnapshot, assessment rules.Assessment) [][]string {
 	lock := snapshot.Lock
 	nodes := "the cluster's Redis"

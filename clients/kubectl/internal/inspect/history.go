@@ -19,11 +19,11 @@ import (
 type historyCommand struct {
 	*cli.Session
 	output *cli.OutputFlags
-	// shard is nil for all shards.
+	// shard is the value of --shard, or nil for all shards.
 	shard *string
 }
 
-// NewHistoryCommand returns "kubectl holdfast history".
+// NewHistoryCommand returns the command "kubectl holdfast history".
 func NewHistoryCommand(session *cli.Session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "history (LOCK... | -l SELECTOR)",
@@ -68,7 +68,7 @@ func (c *historyCommand) run(_ context.Context, input string) error {
 	}
 	if c.shard != nil {
 		text.PrintLinef(out, "%s: the history has %s of shard %s", lock.Metadata.Name, rules.FormatCount(len(terms), "turn"), *c.shard)
-	} else if lock.IsMultiCluster() { // The status counts only the turns of this cluster.
+	} else if lock.IsMultiCluster() { // Omit the total, because status.transitions counts only the terms of this cluster.
 		text.PrintLinef(out, "%s: %s, as cluster %s saw them", lock.Metadata.Name, rules.FormatCount(len(terms), "turn"), lock.Status.Cluster)
 	} else {
 		text.PrintLinef(out, "%s: %d of %s", lock.Metadata.Name, len(terms), rules.FormatCount(max(len(terms), lock.Status.Transitions), "turn"))
@@ -115,7 +115,7 @@ func termRows(lock cluster.Lock, terms []rules.TermWithGap, now time.Time) [][]s
 	return rows
 }
 
-// formatTermColumns writes the start, the length and the end of a turn.
+// formatTermColumns formats a term's start time, duration and end reason.
 func formatTermColumns(term rules.TermWithGap, now time.Time) (from, held, ended string) {
 	held, ended = "until now", string(term.Ended)
 	if !term.Since.IsZero() {
@@ -136,7 +136,7 @@ func formatGap(term rules.TermWithGap) string {
 		return "?"
 	case term.AfterPause:
 		return rules.FormatDuration(time.Duration(*term.GapSeconds)*time.Second) + ", paused"
-	case *term.GapSeconds < 2: // Both times have whole seconds.
+	case *term.GapSeconds < 2: // Both timestamps have only whole seconds.
 		return "under 2 s"
 	}
 	return rules.FormatDuration(time.Duration(*term.GapSeconds) * time.Second)

@@ -12,11 +12,11 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// A whySelection is what the operands of why mean.
+// A whySelection has the objects that the operands or the selector of the why command refer to.
 type whySelection struct {
 	pods       []cluster.Pod
 	rejections []*findings.Finding
-	// locks are those of the pods, and those that were named.
+	// locks are the locks of the selected pods, and those that the user has named directly.
 	locks []cluster.Lock
 }
 
@@ -41,7 +41,8 @@ func resolveSelection(report *findings.Report, names []cli.ResourceName, selecto
 	return s, nil
 }
 
-// podMatchers are tried in their order. A type only decides which comes first, because released versions ignore it.
+// podMatchers returns the ways in which an operand can select pods, in order of precedence. A type only decides which
+// is tried first and excludes no other, because older plugin releases ignore it.
 func podMatchers(name cli.ResourceName) []func(cluster.Pod) bool {
 	isOfLock := func(pod cluster.Pod) bool { return slices.Contains(pod.LockNames(), name.Name) }
 	return []func(cluster.Pod) bool{
@@ -57,14 +58,14 @@ func podMatchers(name cli.ResourceName) []func(cluster.Pod) bool {
 	}
 }
 
-// belongsToWorkload reports whether an owner of pods is the workload, or a ReplicaSet or Job of it.
+// belongsToWorkload reports whether a pod's owner is the named workload, or a ReplicaSet or Job that it has created.
 func belongsToWorkload(owner, workload string) bool {
 	suffix, hasPrefix := strings.CutPrefix(owner, workload+"-")
-	// A hash has no vowels, so "pay" does not match the workload "pay-worker".
+	// A generated suffix has no vowels, so "pay" does not match the workload "pay-worker".
 	return owner == workload || hasPrefix && !strings.ContainsAny(suffix, "aeiou-")
 }
 
-// addMatching reports whether a pod matches, or one that was refused.
+// addMatching adds the matching pods and rejected workloads with their locks, and reports whether any matched.
 func (s *whySelection) addMatching(report *findings.Report, matches func(cluster.Pod) bool) bool {
 	found := slices.DeleteFunc(slices.Clone(report.Pods), func(pod cluster.Pod) bool { return !matches(pod) })
 	s.pods = append(s.pods, found...)
@@ -83,7 +84,7 @@ func (s *whySelection) addMatching(report *findings.Report, matches func(cluster
 	return len(found) > 0
 }
 
-// filterFindings drops the findings about other pods and locks.
+// filterFindings removes the report's findings about pods and locks outside the selection.
 func (s whySelection) filterFindings(report *findings.Report) {
 	report.RetainFindings(func(f *findings.Finding) bool {
 		isAbout := func(pod cluster.Pod) bool {

@@ -11,7 +11,7 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// shardOwners returns the pods that have shards, by name.
+// shardOwners returns the sorted names of the pods that own shards.
 func shardOwners(lock cluster.Lock) (pods []string) {
 	for _, term := range lock.Holders() {
 		pods = append(pods, term.Pod)
@@ -20,7 +20,7 @@ func shardOwners(lock cluster.Lock) (pods []string) {
 	return slices.Compact(pods)
 }
 
-// formatShardOwnership says how many shards have an owner, in few enough words for a list.
+// formatShardOwnership returns a short summary such as "6 of 8 shards on 2 pods".
 func formatShardOwnership(lock cluster.Lock) string {
 	owned := fmt.Sprintf("%d of %d shards", lock.ShardCount()-len(rules.UnownedShards(lock)), lock.ShardCount())
 	if pods := len(shardOwners(lock)); pods > 0 {
@@ -39,7 +39,8 @@ func shardsHeadline(lock cluster.Lock) string {
 	return formatShardOwnership(lock)
 }
 
-// shardFactRows lists the owners only if no table of pods can.
+// shardFactRows returns the detail rows of a sharded lock. It lists an owner's shards only if the table of pods does
+// not show that pod as a holder.
 func shardFactRows(snapshot rules.LockSnapshot, assessment rules.Assessment) (rows [][]string) {
 	if free := assessment.Shards.WithoutOwner; len(free) > 0 {
 		rows = append(rows, []string{"without an owner", rules.FormatShards(free)})
@@ -61,7 +62,8 @@ func shardFactRows(snapshot rules.LockSnapshot, assessment rules.Assessment) (ro
 	return rows
 }
 
-// shardMoveRows has no tokens, because each shard has its own.
+// shardMoveRows returns the history table of a sharded lock, newest first. It omits fencing tokens, because each shard
+// has its own.
 func shardMoveRows(moves []rules.ShardMove, now time.Time) [][]string {
 	rows := [][]string{{"FROM (" + now.Format("MST") + ")", "SHARDS", "HOLDER", "HELD THEM", "NOBODY BEFORE", "ENDED"}}
 	for i := len(moves) - 1; i >= 0; i-- {
@@ -72,7 +74,7 @@ func shardMoveRows(moves []rules.ShardMove, now time.Time) [][]string {
 	return rows
 }
 
-// filterTermsByShard keeps the turns of one shard.
+// filterTermsByShard validates the value of --shard, and returns the terms of that shard.
 func filterTermsByShard(lock cluster.Lock, terms []rules.TermWithGap, input string) ([]rules.TermWithGap, error) {
 	shard, err := strconv.Atoi(input)
 	if !lock.IsSharded() {

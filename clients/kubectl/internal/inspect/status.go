@@ -1,4 +1,4 @@
-// Package inspect has the commands that only read: status, why, check and history.
+// Package inspect implements the read-only commands status, why, check and history.
 package inspect
 
 import (
@@ -24,7 +24,7 @@ type statusCommand struct {
 	selector *cli.LabelSelector
 }
 
-// NewStatusCommand returns "kubectl holdfast status". A lock that needs a person is no error.
+// NewStatusCommand returns the command "kubectl holdfast status". It exits with code 0 even if a lock needs attention.
 func NewStatusCommand(session *cli.Session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "status [LOCK... | -l SELECTOR]",
@@ -77,16 +77,17 @@ func (c statusCommand) read(operands []string) (report *findings.Report, locks [
 	return report, locks, nil
 }
 
+// lockEntry is one lock in the output of the status command.
 type lockEntry struct {
 	Namespace string         `json:"namespace"`
 	Name      string         `json:"name"`
 	Mode      string         `json:"mode"`
 	Paused    bool           `json:"paused"`
 	Holders   []cluster.Term `json:"holders"`
-	// Cluster and Clusters are empty unless clusters share the lock.
+	// Cluster and Clusters are empty unless several clusters share the lock.
 	Cluster  string                  `json:"cluster,omitempty"`
 	Clusters []cluster.ClusterStatus `json:"clusters,omitempty"`
-	// Preferred is nil unless the lock has that condition.
+	// Preferred is the lock's Preferred condition, or nil.
 	Preferred *preferredCondition `json:"preferred,omitempty"`
 	rules.Assessment
 	lock cluster.Lock
@@ -110,7 +111,8 @@ var (
 	markerByGroup = map[rules.HealthGroup]string{rules.NeedsAttention: "!!", rules.Healthy: "ok", rules.Idle: "--"}
 )
 
-// lockEntries keeps the API server's order within a group, which is by namespace and name.
+// lockEntries returns the locks sorted by health group. Within a group they keep the API server's order, which is by
+// namespace and name.
 func lockEntries(s *findings.Report, locks []cluster.Lock) []lockEntry {
 	all := []lockEntry{}
 	for _, lock := range locks {
@@ -203,7 +205,7 @@ func formatHolderAndAge(s *survey.Survey, lock cluster.Lock) (by, since string) 
 	return fmt.Sprintf("%d of %d slots", len(holders), lock.Spec.Holders), rules.FormatElapsed(newest.Since, s.Now)
 }
 
-// isHolderUnknown reports whether a pod that cannot report may hold the lock.
+// isHolderUnknown reports whether the status shows no holder, but a pod whose sidecar cannot report may hold the lock.
 func isHolderUnknown(lock cluster.Lock) bool {
 	return len(lock.Holders()) == 0 && lock.Condition("Degraded").Reason == cluster.PodNotReporting
 }

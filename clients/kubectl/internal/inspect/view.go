@@ -13,13 +13,14 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// statusWebhookTimeout is how long status and why wait for the webhook, because people need them most while it is unreachable.
+// statusWebhookTimeout is how long the commands status and why wait for the webhook. It is short, because users need
+// them most while the webhook is unreachable.
 const statusWebhookTimeout = 3 * time.Second
 
-// findingNameTemplate is the template of -o name for a finding.
+// findingNameTemplate is the JSONPath template that prints a finding's objects for -o name.
 const findingNameTemplate = `{range .objects[*]}{@}{"\n"}{end}`
 
-// A reportPrinter prints each finding of a report once.
+// A reportPrinter prints a report as text, and tracks the printed findings so that none appears twice.
 type reportPrinter struct {
 	*findings.Report
 	out     io.Writer
@@ -30,7 +31,7 @@ func newReportPrinter(report *findings.Report, out io.Writer) reportPrinter {
 	return reportPrinter{report, out, map[*findings.Finding]bool{}}
 }
 
-// retainFindingsForLocks drops the findings that are only about other locks.
+// retainFindingsForLocks removes the findings that affect none of these locks.
 func retainFindingsForLocks(report *findings.Report, locks []cluster.Lock) {
 	report.RetainFindings(func(f *findings.Finding) bool { return f.AffectsAny(locks...) })
 }
@@ -51,8 +52,8 @@ func (p reportPrinter) findingRows(f *findings.Finding) [][]string {
 	return rows
 }
 
-// printRemainingFindings prints the faults and remarks that are not shown yet. All that is unknown gets one line, because it is the same
-// each time for a user with few rights.
+// printRemainingFindings prints the faults and remarks that have not been printed yet. All Unknown findings share one
+// line, because a user with few permissions gets the same ones each time.
 func (p reportPrinter) printRemainingFindings() {
 	var rows [][]string
 	var unknown []string
@@ -78,7 +79,8 @@ func (p reportPrinter) hasCaveat() bool {
 	})
 }
 
-// summary says "all fine" only if everything was read, and no lock has a caveat.
+// summary returns the overall result for the headline. It is "all fine" only if everything could be read, and no lock
+// has a fault or a caveat.
 func (p reportPrinter) summary() string {
 	if faults := p.Count(findings.Fault); faults > 0 {
 		return rules.FormatCount(faults, "fault")

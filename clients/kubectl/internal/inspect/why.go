@@ -24,7 +24,7 @@ type whyCommand struct {
 
 var whyOperandKinds = []string{"Pod", "Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "Job", "CronJob", cluster.LockKind}
 
-// NewWhyCommand returns "kubectl holdfast why".
+// NewWhyCommand returns the command "kubectl holdfast why".
 func NewWhyCommand(session *cli.Session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "why [(POD | WORKLOAD | LOCK)... | -l SELECTOR]",
@@ -133,7 +133,7 @@ func (p reportPrinter) explainLock(pod cluster.Pod, name string) (mark, why, nex
 	switch holders := lock.Holders(); {
 	case verdict.State == rules.PodHolding:
 		why = rules.DescribeHolding(lock, verdict)
-	case lock.IsSharded(): // A line about the lock follows.
+	case lock.IsSharded(): // The owners of the shards are printed later, in a line about the lock.
 	case len(holders) == 1:
 		why += "; " + holders[0].Pod + " holds it" + holderClusterSuffix(lock)
 	case len(holders) > 1:
