@@ -21,13 +21,13 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// keyCommands carries out keys and key.
+// keyCommands implements the commands "keys" and "key".
 type keyCommands struct {
 	*cli.Session
 	output *cli.OutputFlags
 }
 
-// NewKeysCommand returns "kubectl holdfast keys".
+// NewKeysCommand returns the command "kubectl holdfast keys".
 func NewKeysCommand(session *cli.Session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "keys (LOCK... | -l SELECTOR)",

@@ -18,10 +18,11 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// maxPodsToQuery is how many pods are asked. Each reads the same nodes.
+// maxPodsToQuery limits how many sidecars are tried for one key. They all read the same Redis nodes, so one response is
+// enough.
 const maxPodsToQuery = 3
 
-// NewKeyCommand returns "kubectl holdfast key".
+// NewKeyCommand returns the command "kubectl holdfast key".
 func NewKeyCommand(session *cli.Session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "key LOCK KEY",
@@ -51,7 +52,7 @@ type slotState struct {
 	KeptForMs    int64 `json:"keptForMs,omitempty"`
 }
 
-// keyState has Slots only if the lock has several holders.
+// keyState is a sidecar's response about one key. Slots is set only if the lock allows several holders.
 type keyState struct {
 	slotState
 	Slots []slotState

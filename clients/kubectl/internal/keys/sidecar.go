@@ -1,5 +1,5 @@
-// Package keys has the commands that ask sidecars about the keys of a Mutex lock: keys and key. They go through
-// port forwarding, so Kubernetes decides by namespace who may see keys.
+// Package keys implements the commands "keys" and "key", which query sidecars about the keys of a Mutex lock. They use
+// port forwarding, so Kubernetes RBAC decides per namespace who may see keys.
 package keys
 
 import (
@@ -22,12 +22,12 @@ import (
 )
 
 const (
-	// sidecarRequestTimeout is for one pod. The lists before have logged the user in.
+	// sidecarRequestTimeout limits the request to one pod. It need not cover a login, which earlier requests have done.
 	sidecarRequestTimeout = 15 * time.Second
 	maxResponseBytes      = 64 << 20
 )
 
-// sidecarStatusError is an answer of a sidecar other than 200.
+// sidecarStatusError is a sidecar's HTTP response with a status other than 200.
 type sidecarStatusError struct {
 	status int
 	Detail string
@@ -37,7 +37,8 @@ func (r sidecarStatusError) Error() string {
 	return strings.TrimSuffix(fmt.Sprintf("status %d: %s", r.status, r.Detail), ": ")
 }
 
-// readMutexAndPods returns a lock, and those of its pods whose sidecar has ever run and has not ended for good.
+// readMutexAndPods returns a Mutex lock, and those of its pods that have not finished and whose sidecar has run at
+// least once. It fails for a lock of another mode.
 func readMutexAndPods(session *cli.Session, name string) (cluster.Lock, []cluster.Pod, error) {
 	s, lock, err := session.ReadLock(name, survey.LabelledPods)
 	if err != nil {
@@ -53,7 +54,7 @@ func readMutexAndPods(session *cli.Session, name string) (cluster.Lock, []cluste
 	}), s.RequirePods()
 }
 
-// getFromSidecar sends GET to a pod's sidecar, and reads the JSON of the answer.
+// getFromSidecar sends a GET request to a pod's sidecar by port forwarding, and decodes the JSON response.
 func getFromSidecar[T any](api cluster.API, pod cluster.Pod, path string) (none T, _ error) {
 	if !pod.IsSidecarRunning() {
 		return none, errors.New("its sidecar does not run")
@@ -71,7 +72,7 @@ func getFromSidecar[T any](api cluster.API, pod cluster.Pod, path string) (none 
 		body := json.NewDecoder(response.Body)
 		if response.StatusCode != http.StatusOK {
 			statusErr := sidecarStatusError{status: response.StatusCode}
-			_ = body.Decode(&statusErr) // The status is enough.
+			_ = body.Decode(&statusErr) // The detail is optional.
 			return result, statusErr
 		}
 		if err := body.Decode(&result); err != nil {
@@ -86,7 +87,7 @@ func portForwardDeniedError(lock cluster.Lock) error {
 		"Ask for the rights get on pods and create on pods/portforward. The role edit has them, and view does not", lock.Metadata.Namespace)
 }
 
-// quoteKeyIfNeeded quotes a key that would otherwise look like another one.
+// quoteKeyIfNeeded quotes a key with spaces, quotes or unprintable characters, which could be mistaken for another key.
 func quoteKeyIfNeeded(key string) string {
 	if strings.ContainsFunc(key, func(r rune) bool { return r == ' ' || r == '"' || !unicode.IsPrint(r) }) {
 		return strconv.Quote(key)
