@@ -24,7 +24,7 @@ type handOverCommand struct {
 	from, toCluster string
 }
 
-// NewHandOverCommand returns "kubectl holdfast hand-over".
+// NewHandOverCommand returns the command "kubectl holdfast hand-over".
 func NewHandOverCommand(session *cli.Session) *cobra.Command {
 	c := &handOverCommand{Session: session}
 	command := &cobra.Command{
@@ -40,7 +40,7 @@ takes one on another Kubernetes node. You need the right to patch pods.`,
 	c.acceptFlag.register(flags)
 	flags.StringVar(&c.from, "from", "", "The `pod` that hands over; needed if several hold the lock")
 	flags.Func("to-cluster", "Move a shared lock to any pod of this `cluster`; needs the operators, and the right to patch locks", func(name string) error {
-		// An empty variable in a script must not start a hand-over to any pod.
+		// Reject an empty value, so that an unset variable in a script does not start a hand-over to an arbitrary pod.
 		if c.toCluster = name; name == "" {
 			return errors.New("write the name of a cluster")
 		}
@@ -60,7 +60,8 @@ takes one on another Kubernetes node. You need the right to patch pods.`,
 	return command
 }
 
-// splitOperands takes the first word of "dlock pay" for a type, unless a lock has that name.
+// splitOperands splits the operands into the lock and the optional successor pod. In "dlock pay", the first word is a
+// type, unless a lock has that name.
 func (c *handOverCommand) splitOperands(operands []string) (locks []string, pod string) {
 	if operands = cli.TrimLockType(operands, 2); len(operands) < 2 {
 		return operands, ""
@@ -77,7 +78,7 @@ func (c *handOverCommand) complete(operands []string, word cli.ResourceName) []s
 	return c.podsOfLock(operands, func(pod rules.PodVerdict) bool { return pod.CanTakeOver && len(operands) == 1 })
 }
 
-// podsOfLock returns some pods of the lock that the first operand names.
+// podsOfLock returns, for shell completion, the matching pods of the lock that the first operand names.
 func (c *handOverCommand) podsOfLock(operands []string, keep func(rules.PodVerdict) bool) (pods []string) {
 	if s, lock, err := c.ReadLock(append(operands, "")[0], survey.LabelledPods); err == nil {
 		for _, verdict := range s.Assess(lock).Pods {
@@ -89,7 +90,8 @@ func (c *handOverCommand) podsOfLock(operands []string, keep func(rules.PodVerdi
 	return pods
 }
 
-// run moves the lock. It reads the pods and not the lock's status, because a hand-over needs no operator.
+// run hands one lock over. It finds the holder from the pods' conditions instead of the lock's status, so that a
+// hand-over works while the operator is down.
 func (c *handOverCommand) run(ctx context.Context, input, wanted string) error {
 	api, out := c.API, c.Out
 	s, lock, err := c.ReadLock(input, survey.LabelledPods)
@@ -167,9 +169,10 @@ func (c *handOverCommand) run(ctx context.Context, input, wanted string) error {
 	return nil
 }
 
-// awaitStatusUpdate lets the operator read the request before it is removed, because the history takes its reason from it.
+// awaitStatusUpdate waits briefly until the lock's status shows a new term. The operator must see the request
+// annotation before it is removed, because the history takes the term's end reason from it.
 func (c *handOverCommand) awaitStatusUpdate(ctx context.Context, api cluster.API, lock cluster.Lock, old cluster.Pod) {
-	// The hand-over has worked even if the operator is away.
+	// Ignore a timeout: the hand-over has succeeded even if the operator is down.
 	_ = timeoutFlag{operatorResponseTimeout}.pollUntil(ctx, c.Clock, func() error {
 		current, err := rereadLock(api, lock)
 		term, holds := current.TermOf(old.Metadata.Name)
@@ -193,11 +196,11 @@ func (c *handOverCommand) selectHolder(lock cluster.Lock, holders []cluster.Pod)
 	return holders[0], nil
 }
 
-// A holderAndToken is a pod of any cluster with its token.
+// holderAndToken is the name of a holder in any cluster, with its fencing token.
 type holderAndToken struct{ pod, token string }
 
-// findNewHolder returns the pod with a token that none had before. Another slot may change hands at the same time, so the
-// successor counts first.
+// findNewHolder returns the pod that has acquired the lock since the request, or an error that says what is still
+// pending. It prefers the requested successor, because another slot may change its holder at the same time.
 func findNewHolder(api cluster.API, lock cluster.Lock, holder cluster.Pod, before []cluster.Pod, successor string) (holderAndToken, error) {
 	pods, err := api.LabelledPods(cluster.Scope{Namespace: lock.Metadata.Namespace}, "")
 	if err != nil {
@@ -210,7 +213,7 @@ func findNewHolder(api cluster.API, lock cluster.Lock, holder cluster.Pod, befor
 		})
 	}
 	if lock.IsMultiCluster() {
-		// A pod of another cluster may be faster than the successor, and only the status shows that.
+		// A pod of another cluster may acquire the lock before the successor, and only the lock's status shows that.
 		status, _ := api.RereadLock(lock)
 		if term, _ := status.RemoteHolder(); status.HasNewerRemoteHolder(holder.FencingToken(name)) {
 			return holderAndToken{term.Pod, fmt.Sprint(term.FencingToken)}, nil
@@ -228,8 +231,9 @@ func findNewHolder(api cluster.API, lock cluster.Lock, holder cluster.Pod, befor
 	return holderAndToken{newHolder.Metadata.Name, newHolder.FencingToken(name)}, nil
 }
 
-// checkContradictedPods ends the wait if Redis contradicts one of these pods. A sidecar that cannot patch its pod hands over and
-// acquires all the same, and only the operator sees that.
+// checkContradictedPods returns a permanentError if Redis contradicts the last report of one of these pods. A sidecar
+// that cannot patch its pod still hands over and acquires, but only the operator can see that, so waiting for the pod's
+// condition would be futile.
 func checkContradictedPods(api cluster.API, lock cluster.Lock, holder cluster.Pod, pods ...string) error {
 	current, err := api.RereadLock(lock)
 	if err != nil || !slices.ContainsFunc(pods, current.RedisContradictsPod) {

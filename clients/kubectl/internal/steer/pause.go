@@ -17,18 +17,19 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// operatorResponseTimeout is how long an operator that has processed a spec may say nothing about suspend.
+// operatorResponseTimeout is how long to wait for a running operator to update the lock's status. An operator that has
+// processed the spec but ignores spec.suspend for this long is considered too old.
 const operatorResponseTimeout = 5 * time.Second
 
 var errOperatorTooOld = errors.New("the operator is too old to pause a lock; upgrade Holdfast")
 
-// suspendCommand carries out pause and resume.
+// suspendCommand implements the commands pause and resume.
 type suspendCommand struct {
 	*cli.Session
 	timeoutFlag
 }
 
-// NewPauseCommand returns "kubectl holdfast pause".
+// NewPauseCommand returns the command "kubectl holdfast pause".
 func NewPauseCommand(session *cli.Session) *cobra.Command {
 	c := &suspendCommand{Session: session}
 	command := &cobra.Command{
@@ -64,7 +65,7 @@ func (c *suspendCommand) pause(ctx context.Context, input string) error {
 	}
 	err = c.pollUntil(ctx, c.Clock, c.newPauseCheck(api, lock))
 	if errors.Is(err, permanentError{errOperatorTooOld}) && !lock.Spec.Suspend {
-		// Otherwise the lock would pause at the next upgrade.
+		// Remove spec.suspend again, or the lock would pause unexpectedly when the operator is upgraded.
 		if _, undoErr := api.SetSuspend(lock, false); undoErr == nil {
 			return fmt.Errorf("%s is NOT paused: %w", lock.Metadata.Name, err)
 		}
@@ -76,7 +77,8 @@ func (c *suspendCommand) pause(ctx context.Context, input string) error {
 	return nil
 }
 
-// newPauseCheck returns a function that says what is missing for the pause.
+// newPauseCheck returns a check for pollUntil. It returns nil once the operator has confirmed the pause, and until then
+// an error that says what is pending.
 func (c *suspendCommand) newPauseCheck(api cluster.API, lock cluster.Lock) func() error {
 	var unacknowledgedSince time.Time
 	return func() error {
@@ -107,7 +109,7 @@ func stillHeldError(why string, lock cluster.Lock) error {
 	return errors.New(why)
 }
 
-// NewResumeCommand returns "kubectl holdfast resume".
+// NewResumeCommand returns the command "kubectl holdfast resume".
 func NewResumeCommand(session *cli.Session) *cobra.Command {
 	c := &suspendCommand{Session: session}
 	command := &cobra.Command{

@@ -1,5 +1,5 @@
-// Package steer has the commands that change who holds a lock: hand-over, pause and resume. Each returns when the
-// change has happened.
+// Package steer implements the commands that change who holds a lock: hand-over, pause and resume. Each waits until the
+// change has taken effect.
 package steer
 
 import (
@@ -18,12 +18,12 @@ import (
 )
 
 const (
-	// defaultTimeout leaves the kubelet its minute to bring a changed Secret into a pod.
+	// defaultTimeout allows for the minute that the kubelet may take to update a mounted Secret in a pod.
 	defaultTimeout = 2 * time.Minute
 	pollInterval   = 500 * time.Millisecond
 )
 
-// timeoutFlag is the option --timeout.
+// timeoutFlag is the value of --timeout.
 type timeoutFlag struct{ timeout time.Duration }
 
 func (p *timeoutFlag) register(flags *pflag.FlagSet) {
@@ -36,11 +36,11 @@ func (p *timeoutFlag) register(flags *pflag.FlagSet) {
 	})
 }
 
-// permanentError marks an error after which more waiting cannot help.
+// permanentError wraps an error that retrying cannot fix, and makes pollUntil stop.
 type permanentError struct{ error }
 
-// pollUntil repeats look until it returns nil or a final error, ctx ends, or the timeout is over. Other errors say what is
-// still missing, so a short outage of the API server ends nothing.
+// pollUntil calls check until it returns nil or a permanentError, ctx is done, or the timeout expires. Any other error
+// describes what is still pending and is retried, so the wait survives a short outage of the API server.
 func (p timeoutFlag) pollUntil(ctx context.Context, clock survey.Clock, check func() error) error {
 	deadline := clock.Now().Add(p.timeout)
 	for {
@@ -57,12 +57,12 @@ func (p timeoutFlag) pollUntil(ctx context.Context, clock survey.Clock, check fu
 	}
 }
 
-// warnManifestConflict says that a tool may undo the command, because its manifest sets the same field.
+// warnManifestConflict warns that a deployment tool may undo the command, because its manifest sets the same field.
 func warnManifestConflict(out io.Writer, tool, field, effect string) {
 	text.PrintLinef(out, "!! The manifest that %s applies sets %s, so its next apply may %s. Change or remove that in the manifest.", text.SanitizeLine(tool), field, effect)
 }
 
-// acceptFlag is the option --accept, with the word that upgrade has for the same harm.
+// acceptFlag is the value of --accept. Its only value, "unguarded", names the same risk as in the upgrade command.
 type acceptFlag struct{ isUnguardedAccepted bool }
 
 func (c *acceptFlag) register(flags *pflag.FlagSet) {
@@ -74,7 +74,8 @@ func (c *acceptFlag) register(flags *pflag.FlagSet) {
 	})
 }
 
-// checkLockLossAccepted refuses to take a lock from an application that may never ask whether it still has it.
+// checkLockLossAccepted returns an error if the holder's application would keep running without the lock, unless the
+// user has accepted that. It also warns if losing the lock would fail the holder's Job.
 func (c acceptFlag) checkLockLossAccepted(out io.Writer, holder cluster.Pod) error {
 	if rules.FailsJobOnLockLoss(holder) {
 		text.PrintLinef(out, "!! %s has holdfast.dev/on-lost: Stop, so it fails when it hands over, and its Job counts that.", holder.Metadata.Name)

@@ -11,7 +11,7 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// chooseSuccessor returns the wanted pod, or else the best one.
+// chooseSuccessor returns the pod that the user has named, or the best candidate if wanted is empty.
 func chooseSuccessor(s *survey.Survey, succession rules.Succession, holder cluster.Pod, candidates []cluster.Pod, wanted string) (cluster.Pod, error) {
 	lock := succession.Lock
 	all := s.LockSnapshot(lock).Pods
@@ -31,13 +31,14 @@ func chooseSuccessor(s *survey.Survey, succession rules.Succession, holder clust
 	case wanted != "":
 		return cluster.Pod{}, fmt.Errorf("%s has no pod %q%s", lock.Metadata.Name, wanted, text.SuggestionSuffix(wanted, podNames(candidates)))
 	}
-	// Among equals, it takes a pod that outlives the holder's machine.
+	// Break ties in favor of a pod on another Kubernetes node, which would survive the loss of the holder's node.
 	return slices.MinFunc(candidates, func(a, b cluster.Pod) int {
 		return cmp.Or(succession.Compare(a, b), rules.CompareTrueFirst(a.Spec.NodeName != holder.Spec.NodeName, b.Spec.NodeName != holder.Spec.NodeName))
 	}), nil
 }
 
-// successorWarning says why the operator would not leave the lock with its next holder, or not give it to that pod. It is empty otherwise.
+// successorWarning says why the lock would not stay with the chosen successor, or why the operator would not have
+// chosen that pod. It returns "" if there is no such reason.
 func successorWarning(succession rules.Succession, next cluster.Pod, standbys []cluster.Pod) string {
 	name := next.Metadata.Name
 	switch better, cause := succession.PredictHandOver(next, standbys); {

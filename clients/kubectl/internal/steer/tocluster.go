@@ -14,10 +14,12 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/text"
 )
 
-// requestTimeLayout has milliseconds, because the operator carries out each text only once.
+// requestTimeLayout formats the timestamp in a cross-cluster hand-over request. It has milliseconds to keep requests
+// distinct, because the operator executes each annotation value only once.
 const requestTimeLayout = "2006-01-02T15:04:05.000Z"
 
-// moveToCluster lets the operators do the work, because only they reach across clusters.
+// moveToCluster implements --to-cluster. It annotates the lock and waits for the operators, because only they can
+// coordinate across clusters.
 func (c *handOverCommand) moveToCluster(ctx context.Context, api cluster.API, s *survey.Survey, lock cluster.Lock, out io.Writer) error {
 	name, began := lock.Metadata.Name, c.Clock.Now()
 	if holders := lock.Holders(); lock.IsMultiCluster() && len(holders) > 0 && holders[0].Cluster == c.toCluster {
@@ -40,7 +42,7 @@ func (c *handOverCommand) moveToCluster(ctx context.Context, api cluster.API, s 
 	}
 	withdraw := fmt.Sprintf("To withdraw the request, run kubectl -n %s annotate dlock %s %s-", lock.Metadata.Namespace, name, cluster.HandOverAnnotation)
 	if c.isUnguardedAccepted {
-		// The operator never asks a pod whose application would run on.
+		// Request the hand-over from the pod directly. The operator never does if the application would keep running.
 		if err := api.RequestHandOver(local[0], name, "."+c.toCluster); err != nil {
 			return fmt.Errorf("%s cannot be asked to hand over: %w\n%s", local[0].Metadata.Name, err, withdraw)
 		}
@@ -61,13 +63,14 @@ func (c *handOverCommand) moveToCluster(ctx context.Context, api cluster.API, s 
 		return fmt.Errorf("%w\nThe hand-over may still happen. %s", err, withdraw)
 	case len(holders) > 0 && holders[0].Cluster == c.toCluster:
 		text.PrintLinef(out, "%s holds %s in cluster %s with token %d, after %s.", holders[0].Pod, name, c.toCluster, holders[0].FencingToken, rules.FormatElapsed(began, c.Clock.Now()))
-	default: // The nodes show a new holder of this cluster before its pod does.
+	default: // Redis shows a new holder in this cluster before the holder's pod condition does.
 		text.PrintLinef(out, "%s came to cluster %s, after %s.", name, c.toCluster, rules.FormatElapsed(began, c.Clock.Now()))
 	}
 	return nil
 }
 
-// validateClusterMove also refuses a request that would wait, and move the lock when nobody expects it any more.
+// validateClusterMove returns an error unless the lock can move to the target cluster now. A request that stayed
+// pending could move the lock later, when nobody expects it.
 func (c *handOverCommand) validateClusterMove(lock cluster.Lock, local []cluster.Pod) error {
 	name, clusters := lock.Metadata.Name, lock.ClusterNames()
 	switch index := slices.Index(clusters, c.toCluster); {
@@ -89,7 +92,9 @@ func (c *handOverCommand) validateClusterMove(lock cluster.Lock, local []cluster
 	return nil
 }
 
-// checkClusterMoveDone ignores the condition until it is about this request. An earlier one may have left it True.
+// checkClusterMoveDone returns nil once the operator has completed this request, and otherwise an error that says why
+// not. It ignores the HandedOver condition until the status names this request, because an earlier one may have left it
+// True.
 func checkClusterMoveDone(lock cluster.Lock, request string) error {
 	switch done := lock.Condition("HandedOver"); {
 	case lock.Status.HandOver.Request == request && done.Status == cluster.True:
@@ -105,13 +110,14 @@ func checkClusterMoveDone(lock cluster.Lock, request string) error {
 	}
 }
 
-// remoteHolderError says what to run in a cluster without the holder.
+// remoteHolderError returns the error, with advice, for a hand-over of a lock that another cluster holds.
 func remoteHolderError(lock cluster.Lock, holder cluster.Term) error {
 	return fmt.Errorf("%s holds %s in cluster %s, and this is cluster %s\nTo move it here, run %s\nTo move it within %[3]s, run the command with the --context of that cluster",
 		text.SanitizeLine(holder.Pod), lock.Metadata.Name, text.SanitizeLine(holder.Cluster), text.SanitizeLine(lock.Status.Cluster), toClusterCommand(lock, lock.Status.Cluster))
 }
 
-// parseRemoteCluster returns the other cluster that a person has named in place of a pod, or as in pod.cluster.
+// parseRemoteCluster returns the name of another cluster if the user has written "cluster" or "pod.cluster" as the
+// successor.
 func parseRemoteCluster(lock cluster.Lock, wanted string) (string, bool) {
 	name := wanted[strings.LastIndex(wanted, ".")+1:]
 	return name, name != lock.Status.Cluster && slices.Contains(lock.ClusterNames(), name)
@@ -121,7 +127,7 @@ func toClusterCommand(lock cluster.Lock, name string) string {
 	return fmt.Sprintf("kubectl holdfast hand-over %v --to-cluster %s", lock, text.SanitizeLine(name))
 }
 
-// pausedRemotelyError is nil unless another cluster pauses the lock.
+// pausedRemotelyError returns an error if another cluster has paused the lock, and nil otherwise.
 func pausedRemotelyError(lock cluster.Lock) error {
 	if by := lock.RemoteClustersPausing(); len(by) > 0 {
 		return fmt.Errorf("%s is paused by %s; with its context, run kubectl holdfast --context CONTEXT resume %v", lock.Metadata.Name, text.SanitizeLine(rules.FormatClusters(by)), lock)
