@@ -1,4 +1,5 @@
-// Package ui serves the page that shows all locks, and the verdicts that the page draws.
+// Package ui implements the web dashboard. It serves the page on localhost, and streams snapshots of the diagnosed
+// locks to it. The page, its URL and its messages call a snapshot a "picture".
 package ui
 
 import (
@@ -21,7 +22,7 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/survey"
 )
 
-// Command returns "kubectl holdfast ui".
+// Command returns the command "kubectl holdfast ui".
 func Command(session *cli.Session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "ui [-n NAMESPACE | -A] [-l SELECTOR]",
@@ -40,7 +41,7 @@ only reads, with your rights. Only this computer reaches it, at an address that 
 	return command
 }
 
-// serve returns when ctx ends.
+// serve runs the web server until ctx is done.
 func serve(ctx context.Context, session *cli.Session, port int, opensBrowser bool, selector string) error {
 	scope := session.Scope
 	if port < 0 || port > 65535 {
@@ -48,7 +49,7 @@ func serve(ctx context.Context, session *cli.Session, port int, opensBrowser boo
 	} else if !scope.All && !isNamespace(scope.Namespace) {
 		return fmt.Errorf("%q is no name of a namespace; use lower-case letters, digits and '-'", scope.Namespace)
 	}
-	// A wrong context shows in the terminal. The page explains missing rights itself.
+	// Fail early in the terminal if the context is wrong. The page itself explains missing permissions.
 	if _, err := session.API.Locks(scope); cluster.IsNotFound(err) {
 		return survey.ErrNotInstalled
 	} else if err != nil && !apierrors.IsForbidden(err) {
@@ -75,7 +76,8 @@ func serve(ctx context.Context, session *cli.Session, port int, opensBrowser boo
 	return nil
 }
 
-// openBrowser does not wait, because some openers end only with the browser.
+// openBrowser opens the address in the default browser. It does not wait, because some launchers exit only with the
+// browser.
 func openBrowser(address string) error {
 	opener := exec.Command("xdg-open", address)
 	switch runtime.GOOS {

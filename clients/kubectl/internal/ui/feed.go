@@ -16,19 +16,22 @@ import (
 const (
 	holdfastAPIPath = "/apis/holdfast.dev/v1alpha1"
 	pollInterval    = 15 * time.Second
-	// pollDebounceDelay lets one poll serve several changes. The operator records an Event just before it changes a lock.
+	// pollDebounceDelay delays the poll after a lock has changed, so that one poll covers several changes. The operator
+	// records an Event just before it changes a lock.
 	pollDebounceDelay = time.Second
 )
 
-// A snapshotSource knows one namespace, or all, for one tab of the browser. It watches locks and pods. It polls node sets, Events and
-// the operator's Lease when a lock changes, and every 15 seconds.
+// A snapshotSource caches the objects of one namespace, or of all, for one browser tab, and builds snapshots from them.
+// It watches locks and pods. It polls node sets, Events and the operator's Lease when a lock changes, and every 15
+// seconds.
 type snapshotSource struct {
 	api *apiClient
-	// namespace is empty for all.
+	// namespace is empty for all namespaces.
 	namespace string
-	// changed and lockChanged each hold at most one signal.
+	// changed signals any change, and lockChanged a change of a lock. Each buffers at most one signal.
 	changed, lockChanged chan struct{}
-	// forbiddenByPath has the paths that a poll may not list. Each refusal is a line in the cluster's audit log, so it asks once.
+	// forbiddenByPath caches the 403 response of each API path that the user may not list. Such a path is not polled
+	// again, because each denial adds a line to the cluster's audit log.
 	forbiddenByPath sync.Map
 
 	// mutex guards the fields below.
@@ -40,11 +43,12 @@ type snapshotSource struct {
 	eventsForbidden   bool
 	operatorDownSince time.Time
 	hasPolled         bool
-	// lastLiveTime is the time of the last picture that was live.
+	// lastLiveTime is the API server's time of the last snapshot that was not stale.
 	lastLiveTime time.Time
 }
 
-// startSnapshotSource returns a feed that reads until ctx ends. The selector is for locks, and may be empty.
+// startSnapshotSource starts the watches and polls, which run until ctx is done. The label selector applies to locks,
+// and may be empty.
 func startSnapshotSource(ctx context.Context, get getStreamFunc, namespace, selector string) *snapshotSource {
 	f := &snapshotSource{api: &apiClient{get: get}, namespace: namespace, changed: make(chan struct{}, 1), lockChanged: make(chan struct{}, 1), lastLiveTime: time.Now()}
 	go watcher[cluster.Lock]{
@@ -82,7 +86,8 @@ func trySignal(channel chan struct{}) {
 	}
 }
 
-// poll begins after the first list of locks. After a failure, the last response stays, and the watches report the failure.
+// poll is the polling loop for node sets, Events and the operator's Lease. It starts after the locks were first listed.
+// A failed poll keeps the previous result, and leaves it to the watches to report the outage.
 func (f *snapshotSource) poll(ctx context.Context) {
 	select {
 	case <-ctx.Done():
@@ -111,7 +116,8 @@ func listUnlessForbidden[T any](ctx context.Context, f *snapshotSource, target l
 	return items, failed
 }
 
-// pollNodeSets tries all namespaces first, because the cluster's Redis is in the operator's. Many people may not read that.
+// pollNodeSets lists the node sets of all namespaces, because the default set is in the operator's namespace. Many
+// users may not do that, so it falls back on the selected namespace.
 func (f *snapshotSource) pollNodeSets(ctx context.Context) {
 	sets, failed := listUnlessForbidden[cluster.NodeSet](ctx, f, listTarget{path: holdfastAPIPath + "/redisnodesets"})
 	if failed.isForbidden() {
@@ -155,19 +161,19 @@ func (f *snapshotSource) pollLease(ctx context.Context) {
 	f.update(func() { f.operatorDownSince = awaySince })
 }
 
-// snapshot applies the rules to what the feed knows. With awaitsPoll, it has no locks before the first poll has ended.
+// snapshot diagnoses the cached locks. With awaitsPoll, the result has no locks until the first poll has finished.
 func (f *snapshotSource) snapshot(awaitsPoll bool) snapshot {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
-	// A refusal only leaves a part out.
+	// A 403 makes the snapshot incomplete, but not stale.
 	isBroken := func(failed *apiFailure) bool { return failed != nil && !failed.isForbidden() }
 	isStale := isBroken(f.locks.lastFailure) || isBroken(f.pods.lastFailure)
-	// An old picture keeps its time. Otherwise it would claim that the holders still hold.
+	// A stale snapshot keeps its old time. Otherwise it would claim that the holders still hold their locks.
 	if !isStale {
 		f.lastLiveTime = f.api.serverTime()
 	}
 	result := snapshot{Now: f.lastLiveTime, Old: isStale, Notes: f.warnings(), OperatorAwaySince: f.operatorDownSince}
-	// Locks without their pods would seem faulty.
+	// Omit the locks until their pods are listed too, or they would look faulty.
 	if f.locks.byUID == nil || f.pods.byUID == nil && f.pods.lastFailure == nil || awaitsPoll && !f.hasPolled {
 		return result
 	}
@@ -186,7 +192,7 @@ func (f *snapshotSource) snapshot(awaitsPoll bool) snapshot {
 	return result
 }
 
-// warnings say what is missing from the picture, or why the picture is old.
+// warnings returns the messages that say what the snapshot lacks, or why it is stale.
 func (f *snapshotSource) warnings() (notes []string) {
 	switch isRefused := f.locks.lastFailure.isForbidden() && f.locks.byUID == nil; {
 	case isRefused && f.namespace == "":

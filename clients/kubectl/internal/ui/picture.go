@@ -12,8 +12,8 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/rules"
 )
 
-// A snapshot is all that the page draws at one instant. page/picture.js describes each field, for this file and for
-// ./holdfast local.
+// A snapshot is everything that the page renders at one instant. page/picture.js documents each JSON field, for both
+// this file and ./holdfast local.
 type snapshot struct {
 	Now               time.Time            `json:"now"`
 	Old               bool                 `json:"old,omitempty"`
@@ -33,7 +33,7 @@ type lockView struct {
 	Suspend       bool      `json:"suspend,omitempty"`
 
 	rules.Assessment
-	// Pods hides the field of the Assessment.
+	// Pods shadows Assessment.Pods.
 	Pods        []podView `json:"pods"`
 	PodsUnknown bool      `json:"podsUnknown,omitempty"`
 	ForJobs     bool      `json:"forJobs,omitempty"`
@@ -127,7 +127,7 @@ func newLockView(lockSnapshot rules.LockSnapshot, events []cluster.ObjectEvent, 
 	return shown
 }
 
-// newMultiClusterView leaves out the faults that the lock's reason names already.
+// newMultiClusterView builds the per-cluster part of a lock's view. It omits the faults that why already mentions.
 func newMultiClusterView(lock cluster.Lock, set *cluster.NodeSet, why string) *multiClusterView {
 	s := &multiClusterView{Here: lock.Status.Cluster, Clusters: []clusterView{}, Blind: lock.IsRemoteStateUnknown(), PausedElsewhere: len(lock.RemoteClustersPausing()) > 0}
 	for _, each := range lock.Status.Clusters {
@@ -140,10 +140,12 @@ func newMultiClusterView(lock cluster.Lock, set *cluster.NodeSet, why string) *m
 	return s
 }
 
-// isShellSafe guards the commands that people copy into a shell. Whoever may change a pod or a status has written their words.
+// isShellSafe reports whether text may go unquoted into a command that users copy into a shell. The names in such a
+// command are untrusted: anyone who may edit a pod or a status can set them.
 var isShellSafe = regexp.MustCompile(`^[\w.:/-]*$`).MatchString
 
-// handOverToPodCommand returns a command with the holder's token, so an old copy does nothing. It is empty if no hand-over would work.
+// handOverToPodCommand returns the kubectl command that hands the lock over to this pod, or "" if that would not work.
+// The command contains the holder's fencing token, so a stale copy has no effect.
 func handOverToPodCommand(lock cluster.Lock, to rules.PodVerdict) string {
 	holders, name, namespace := lock.Holders(), lock.Metadata.Name, lock.Metadata.Namespace
 	_, isElsewhere := lock.RemoteHolder()

@@ -20,22 +20,25 @@ import (
 var pageFiles embed.FS
 
 const (
-	// maxSnapshotInterval is the longest pause of a stream. Verdicts change with time, and the page takes its time from the pictures.
+	// maxSnapshotInterval is the longest time between two snapshots of a stream. They are sent even without a change,
+	// because verdicts depend on the time, and the page takes its clock from them.
 	maxSnapshotInterval = time.Second
-	// snapshotDebounceDelay lets one picture show a hand-over, which changes a lock and two pods.
+	// snapshotDebounceDelay delays the snapshot after a change, so that one snapshot covers a whole hand-over, which
+	// changes a lock and two pods.
 	snapshotDebounceDelay = 100 * time.Millisecond
 )
 
 var (
 	isLocalHost = regexp.MustCompile(`(?i)^(localhost|127\.0\.0\.1)(:\d+)?$`).MatchString
 	isNamespace = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`).MatchString
-	// The package mime asks the system, and some installations of Windows call a script text/plain.
+	// contentTypes replaces package mime, which consults the system. Some Windows installations map .js to text/plain.
 	contentTypes = map[string]string{".html": "text/html", ".css": "text/css", ".js": "text/javascript", ".svg": "image/svg+xml"}
 )
 
-// pageServer answers the browser.
+// pageServer is the HTTP handler that serves the page's files and the stream of snapshots.
 type pageServer struct {
-	// secretPrefix begins each path. It is a secret, because all users of a computer reach its ports.
+	// secretPrefix is the random prefix of every URL path. It keeps out the computer's other users, who can reach the
+	// port too.
 	secretPrefix string
 	get          getStreamFunc
 	// selector is the label selector for locks.
@@ -43,7 +46,8 @@ type pageServer struct {
 	connection connectionInfo
 }
 
-// connectionInfo is the content of the page's module connection.js.
+// connectionInfo is the cluster's name and the user's connection flags, which the page gets as its module
+// connection.js.
 type connectionInfo struct {
 	Cluster string `json:"cluster"`
 	Options string `json:"options"`
@@ -52,13 +56,13 @@ type connectionInfo struct {
 func (s pageServer) ServeHTTP(out http.ResponseWriter, request *http.Request) {
 	out.Header().Set("Cache-Control", "no-store")
 	out.Header().Set("X-Content-Type-Options", "nosniff")
-	// The page has the rest of its policy in itself. This part works only as a header.
+	// The rest of the policy is in index.html, but frame-ancestors works only as a header.
 	out.Header().Set("Content-Security-Policy", "frame-ancestors 'none'")
-	// Paths are compared as they were sent. So none with an escape, a dot segment or a double slash matches.
+	// Match the raw path, so that none with a percent escape, a dot segment or a double slash is accepted.
 	sent, _, _ := strings.Cut(request.RequestURI, "?")
 	switch {
 	case !isLocalHost(request.Host):
-		// A foreign page can make its own name lead to this computer.
+		// Prevent DNS rebinding, in which another site makes its own host name resolve to this computer.
 		writeError(out, http.StatusForbidden, "open the page with the name 127.0.0.1 or localhost")
 	case request.Method != http.MethodGet || request.Header.Get("Upgrade") != "":
 		writeError(out, http.StatusForbidden, "the page only reads")
@@ -83,15 +87,16 @@ func (s pageServer) serve(out http.ResponseWriter, request *http.Request, wanted
 		return
 	}
 	if wanted == "/connection.js" {
-		fields, _ := json.Marshal(s.connection) // It has only strings.
+		fields, _ := json.Marshal(s.connection) // Marshaling strings cannot fail.
 		content = fmt.Appendf(nil, "export const connection = %s;\n", fields)
 	}
 	out.Header().Set("Content-Type", contentTypes[path.Ext(wanted)]+"; charset=utf-8")
 	out.Write(content)
 }
 
-// streamSnapshots writes a picture as a line of JSON after each change, until the browser closes the connection. Of the request, only
-// the namespace reaches the API server. No header does, and Impersonate-User would be one.
+// streamSnapshots writes a snapshot as one line of JSON after each change, until the browser disconnects. A lock that
+// is unchanged since the previous line is sent as null. Only the request's namespace is passed to the API server. No
+// header is, because one such as Impersonate-User would change the identity.
 func (s pageServer) streamSnapshots(out http.ResponseWriter, request *http.Request) {
 	ctx, namespace := request.Context(), request.URL.Query().Get("namespace")
 	if namespace != "" && !isNamespace(namespace) {
@@ -102,7 +107,8 @@ func (s pageServer) streamSnapshots(out http.ResponseWriter, request *http.Reque
 	source, began := startSnapshotSource(ctx, s.get, namespace, s.selector), time.Now()
 	var sent map[string]*lockView
 	for ctx.Err() == nil {
-		// A tab that returns has node sets and Events already. A short wait for the new ones avoids a flicker.
+		// A tab that reconnects still shows node sets and Events. Wait briefly for the first poll, so that they do not
+		// flicker.
 		next := source.snapshot(time.Since(began) < maxSnapshotInterval)
 		all := maps.Clone(next.Locks)
 		for key, lock := range all {
@@ -123,7 +129,7 @@ func (s pageServer) streamSnapshots(out http.ResponseWriter, request *http.Reque
 	}
 }
 
-// writeError writes a message that the page shows.
+// writeError responds with a Kubernetes-style Status, whose message the page displays.
 func writeError(out http.ResponseWriter, code int, message string) {
 	out.Header().Set("Content-Type", "application/json")
 	out.WriteHeader(code)

@@ -23,7 +23,7 @@ import (
 	"time"
 )
 
-// fakeAPIServer stands for the API server. Its watches report nothing until their timeout.
+// fakeAPIServer serves canned lists. Its watches deliver no events, and stay open until their timeout.
 type fakeAPIServer struct {
 	// lists has the items of each kind as JSON. Other lists are empty.
 	lists map[string]string
@@ -60,7 +60,8 @@ func (r *fakeAPIServer) get(ctx context.Context, target string) (*http.Response,
 	return &http.Response{StatusCode: http.StatusOK, Body: body}, nil
 }
 
-// requestPage puts the secret in the place of ~/, and closes the tab after a minute. Ask for a stream only in fake time.
+// requestPage sends a request to the page server, with ~/ replaced by the secret prefix, and disconnects after a minute.
+// Request a stream only under synctest's fake clock.
 func (r *fakeAPIServer) requestPage(line string, headers ...string) *http.Response {
 	ctx, closeTab := context.WithTimeout(context.Background(), time.Minute)
 	defer closeTab()
@@ -88,7 +89,7 @@ func TestServesTheFilesOfThePage(t *testing.T) {
 	}
 }
 
-// collectSnapshots returns those of one minute of fake time. synctest fails if a list or a watch outlives the tab.
+// collectSnapshots returns the snapshots of one minute of fake time. synctest fails if a list or a watch outlives the tab.
 func (r *fakeAPIServer) collectSnapshots(t *testing.T, query string) (all []snapshot) {
 	synctest.Test(t, func(t *testing.T) {
 		for lines := json.NewDecoder(r.requestPage("GET ~/pictures" + query).Body); lines.More(); {
@@ -102,7 +103,7 @@ func (r *fakeAPIServer) collectSnapshots(t *testing.T, query string) (all []snap
 	return all
 }
 
-// recentLockList was created 30 s before the start of fake time. Its history is missing, so the plugin needs its Events.
+// recentLockList has a lock that was created 30 s before the start of fake time. It has no history, so the plugin needs its Events.
 var recentLockList = map[string]string{"distributedlocks": `{"metadata":{"namespace":"shop","name":"pay","uid":"1","creationTimestamp":"1999-12-31T23:59:30Z"},
 	"status":{"transitions":1}}`}
 

@@ -22,29 +22,32 @@ import (
 
 const (
 	listTimeout = 30 * time.Second
-	// HTTP/1.1 has no ping, so a watch that the API server has not ended in time shows a dead connection.
+	// watchServerTimeout is the time after which the API server should close a watch. HTTP/1.1 has no ping, so a watch
+	// that stays open longer reveals a dead connection.
 	watchServerTimeout = 30 * time.Second
-	// With HTTP/2, client-go has dropped such a connection after 45 s.
+	// watchClientTimeout is when the client gives up on a watch. With HTTP/2, client-go has already dropped a dead
+	// connection after 45 s.
 	watchClientTimeout = 50 * time.Second
-	// minClockSkew allows for the header Date, which has whole seconds, and for the time that a response needs.
+	// minClockSkew is the smallest clock difference to the API server that is corrected. Less may be due to the
+	// response's latency, or to the Date header's resolution of one second.
 	minClockSkew  = 3 * time.Second
 	minRetryDelay = 250 * time.Millisecond
 	maxRetryDelay = 15 * time.Second
 )
 
-// getStreamFunc is cluster.API.Get.
+// getStreamFunc is the signature of cluster.API.GetStream.
 type getStreamFunc func(ctx context.Context, target string) (*http.Response, error)
 
-// apiClient lists and watches objects, and learns the API server's time from the responses.
+// apiClient sends list and watch requests, and estimates the API server's clock from the responses' Date header.
 type apiClient struct {
 	get            getStreamFunc
 	clockSkewNanos atomic.Int64
 }
 
-// listTarget is a list of the API server. Its selectors may be empty.
+// listTarget is the API path to list or watch, with optional label and field selectors.
 type listTarget struct{ path, labels, fields string }
 
-// apiFailure says why a list or a watch has failed. It has the fields of a Status of Kubernetes.
+// apiFailure says why a list or a watch has failed. Its fields are those of a Kubernetes Status.
 type apiFailure struct {
 	Code    int
 	Message string
@@ -52,7 +55,7 @@ type apiFailure struct {
 
 func (f *apiFailure) isForbidden() bool { return f != nil && f.Code == http.StatusForbidden }
 
-// serverTime is the time by the API server's clock, which wrote the times that the page shows.
+// serverTime returns the current time by the API server's clock, which wrote the timestamps that the page shows.
 func (a *apiClient) serverTime() time.Time {
 	return time.Now().Add(time.Duration(a.clockSkewNanos.Load()))
 }
@@ -90,7 +93,7 @@ func decodeFailure(err error) *apiFailure {
 	return &apiFailure{http.StatusBadGateway, "the response cannot be read: " + err.Error()}
 }
 
-// failureFromResponse reads a Status of Kubernetes, or the sentence of a proxy.
+// failureFromResponse parses an error response, which is a Kubernetes Status or a proxy's plain text.
 func failureFromResponse(response *http.Response) *apiFailure {
 	body, _ := io.ReadAll(io.LimitReader(response.Body, 1<<16))
 	var status struct{ Message string }
@@ -120,42 +123,42 @@ func list[T any](ctx context.Context, api *apiClient, target listTarget) (items 
 	return all.Items, all.Metadata.ResourceVersion, nil
 }
 
-// A watcher keeps a copy of the objects of one list up to date.
+// A watcher keeps an objectCache up to date by listing and watching one resource, like an informer.
 type watcher[T any] struct {
 	api      *apiClient
 	target   listTarget
 	metadata func(T) cluster.Metadata
 	cache    *objectCache[T]
-	// update runs a change of the mirror while nobody reads the mirror.
+	// update applies a change to the cache under the mutex of its readers.
 	update func(change func())
-	// changed gets a signal after each change of the objects. It may be nil.
+	// changed is signaled after each change of the objects. It may be nil.
 	changed chan struct{}
-	// resourceVersion is empty if the next attempt must begin with a list.
+	// resourceVersion is where the next watch resumes. It is empty if the next attempt must list first.
 	resourceVersion string
 }
 
-// A objectCache is the copy that a watcher keeps.
+// An objectCache is a watcher's local copy of the objects, with its last failure.
 type objectCache[T any] struct {
 	// byUID is nil until the first list has succeeded.
 	byUID       map[string]T
 	lastFailure *apiFailure
 }
 
-// run tries again after each failure, until ctx ends.
+// run lists and watches until ctx is done, and retries failures with exponential backoff.
 func (w watcher[T]) run(ctx context.Context) {
 	for delay := minRetryDelay; ctx.Err() == nil; delay = min(2*delay, maxRetryDelay) {
 		began := time.Now()
 		if failed := w.listAndWatch(ctx); failed != nil {
-			// A list would only add to the load of an API server that is busy or slow.
+			// List again, unless the API server is throttling or slow, when a list would only add to its load.
 			if failed.Code != http.StatusTooManyRequests && (time.Since(began) < watchServerTimeout || failed.Code == http.StatusGone) {
 				w.resourceVersion = ""
 			}
-			// With Gone, the API server has forgotten the version. That is normal, and a new list repairs it.
+			// 410 Gone means that the resource version has expired. That is normal, and the next list repairs it.
 			if failed.Code != http.StatusGone {
 				w.update(func() { w.cache.lastFailure = failed })
 			}
 		}
-		// Only attempts that end quickly lengthen the pause.
+		// Reset the backoff after an attempt that lasted for a while.
 		if time.Since(began) > 5*time.Second {
 			delay = minRetryDelay
 		}
@@ -191,7 +194,7 @@ func (w *watcher[T]) listAndWatch(ctx context.Context) *apiFailure {
 		if ctx.Err() != nil {
 			return transportFailure(ctx.Err())
 		} else if err != nil {
-			return nil // The next watch resumes after the last whole line, and fails if the API server is gone.
+			return nil // The next watch resumes after the last complete line, and fails if the API server is down.
 		} else if failed := w.applyEvent(line); failed != nil {
 			return failed
 		}
@@ -224,7 +227,7 @@ func (w *watcher[T]) applyEvent(line []byte) *apiFailure {
 		w.update(func() { w.cache.byUID[metadata.UID] = object })
 	case "DELETED":
 		w.update(func() { delete(w.cache.byUID, metadata.UID) })
-	default: // A bookmark has only a version.
+	default: // A bookmark only advances the resource version.
 		return nil
 	}
 	trySignal(w.changed)

@@ -15,7 +15,7 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// blackholeListener is a listener whose open connections can go silent, as behind a load balancer that has forgotten them.
+// blackholeListener is a listener whose open connections can silently drop data, as behind a load balancer that has forgotten them.
 type blackholeListener struct {
 	net.Listener
 	generation atomic.Int32
