@@ -11,18 +11,20 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/rules"
 )
 
-// maxConcurrentChecks bounds the load on a registry.
+// maxConcurrentChecks limits the number of concurrent checks, and so the load on the image registry.
 const maxConcurrentChecks = 10
 
-// A imageCheck starts an image in a pod of its own, beside a pod that will get or has that image.
+// An imageCheck tests that a sidecar image starts, by running it in a temporary pod. That pod copies the Kubernetes
+// node and settings of modelPod, which has the image or is going to get it.
 type imageCheck struct {
 	modelPod cluster.Pod
 	image    string
 }
 
-// planImageChecks returns a check of the new image for each machine and each way to pull it there, because the kubelet ends
-// the old sidecar before it looks for the new image. It adds one check for each old image that may have to save leases.
-// Pods that use shared memory get checks of their own, because an image may resume in one kind of pod only.
+// planImageChecks returns the checks that must pass before these pods are upgraded. The new image is checked once for
+// each combination of Kubernetes node, pull policy and pull secrets, because the kubelet stops the old sidecar before
+// it pulls the new image. Each old image that may have to save leases is checked too. Pods that save leases in shared
+// memory get separate checks, because an image may support only one kind of storage.
 func planImageChecks(pods []cluster.Pod, image string) []imageCheck {
 	type pullConfig struct {
 		imageVariant
@@ -50,12 +52,12 @@ func planImageChecks(pods []cluster.Pod, image string) []imageCheck {
 	return checks
 }
 
-// manifest returns a pod that every rule admits which has admitted the pod beside it. Its sidecar takes no lock, as in
-// a copy by kubectl debug.
+// manifest returns the temporary pod of the check. It copies the model pod's settings, so that the policies that
+// admitted that pod admit this one too. Its sidecar acquires no lock, as in a pod copied by kubectl debug.
 func (c imageCheck) manifest(name string, seconds int) cluster.Object {
 	pod, sidecar := c.modelPod, c.modelPod.Sidecar()
 	env := []cluster.Object{{"name": "HOLDFAST_POD", "value": name}, {"name": "HOLDFAST_INJECT_LABEL", "value": "false"}}
-	if usesSharedMemory(pod) { // Only an image that resumes from there accepts this value.
+	if usesSharedMemory(pod) { // Only an image that can resume from shared memory accepts this value.
 		env = append(env, cluster.Object{"name": "HOLDFAST_START", "value": "Immediately"})
 	}
 	return cluster.Object{
@@ -65,12 +67,12 @@ func (c imageCheck) manifest(name string, seconds int) cluster.Object {
 			"name":        name,
 			"labels":      cluster.Object{"app.kubernetes.io/name": "holdfast-image-check", "sidecar.istio.io/inject": "false"},
 			"annotations": cluster.Object{"linkerd.io/inject": "disabled"},
-			// If the command is killed, the deadline ends this pod, and Kubernetes deletes it with its owner.
+			// If the plugin is killed, activeDeadlineSeconds stops this pod, and Kubernetes deletes it with its owner.
 			"ownerReferences": []cluster.Object{{"apiVersion": "v1", "kind": "Pod", "name": pod.Metadata.Name, "uid": pod.Metadata.UID}},
 		},
 		"spec": cluster.Object{
 			"activeDeadlineSeconds":         seconds,
-			"nodeName":                      pod.Spec.NodeName, // Without the scheduler, a cordon does not matter.
+			"nodeName":                      pod.Spec.NodeName, // This bypasses the scheduler, so a cordon does not matter.
 			"tolerations":                   pod.Spec.Tolerations,
 			"serviceAccountName":            pod.Spec.ServiceAccountName,
 			"imagePullSecrets":              pod.Spec.ImagePullSecrets,
@@ -98,9 +100,12 @@ func (c imageCheck) manifest(name string, seconds int) cluster.Object {
 	}
 }
 
-// imageCheckResult reads the pod of a check. Every release that runs without locks also resumes leases from a volume, and
-// every release that accepts HOLDFAST_START=Immediately also resumes them from shared memory. Earlier ones exit with
-// code 2 and name HOLDFAST_LOCKS or HOLDFAST_START, which proves as well that they start.
+// imageCheckResult interprets the status of a check's pod. It returns a nil error once the image has proved to start,
+// and reports whether the image can resume leases.
+//
+// Every release that runs without locks also resumes leases from a volume, and every release that accepts
+// HOLDFAST_START=Immediately also resumes them from shared memory. Earlier releases exit with code 2 and a message that
+// names HOLDFAST_LOCKS or HOLDFAST_START, which still proves that the image starts.
 func imageCheckResult(pod cluster.Pod) (resumes bool, err error) {
 	var status cluster.ContainerStatus
 	for _, each := range pod.Status.ContainerStatuses {
@@ -127,7 +132,8 @@ func imageCheckResult(pod cluster.Pod) (resumes bool, err error) {
 	return false, fmt.Errorf("its container is %v", status.State)
 }
 
-// checkImages fails unless all checks pass. It records which images cannot resume in which kind of pod.
+// checkImages runs the image checks for these pods, and fails unless all pass. It records in the planner which image
+// variants cannot resume leases.
 func (u *upgrader) checkImages(ctx context.Context, pods []cluster.Pod) error {
 	checks := planImageChecks(pods, u.planner.image)
 	u.printLine("", "starting %s to try the image", rules.FormatCount(len(checks), "pod"))
@@ -147,7 +153,7 @@ func (u *upgrader) checkImages(ctx context.Context, pods []cluster.Pod) error {
 }
 
 func (u *upgrader) runImageCheck(ctx context.Context, c imageCheck) (resumes bool, err error) {
-	// The name is known beforehand, so the pod is deleted even if the response to its creation is lost.
+	// Choose the name here, so that the pod can be deleted even if the response to its creation is lost.
 	namespace, name := c.modelPod.Metadata.Namespace, newCheckPodName()
 	defer func() {
 		if err := u.api.DeletePodByName(namespace, name); err != nil {
@@ -157,7 +163,7 @@ func (u *upgrader) runImageCheck(ctx context.Context, c imageCheck) (resumes boo
 	var pod cluster.Pod
 	err = u.pollUntil(ctx, func() (err error) {
 		pod, err = u.api.CreatePod(namespace, c.manifest(name, int(u.timeout.Seconds())+60), false)
-		// A quota may have room again when another check has ended.
+		// Retry only quota errors, because the quota may have room again when another check has finished.
 		if err != nil && !strings.Contains(err.Error(), "exceeded quota") && !strings.Contains(err.Error(), "resourcequotas") {
 			return permanentError{err}
 		}
@@ -182,8 +188,9 @@ func newCheckPodName() string {
 	return fmt.Sprintf("holdfast-image-check-%08x", rand.Uint32())
 }
 
-// injectedImage asks the webhook which image a new pod gets, in a dry run. That needs no right outside the namespace,
-// and sees what other webhooks make of the image. It tries a few pods, because a lock may be gone or a quota full.
+// injectedImage finds out which sidecar image new pods get, by creating a pod as a dry run. That needs no permission
+// outside the namespace, and includes other webhooks' changes to the image. It tries a few pods as models, because
+// one's lock may be gone or its quota full.
 func (u *upgrader) injectedImage(groups [][]cluster.Pod) (string, error) {
 	var err error
 	for _, group := range groups[:min(len(groups), 5)] {

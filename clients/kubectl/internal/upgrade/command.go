@@ -1,7 +1,7 @@
-// Package upgrade replaces the sidecars of running pods, and restarts no application.
+// Package upgrade replaces the sidecars of running pods in place, without restarting their applications.
 //
-// Read plan.go first: it decides what happens to each pod. upgrade.go carries the plan out, after check.go has proved
-// that the image starts. restart.go changes one pod.
+// Read plan.go first: it decides what happens to each pod. upgrade.go executes the plan, after check.go has verified
+// that the image starts. restart.go restarts the sidecar of one pod, and rolls it back on failure.
 package upgrade
 
 import (
@@ -30,8 +30,8 @@ type options struct {
 	acceptedRisks                       []risk
 }
 
-// NewCommand returns "kubectl holdfast upgrade". After an interrupt, it finishes the pods that it has begun, and deletes those
-// that it has created.
+// NewCommand returns the command "kubectl holdfast upgrade". After an interrupt, the command finishes the pods that are
+// in progress, and deletes the temporary pods that it has created.
 func NewCommand(session *cli.Session) *cobra.Command {
 	var o options
 	command := &cobra.Command{
@@ -89,7 +89,7 @@ func (o *options) validate() error {
 	return nil
 }
 
-// skippedPodsError is the result of an upgrade that did all it may do.
+// skippedPodsError is the number of pods that an otherwise successful upgrade has skipped. It yields exit code 3.
 type skippedPodsError int
 
 func (s skippedPodsError) Error() string {

@@ -12,28 +12,32 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
-// fakeCluster is a cluster with faults that a real one does not have on demand. Its kubelet takes one step whenever the
-// upgrade sleeps. The name of an image says how it behaves: missing, unpullable, deaf, crashing, or forgetful of its leases.
-// The image late-crashing seems to have started, as it may from Kubernetes 1.35 on, and then crashes.
-// The image volume-only is like that of 538a5c76, which resumes from a volume but ignores shared memory.
+// fakeCluster is an in-memory cluster that produces faults on demand. Its kubelet advances one step whenever the
+// upgrade sleeps. The name of an image selects its behavior:
+//   - missing and unpullable cannot be pulled;
+//   - deaf runs, but never passes its startup probe;
+//   - crashing exits at once;
+//   - late-crashing first shows as started, as is possible from Kubernetes 1.35 on, and then exits;
+//   - forgetful resumes no leases;
+//   - volume-only resumes leases from a volume but not from shared memory, like the release 538a5c76.
 type fakeCluster struct {
 	mutex sync.Mutex
 	now   time.Time
 	pods  pods
-	// pendingKubeletSteps has the steps that are still to come, for each pod.
+	// pendingKubeletSteps has the status changes that the kubelet has yet to apply, by pod name.
 	pendingKubeletSteps map[string][]podChange
 	checkPods           map[string]cluster.Pod
 	warnings            []cluster.PodEvent
-	// calls has what has changed the cluster.
+	// calls records the calls that have changed the cluster.
 	calls []string
-	// cannotResume has the pods that were told that their next image resumes nothing.
+	// cannotResume names the pods that were patched with TargetImage.CannotResume.
 	cannotResume []string
-	// beforeCall runs before each such call, and can refuse it.
+	// beforeCall runs before each call that changes the cluster, and can fail it by returning an error.
 	beforeCall func(call string) error
-	// patchResponseErr is the answer to a patch that has arrived.
+	// patchResponseErr is returned after an image patch has been applied, to simulate a lost response.
 	patchResponseErr error
 	locks            []cluster.Lock
-	// remoteClusterWins lets a pod of another cluster take each lock that is handed over.
+	// remoteClusterWins makes a pod of another cluster acquire each lock that is handed over.
 	remoteClusterWins bool
 	cordoned          []string
 }
@@ -69,7 +73,7 @@ func (f *fakeCluster) recordCall(format string, arguments ...any) error {
 	return nil
 }
 
-// shareWithRemoteCluster makes this the cluster dub, which shares all locks with fra.
+// shareWithRemoteCluster names this cluster dub, and shares all of its locks with a cluster named fra.
 func (f *fakeCluster) shareWithRemoteCluster(holder *cluster.Term) *fakeCluster {
 	for i := range f.locks {
 		status := &f.locks[i].Status
@@ -189,7 +193,7 @@ func (f *fakeCluster) scheduleRestart(before cluster.Pod, name string) {
 		setCondition(p, before.Condition("Ready"))
 		setCondition(p, before.Condition("ContainersReady"))
 	}
-	// The sidecar's report and the kubelet's arrive in either order.
+	// The updates of the sidecar and of the kubelet may arrive in either order.
 	steps := []podChange{exits(0), runs, passes, withReadiness("False"), resumes, recovers}
 	switch name {
 	case "forgetful":

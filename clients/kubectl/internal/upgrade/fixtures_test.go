@@ -13,7 +13,8 @@ var startTime = time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
 
 type podChange = func(*cluster.Pod)
 
-// newPod returns a Ready pod that saves its state, and campaigns for its locks. "pay-1" belongs to the Deployment "pay".
+// newPod returns a Ready pod that can save its leases, and campaigns for its locks. A pod named "pay-1" belongs to the
+// Deployment "pay".
 func newPod(name, locks string, changes ...podChange) cluster.Pod {
 	var p cluster.Pod
 	workload, _, _ := strings.Cut(name, "-")
@@ -70,7 +71,8 @@ func withLockCondition(lock, reason, token string) podChange {
 
 func holding(lock string) podChange { return withLockCondition(lock, "Held", "7") }
 
-// holdingShards reports no token, because each shard has its own.
+// holdingShards makes the pod report that it owns shards. The report has no fencing token, because each shard has its
+// own.
 func holdingShards(p *cluster.Pod) {
 	setCondition(p, cluster.Condition{Type: "holdfast.dev/shards", Status: "True", Reason: "Held", Message: "holds 2 of 4 shards of shards",
 		LastTransitionTime: p.SidecarStatus().State.Running.StartedAt})
@@ -96,7 +98,7 @@ func withSidecarWaiting(reason string) podChange {
 	})
 }
 
-// withoutStateVolume leaves out the variable HOLDFAST_STATE.
+// withoutStateVolume removes the sidecar's variable HOLDFAST_STATE.
 func withoutStateVolume(p *cluster.Pod) { p.Spec.InitContainers[0].Env = p.Sidecar().Env[:1] }
 
 func withSidecarEnv(name, value string) podChange {
@@ -105,7 +107,7 @@ func withSidecarEnv(name, value string) podChange {
 	}
 }
 
-// withSharedMemory makes a pod that saves its state without a volume.
+// withSharedMemory makes the pod save its leases in shared memory instead of a volume.
 func withSharedMemory(p *cluster.Pod) {
 	withoutStateVolume(p)
 	withSidecarEnv("HOLDFAST_SHARED_MEMORY", "/dev/shm")(p)
@@ -134,7 +136,7 @@ func ownedByJob(p *cluster.Pod) { p.Metadata.OwnerReferences[0].Kind = "Job" }
 
 func onNode(node string) podChange { return func(p *cluster.Pod) { p.Spec.NodeName = node } }
 
-// testLocks returns the locks of all tests. Their names say what is special about them.
+// testLocks returns the locks that all tests use. Each name says what is special about that lock.
 func testLocks() []cluster.Lock {
 	var all []cluster.Lock
 	for _, name := range []string{"plain", "other", "short", "service", "gate", "keys", "shards"} {

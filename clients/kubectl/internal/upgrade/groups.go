@@ -7,10 +7,12 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
-// groupPods returns the pods that must change one at a time: those of a workload, and those of all workloads that compete
-// with it for a Leader lock. It leaves out pods that end or have no sidecar.
+// groupPods partitions pods into groups whose members must be upgraded one at a time. A group has the pods of one
+// workload, and of all workloads that compete with it for a lock other than a Mutex. Pods that are terminating,
+// finished or without a sidecar are omitted.
 func groupPods(pods []cluster.Pod, locks []cluster.Lock) [][]cluster.Pod {
 	type key struct{ namespace, kind, name string }
+	// parent is a union-find forest over workloads and locks.
 	parent := map[key]key{}
 	root := func(k key) key {
 		for next, ok := parent[k]; ok; next, ok = parent[k] {

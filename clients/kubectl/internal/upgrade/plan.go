@@ -11,74 +11,82 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/rules"
 )
 
-// minResumableLease outlasts the restart of a sidecar, also on a busy machine.
+// minResumableLease is the shortest lease duration that outlasts a sidecar's restart, even on a busy Kubernetes node.
 const minResumableLease = 10 * time.Second
 
-// minKubeletMinorVersion is the first minor version whose kubelet restarts a sidecar when its image changes.
+// minKubeletMinorVersion is the first Kubernetes 1.x version whose kubelet restarts a sidecar when its image changes.
 const minKubeletMinorVersion = 32
 
-// A risk is a reason to skip a pod that the user can accept.
+// A risk is a possible side effect of upgrading a pod. The pod is skipped unless the user allows the risk with
+// --accept.
 type risk string
 
 const (
-	riskGap       risk = "gap"
-	riskLostKeys  risk = "keys"
+	// riskGap means that a lock has no holder for some seconds, and gets a new fencing token.
+	riskGap risk = "gap"
+	// riskLostKeys means that the application loses the Mutex keys that it holds.
+	riskLostKeys risk = "keys"
+	// riskUnguarded means that a WhenHeld application keeps running without its lock.
 	riskUnguarded risk = "unguarded"
 )
 
 type action int
 
 const (
-	// actionRestart changes the sidecar's image, after the step's hand-overs.
+	// actionRestart patches the sidecar's image, after the step's hand-overs.
 	actionRestart action = iota
-	// actionReplace deletes a pod in which nothing has started, so that its controller creates one with the new sidecar.
+	// actionReplace deletes a pod whose application has not started, so that its controller creates one with the new
+	// sidecar.
 	actionReplace
-	// actionAwait waits for a sidecar that has the image but does not work, as after a run that was killed.
+	// actionAwait waits for a sidecar that already has the image but does not work yet, as after a killed upgrade.
 	actionAwait
 	actionSkip
 )
 
-// A step is what happens to one pod.
+// A step is the plan for upgrading one pod.
 type step struct {
 	pod       cluster.Pod
 	action    action
 	handOvers []plannedHandOver
-	// keptLocks has the locks that the pod must hold afterwards with the same token, and loses those that it gives up.
+	// keptLocks are the locks that the pod must still hold afterwards, with the same fencing token. lostLocks are those
+	// that it loses without a hand-over.
 	keptLocks, lostLocks []string
-	// notes say what users will notice. For a skipped pod, they say why, and what to do.
+	// notes describe the side effects to the user. For a skipped pod, they give the reason and what to do.
 	notes []string
 }
 
 type plannedHandOver struct{ lock, successor string }
 
-// A planner has all that a plan depends on, apart from pods and locks.
+// A planner decides the steps of an upgrade. It has all inputs of a plan except the pods and locks.
 type planner struct {
 	image string
-	// injectedImage is the image that new pods get, or "" if that is unknown.
+	// injectedImage is the sidecar image that new pods get, or "" if that is unknown.
 	injectedImage string
-	// cannotResume has the images that are known to ignore a saved state, for each kind of pod.
+	// cannotResume marks the image variants that are known to be unable to resume saved leases.
 	cannotResume    map[imageVariant]bool
 	kubeletVersions map[string]string
-	// cordonedNodes and outdated are those of rules.Succession.
+	// cordonedNodes and outdatedPods are the inputs of rules.Succession.
 	cordonedNodes, outdatedPods []string
 	keepHolders                 bool
 	acceptedRisks               []risk
 }
 
-// A imageVariant is an image in a kind of pod. Some images resume from a volume, but not from shared memory.
+// An imageVariant is a sidecar image together with where the pod saves its leases. Some images can resume leases from a
+// volume, but not from shared memory.
 type imageVariant struct {
 	image        string
 	sharedMemory bool
 }
 
-// A plannedPod is a pod, as it will be after the steps that are planned so far.
+// A plannedPod is a pod with its simulated state after the steps that have been planned so far.
 type plannedPod struct {
 	cluster.Pod
 	hasTargetImage   bool
 	holds, campaigns map[string]bool
 }
 
-// plan returns the steps for the pods of a group that are due, in their order. The other pods may take over locks.
+// plan returns the ordered steps for those pods of a group for which isDue is true. The other pods can still be
+// successors in hand-overs.
 func (r planner) plan(pods []cluster.Pod, locks []cluster.Lock, isDue func(cluster.Pod) bool) []step {
 	var members, due []*plannedPod
 	for _, pod := range pods {
@@ -105,7 +113,8 @@ func (r planner) plan(pods []cluster.Pod, locks []cluster.Lock, isDue func(clust
 	return steps
 }
 
-// compareUpgradeOrder puts broken sidecars first, so that two are never down at once, and holders last.
+// compareUpgradeOrder sorts pods with a failing sidecar first, so that two sidecars are never down at once, and holders
+// last.
 func compareUpgradeOrder(a, b *plannedPod) int {
 	return cmp.Or(
 		rules.CompareTrueFirst(isSidecarFailing(a.Pod), isSidecarFailing(b.Pod)),
@@ -113,7 +122,8 @@ func compareUpgradeOrder(a, b *plannedPod) int {
 		cmp.Compare(a.Metadata.Name, b.Metadata.Name))
 }
 
-// isSidecarFailing reports whether the sidecar has failed or restarted, and does not work yet. A new pod is not unwell.
+// isSidecarFailing reports whether the sidecar has failed or restarted, and does not work yet. A sidecar that is
+// starting for the first time does not count.
 func isSidecarFailing(pod cluster.Pod) bool {
 	status := pod.SidecarStatus()
 	works := pod.IsSidecarRunning() && (status.Started || pod.StartsWhenHeld())
@@ -156,8 +166,9 @@ func (r planner) planStep(m *plannedPod, members []*plannedPod, locks []cluster.
 	return r.planStepForRunningPod(m, members, locks)
 }
 
-// planStepForWaitingPod never patches. The kubelet ignores a new image until the startup probe has passed, so it would end
-// the sidecar at the moment when the application starts.
+// planStepForWaitingPod plans to replace or skip a WhenHeld pod that is still waiting for its lock. Patching is unsafe:
+// the kubelet ignores a new image until the startup probe has passed, so it would stop the sidecar just as the
+// application starts.
 func (r planner) planStepForWaitingPod(m *plannedPod) step {
 	const why = "it waits for its lock, and Kubernetes does not restart such a sidecar; "
 	switch {
@@ -226,13 +237,13 @@ func (r planner) planStepForRunningPod(m *plannedPod, members []*plannedPod, loc
 	return s
 }
 
-// obstacleToResuming says why the pod's next sidecar cannot go on with a lease. It is empty if it can.
+// obstacleToResuming says why the pod's new sidecar could not resume a lease of this lock, or returns "" if it could.
 func (r planner) obstacleToResuming(pod cluster.Pod, lock cluster.Lock) string {
 	shared := usesSharedMemory(pod)
 	cannotSave, cannotResume := r.cannotResume[imageVariant{pod.Sidecar().Image, shared}], r.cannotResume[imageVariant{r.image, shared}]
 	switch {
 	case !canSaveLeases(pod):
-		// The pod is older than the volume, or was created with the chart's sidecar.resume: false.
+		// The pod predates the state volume, or was created with the Helm value sidecar.resume: false.
 		return "the pod has nowhere to save leases"
 	case cannotSave && shared:
 		return "its sidecar saves no leases in shared memory"
@@ -250,8 +261,9 @@ func (r planner) obstacleToResuming(pod cluster.Pod, lock cluster.Lock) string {
 	return ""
 }
 
-// mayRunInGVisor guesses by the name of the pod's RuntimeClass. gVisor gives each container a new boot_id, so the next
-// sidecar discards the saved leases. With WhenHeld every name counts, because a wrong guess lets two applications run.
+// mayRunInGVisor guesses from the name of the pod's RuntimeClass whether it runs in gVisor. gVisor gives each container
+// a new boot_id, so the next sidecar discards the saved leases. For a WhenHeld pod, any RuntimeClass counts, because a
+// wrong guess would let two applications run at once.
 func mayRunInGVisor(pod cluster.Pod) bool {
 	name := pod.Spec.RuntimeClassName
 	return name != nil && (pod.StartsWhenHeld() || strings.Contains(*name, "gvisor") || strings.Contains(*name, "runsc"))
@@ -265,20 +277,21 @@ func canSaveLeases(pod cluster.Pod) bool {
 	return pod.SidecarEnv("HOLDFAST_STATE") != "" || usesSharedMemory(pod)
 }
 
-// usesSharedMemory is false for a pod that also has the volume, because the sidecar prefers the volume.
+// usesSharedMemory reports whether the sidecar saves its leases in shared memory. It does not if the pod also has the
+// state volume, which the sidecar prefers.
 func usesSharedMemory(pod cluster.Pod) bool {
 	return pod.SidecarEnv("HOLDFAST_STATE") == "" && pod.SidecarEnv("HOLDFAST_SHARED_MEMORY") != ""
 }
 
-// successorOf returns the pod that can best take a lock over, or nil. With WhenHeld, a holder's application would run on
-// without the lock, and a successor's would start.
+// successorOf returns the best pod to take a lock over, or nil. WhenHeld pods take no part in hand-overs, because the
+// holder's application would keep running without the lock while the successor's starts.
 func (r planner) successorOf(holder *plannedPod, lock cluster.Lock, members []*plannedPod) *plannedPod {
 	succession := rules.Succession{Lock: lock, Cordoned: r.cordonedNodes, Outdated: r.outdatedPods}
 	for _, m := range members {
 		succession.Pods = append(succession.Pods, m.Pod)
 	}
 	candidates := slices.DeleteFunc(slices.Clone(members), func(m *plannedPod) bool {
-		// For these causes, the operator would return the lock at once.
+		// Exclude a pod from which the operator would move the lock back at once, for a cordon or a rollout.
 		_, cause := succession.PredictHandOver(m.Pod, []cluster.Pod{holder.Pod})
 		return !m.campaigns[lock.Metadata.Name] || lock.RedisContradictsPod(m.Metadata.Name) || !succession.IsFitToHold(m.Pod) || m.StartsWhenHeld() ||
 			cause == rules.CauseCordon || cause == rules.CauseRollout
@@ -286,7 +299,8 @@ func (r planner) successorOf(holder *plannedPod, lock cluster.Lock, members []*p
 	if len(candidates) == 0 || holder.StartsWhenHeld() {
 		return nil
 	}
-	// The lock need not move again from a pod that has the image. Nor must a rollout move it, from the same workload.
+	// Break ties in favor of an upgraded pod, and then of one in the same workload. That avoids another hand-over, by
+	// this upgrade or by a rollout.
 	return slices.MinFunc(candidates, func(a, b *plannedPod) int {
 		return cmp.Or(
 			succession.Compare(a.Pod, b.Pod),
@@ -300,7 +314,8 @@ func holdsAllLocks(m *plannedPod) bool {
 	return len(m.holds) == len(m.LockNames())
 }
 
-// isMinorVersionBelow is false for a version that is unknown.
+// isMinorVersionBelow reports whether a version such as v1.31.2 is below 1.minor. It returns false if the version
+// cannot be parsed.
 func isMinorVersionBelow(version string, minor int) bool {
 	var found int
 	_, err := fmt.Sscanf(version, "v1.%d", &found)
@@ -311,7 +326,7 @@ func skipStep(m *plannedPod, reasons ...string) step {
 	return step{pod: m.Pod, action: actionSkip, notes: reasons}
 }
 
-// recreateAdvice says how the pod gets the new sidecar in the usual way.
+// recreateAdvice tells the user how to give the pod the new sidecar by recreating it.
 func recreateAdvice(pod cluster.Pod) string {
 	switch workload := pod.Workload(); workload.Kind {
 	case "Deployment", "StatefulSet", "DaemonSet":

@@ -12,28 +12,28 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/cluster"
 )
 
-// lostLockError means that the new sidecar works, but has not resumed a lock.
+// lostLockError means that the new sidecar works, but has not resumed a lock that the pod had to keep.
 type lostLockError struct{ lock, token string }
 
 func (l lostLockError) Error() string {
 	return fmt.Sprintf("it no longer holds %s with token %s", l.lock, l.token)
 }
 
-// restartSidecar gives a pod the new image, and the old one again if it does not recover. Nothing interrupts it, because the
-// pod could stay without a sidecar.
+// restartSidecar patches the pod with the new image, and rolls back if the pod does not recover. It ignores interrupts,
+// because they could leave the pod without a working sidecar.
 func (u *upgrader) restartSidecar(s step) error {
 	checkImageEvents := u.newImageEventCheck(s.pod)
 	if err := u.api.SetSidecarImage(s.pod, u.planner.targetImageFor(s.pod), false); errors.Is(err, cluster.ErrPodChanged) || errors.Is(err, cluster.ErrPodGone) {
 		return err
 	} else if err != nil {
-		// The patch may have arrived although its answer has not.
+		// The patch may have been applied even though its response was lost.
 		if current, readErr := u.api.RereadPod(s.pod); readErr == nil && current.Sidecar().Image == s.pod.Sidecar().Image {
 			return fmt.Errorf("%v keeps its sidecar, because the patch failed: %w", s.pod, err)
 		}
 	}
 	u.printLine("", "%v", s)
 	err := u.awaitStable(context.Background(), s.pod, func(current cluster.Pod) error {
-		// Does not wait for the timeout after a failure, because the old image can still resume the leases.
+		// Fail at once instead of at the timeout, while the old image can still resume the leases.
 		if err := detectSidecarFailure(s.pod, current, checkImageEvents); err != nil {
 			return permanentError{err}
 		}
@@ -46,7 +46,7 @@ func (u *upgrader) restartSidecar(s step) error {
 	case err == nil || errors.Is(err, cluster.ErrPodGone):
 		return err
 	case errors.As(err, &lostLockError{}):
-		// The old image would not bring the lock back.
+		// Do not roll back, because the old image would not regain the lock.
 		return fmt.Errorf("%v has the new sidecar, but %w\n%s", s.pod, err, adviceAfterLoss(s.pod))
 	}
 	return fmt.Errorf("%v did not recover with the new sidecar: %w\n%s", s.pod, err, u.rollBack(s))
@@ -59,7 +59,7 @@ func adviceAfterLoss(pod cluster.Pod) string {
 	return "Unless maxHold or the application ended the term, the sidecar was away for longer than leaseDuration"
 }
 
-// detectSidecarFailure says why the new sidecar of a pod has failed, or is nil if it may still start.
+// detectSidecarFailure returns why the pod's new sidecar has failed, or nil if it may still start.
 func detectSidecarFailure(before, current cluster.Pod, checkImageEvents func() error) error {
 	old, status := before.SidecarStatus(), current.SidecarStatus()
 	hasEnded := status.State.Terminated != nil
@@ -68,19 +68,20 @@ func detectSidecarFailure(before, current cluster.Pod, checkImageEvents func() e
 		return nil
 	case hasEnded && status.ContainerID == old.ContainerID:
 		return checkImageEvents()
-	// A back-off alone proves nothing, because the end of the old sidecar can cause one.
+	// CrashLoopBackOff alone is no failure, because the exit of the old sidecar can cause it.
 	case hasEnded, status.RestartCount > old.RestartCount+1, status.State.CannotStart() && status.State.Waiting.Reason != cluster.CrashLoopBackOff:
 		return fmt.Errorf("the sidecar fails: %v", status.State)
 	}
 	return nil
 }
 
-// newImageEventCheck returns a function that says why the kubelet cannot get the new image, if it has said so since this
-// call. After a sidecar has exited with code 0, only Events tell: the pod's status goes on showing that exit.
+// newImageEventCheck returns a function that fails if the kubelet has recorded a Warning Event about the new image
+// since this call. After a sidecar has exited with code 0, only Events reveal a failed pull, because the pod's status
+// keeps showing that exit.
 func (u *upgrader) newImageEventCheck(pod cluster.Pod) func() error {
 	earlier, err := u.api.SidecarWarnings(pod)
 	return func() error {
-		if err != nil { // The timeout remains.
+		if err != nil { // Without Events, only the timeout detects the failure.
 			return nil
 		}
 		warnings, _ := u.api.SidecarWarnings(pod)
@@ -93,7 +94,7 @@ func (u *upgrader) newImageEventCheck(pod cluster.Pod) func() error {
 	}
 }
 
-// rollBack patches the old image back, and says how that went.
+// rollBack restores the pod's old sidecar image, and returns a message that describes the outcome.
 func (u *upgrader) rollBack(s step) string {
 	pod, old := s.pod, s.pod.Sidecar().Image
 	describe := fmt.Sprintf("kubectl -n %s describe pod %s", pod.Metadata.Namespace, pod.Metadata.Name)
@@ -115,7 +116,7 @@ func (u *upgrader) rollBack(s step) string {
 		return "It has its old image again, which did not run either. See " + describe
 	}
 	err = u.awaitStable(context.Background(), pod, func(current cluster.Pod) error {
-		// The first sidecar still runs if the kubelet has never acted.
+		// The original container may still be running, if the kubelet never acted on the first patch.
 		if id := current.SidecarStatus().ContainerID; id == failed.SidecarStatus().ContainerID && id != pod.SidecarStatus().ContainerID {
 			return errors.New("the kubelet has not started the old sidecar again")
 		}
@@ -130,13 +131,14 @@ func (u *upgrader) rollBack(s step) string {
 	return "Its old sidecar runs again. See " + describe
 }
 
-// minStableDuration is how long a sidecar must look healthy. From Kubernetes 1.35 on, a new container counts as started for up to a
-// second if the last one did (kubernetes#141342).
+// minStableDuration is how long a sidecar must look healthy to count as recovered. From Kubernetes 1.35 on, a new
+// container shows as started for up to a second if its predecessor had started (kubernetes#141342).
 const minStableDuration = 3 * time.Second
 
-// awaitStable waits until nothing has been missing in a pod for a while, with the same sidecar, or until the pod ends.
+// awaitStable polls a pod until check has passed for minStableDuration with the same sidecar container. It returns
+// cluster.ErrPodGone if the pod terminates.
 func (u *upgrader) awaitStable(ctx context.Context, pod cluster.Pod, check func(current cluster.Pod) error) error {
-	var containerID string // The id of the container.
+	var containerID string
 	var since time.Time
 	return u.pollUntil(ctx, func() error {
 		current, err := u.api.RereadPod(pod)
@@ -160,7 +162,8 @@ func (u *upgrader) awaitStable(ctx context.Context, pod cluster.Pod, check func(
 	})
 }
 
-// checkRecovered says in what a restarted pod is still worse than it was before the step.
+// checkRecovered returns nil if the restarted pod is in as good a state as before the step, and otherwise an error that
+// says what it still lacks.
 func (s step) checkRecovered(current cluster.Pod) error {
 	if err := checkSidecarStarted(current); err != nil {
 		return err
@@ -171,12 +174,13 @@ func (s step) checkRecovered(current cluster.Pod) error {
 		switch {
 		case isKept && takesPart && current.FencingToken(lock) != s.pod.FencingToken(lock):
 			return permanentError{lostLockError{lock, s.pod.FencingToken(lock)}}
-		case s.pod.StartsWhenHeld() && len(s.lostLocks) > 0: // It campaigns for one lock after the other.
+		case s.pod.StartsWhenHeld() && len(s.lostLocks) > 0: // It campaigns for its locks one at a time, so not all report yet.
 		case !takesPart && s.pod.HoldsOrCampaigns(lock):
 			return fmt.Errorf("the sidecar neither holds %s nor campaigns for it: %q", lock, current.LockCondition(lock).Message)
 		}
 	}
-	// Behind a readiness gate, only a holder is Ready. With WhenHeld, only a holder passes its startup probe.
+	// Allow for lost locks: with a readiness gate only a holder is Ready, and with WhenHeld only a holder passes its
+	// startup probe.
 	isNoLonger := func(kind string) bool { return s.pod.IsConditionTrue(kind) && !current.IsConditionTrue(kind) }
 	losesNone := len(s.lostLocks) == 0
 	if losesNone && isNoLonger("Ready") || (losesNone || !s.pod.StartsWhenHeld()) && isNoLonger("ContainersReady") {

@@ -13,10 +13,10 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/survey"
 )
 
-// maxAttemptsPerPod bounds how often a pod is planned again, because it has changed or a lock has returned to it.
+// maxAttemptsPerPod limits how often a pod is replanned because it has changed, or because a lock has moved back to it.
 const maxAttemptsPerPod = 10
 
-// clusterAPI has the calls of cluster.API that an upgrade makes.
+// clusterAPI is the subset of cluster.API that an upgrade uses.
 type clusterAPI interface {
 	LabelledPods(scope cluster.Scope, selector string) ([]cluster.Pod, error)
 	Locks(scope cluster.Scope) ([]cluster.Lock, error)
@@ -34,12 +34,13 @@ type clusterAPI interface {
 	DeletePodByName(namespace, name string) error
 }
 
-// An upgrader is one run of the command. It stores nothing, so the next run goes on wherever this one ends.
+// An upgrader executes one run of the upgrade command. It persists no state, so a later run simply continues with the
+// pods that remain.
 type upgrader struct {
 	options
 	api   clusterAPI
 	clock survey.Clock
-	// planner and locks do not change once the first pod does.
+	// planner and locks are read-only once the first pod is being changed.
 	planner planner
 	locks   []cluster.Lock
 
@@ -78,7 +79,7 @@ func (u *upgrader) run(ctx context.Context) error {
 	return nil
 }
 
-// prepare returns a plan for each group that needs one, once nothing is known to stand in its way.
+// prepare plans the upgrade and runs the preflight checks. It returns the steps of each group that needs any.
 func (u *upgrader) prepare(ctx context.Context) ([][]step, error) {
 	all, isSelected, err := u.readSelectedGroups()
 	if err != nil {
@@ -88,7 +89,7 @@ func (u *upgrader) prepare(ctx context.Context) ([][]step, error) {
 		u.printLine("--", "no pod with a sidecar is selected; choose pods with -n, -A and -l")
 		return nil, nil
 	}
-	// With --image, the webhook's answer only decides about pods that wait.
+	// With --image, the injected image is optional: it only decides whether waiting pods can be replaced.
 	if u.planner.injectedImage, err = u.injectedImage(all); u.image == "" {
 		if err != nil {
 			return nil, fmt.Errorf("the webhook did not say which image new pods get: %w\nCheck that the operator runs, or use --image", err)
@@ -130,7 +131,7 @@ func (u *upgrader) planGroup(group []cluster.Pod, cordoned []string, isDue func(
 	return groupPlanner.plan(group, u.locks, isDue)
 }
 
-// readSelectedGroups returns the groups that have a selected pod.
+// readSelectedGroups reads the cluster, and returns the groups that contain a selected pod.
 func (u *upgrader) readSelectedGroups() (all [][]cluster.Pod, isSelected func(cluster.Pod) bool, err error) {
 	pods, err := u.api.LabelledPods(u.scope, u.selector)
 	if err != nil || len(pods) == 0 {
@@ -156,7 +157,7 @@ func (u *upgrader) readSelectedGroups() (all [][]cluster.Pod, isSelected func(cl
 	return all, isSelected, nil
 }
 
-// dryRunPatch lets the API server judge the patch, before a lock is handed over for nothing.
+// dryRunPatch verifies that the API server would accept the image patch, so that no lock is handed over in vain.
 func (u *upgrader) dryRunPatch(_ context.Context, pod cluster.Pod) error {
 	if err := u.api.SetSidecarImage(pod, u.planner.targetImageFor(pod), true); err != nil && !errors.Is(err, cluster.ErrPodGone) {
 		return fmt.Errorf("%v cannot be patched: %w\nYou need the right to patch pods, and the cluster's policies must allow the image", pod, err)
@@ -181,10 +182,11 @@ func (u *upgrader) printPlans(plans [][]step) {
 	}
 }
 
-// upgradeGroup upgrades one group. It plans again before each step, because locks move and pods end.
+// upgradeGroup upgrades the pods of one group, one at a time. It replans before each step, because locks move and pods
+// terminate.
 func (u *upgrader) upgradeGroup(ctx context.Context, planned []step) error {
 	scope := cluster.Scope{Namespace: planned[0].pod.Metadata.Namespace}
-	// Only for these pods has the image been checked.
+	// Upgrade only the pods of the original plan, because the image was checked only for them.
 	due := map[string]bool{}
 	for _, s := range planned {
 		if s.action == actionSkip {
@@ -225,7 +227,8 @@ func (u *upgrader) upgradeGroup(ctx context.Context, planned []step) error {
 	return ctx.Err()
 }
 
-// executeStep does the next thing that a step asks for, and reports whether the pod needs no more.
+// executeStep performs a step's hand-overs if it has any, and otherwise its action. It reports whether the pod is done.
+// If not, the caller must replan.
 func (u *upgrader) executeStep(ctx context.Context, s step, pods []cluster.Pod) (isDone bool, err error) {
 	began := u.clock.Now()
 	switch {
@@ -263,7 +266,8 @@ func (u *upgrader) executeStep(ctx context.Context, s step, pods []cluster.Pod) 
 	return true, nil
 }
 
-// handOverLocks returns when each of the step's locks has a new token. Another pod than the successor may have taken it.
+// handOverLocks requests the step's hand-overs, and waits until each lock has a new fencing token. A pod other than the
+// planned successor may have acquired it.
 func (u *upgrader) handOverLocks(ctx context.Context, s step, before []cluster.Pod) error {
 	for _, each := range s.handOvers {
 		u.printLine("", "%v: hand %s over to %s", s.pod, each.lock, each.successor)
@@ -292,13 +296,13 @@ func (u *upgrader) handOverLocks(ctx context.Context, s step, before []cluster.P
 	return nil
 }
 
-// movedToRemoteCluster reports whether a pod of another cluster was faster than the successor.
+// movedToRemoteCluster reports whether a pod of another cluster has acquired the lock from this holder.
 func (u *upgrader) movedToRemoteCluster(holder cluster.Pod, name string) bool {
 	key := holder.Metadata.Namespace + "/" + name
 	if !slices.ContainsFunc(u.locks, func(lock cluster.Lock) bool { return lock.String() == key && lock.IsMultiCluster() }) {
 		return false
 	}
-	locks, _ := u.api.Locks(cluster.Scope{Namespace: holder.Metadata.Namespace}) // The caller asks again.
+	locks, _ := u.api.Locks(cluster.Scope{Namespace: holder.Metadata.Namespace}) // The caller retries after an error.
 	return slices.ContainsFunc(locks, func(lock cluster.Lock) bool {
 		return lock.String() == key && lock.HasNewerRemoteHolder(holder.FencingToken(name))
 	})
@@ -320,7 +324,7 @@ func fencingTokens(pods []cluster.Pod, lock string) []string {
 	return all
 }
 
-// replacePod returns when the pod ends, and a new pod of the workload runs its sidecar.
+// replacePod deletes a pod, and waits until it is terminating and a new pod of the workload runs its sidecar.
 func (u *upgrader) replacePod(ctx context.Context, s step, before []cluster.Pod) error {
 	if err := u.api.DeletePod(s.pod); err != nil {
 		return fmt.Errorf("%v cannot be deleted: %w", s.pod, err)
@@ -330,7 +334,8 @@ func (u *upgrader) replacePod(ctx context.Context, s step, before []cluster.Pod)
 		return pod.Workload() == s.pod.Workload() && pod.IsSidecarRunning() &&
 			!slices.ContainsFunc(before, func(old cluster.Pod) bool { return old.Metadata.UID == pod.Metadata.UID })
 	}
-	// A proxy may answer a deletion that it has not passed on, and a workload also gets new pods when it scales up.
+	// Check the old pod too. A proxy may acknowledge a deletion without forwarding it, and a new pod may come from a
+	// scale-up.
 	stays := func(pod cluster.Pod) bool {
 		return pod.Metadata.UID == s.pod.Metadata.UID && !pod.IsTerminatingOrFinished()
 	}
@@ -366,7 +371,7 @@ func (u *upgrader) reportSkipped(s step) {
 	u.skippedCount++
 }
 
-// printLine prints a line. The mark !! means that it needs a person.
+// printLine prints a line of progress after a two-character marker. The marker "!!" means that the user must act.
 func (u *upgrader) printLine(mark, format string, arguments ...any) {
 	u.mutex.Lock()
 	defer u.mutex.Unlock()

@@ -18,7 +18,7 @@ func holderAndFollower(changes ...podChange) *fakeCluster {
 	return newFakeCluster(newPod("a-1", "plain", append(changes, holding("plain"))...), newPod("a-2", "plain", changes...))
 }
 
-// interceptOnce lets the first call with this beginning have an effect and an answer.
+// interceptOnce runs effect before the first call with this prefix, and makes that call return the effect's error.
 func (f *fakeCluster) interceptOnce(call string, effect func() error) {
 	f.beforeCall = func(made string) error {
 		if !strings.HasPrefix(made, call) {

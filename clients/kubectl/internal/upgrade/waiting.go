@@ -8,17 +8,17 @@ import (
 	"time"
 )
 
-// pollInterval lies between two looks at a pod.
 const pollInterval = 500 * time.Millisecond
 
-// permanentError marks an error after which more waiting cannot help.
+// permanentError wraps an error that retrying cannot fix, and makes pollUntil stop.
 type permanentError struct{ error }
 
-// errNotYetStable means that nothing is missing, but not for long enough. That wait does not count against the timeout.
+// errNotYetStable means that the sidecar is healthy, but not yet for minStableDuration. pollUntil keeps waiting on this
+// error even after its timeout.
 var errNotYetStable = errors.New("the sidecar has only just started")
 
-// pollUntil repeats look until it returns nil or a final error, ctx ends, or the timeout is over. Other errors say what is
-// still missing, so a short outage of the API server ends nothing.
+// pollUntil calls check until it returns nil or a permanentError, ctx is done, or the timeout expires. Any other error
+// describes what is still pending and is retried, so the wait survives a short outage of the API server.
 func (u *upgrader) pollUntil(ctx context.Context, check func() error) error {
 	deadline := u.clock.Now().Add(u.timeout)
 	for {
@@ -38,8 +38,8 @@ func (u *upgrader) pollUntil(ctx context.Context, check func() error) error {
 	}
 }
 
-// inParallel works on at most limit items at once. After an error it begins no more items, and ends the context of
-// those that run. It returns when they have.
+// inParallel calls work for each item, with at most limit calls at once. After an error it starts no more calls, and
+// cancels the context of the running ones. It returns when all have finished.
 func inParallel[T any](ctx context.Context, limit int, items []T, work func(context.Context, T) error) error {
 	inner, stop := context.WithCancel(ctx)
 	defer stop()
@@ -68,7 +68,7 @@ func inParallel[T any](ctx context.Context, limit int, items []T, work func(cont
 	return ctx.Err()
 }
 
-// firstError returns the first of several errors, for those that likely have one cause.
+// firstError returns the first of several joined errors. It is for errors that probably share one cause.
 func firstError(err error) error {
 	if joined, ok := err.(interface{ Unwrap() []error }); ok {
 		return joined.Unwrap()[0]
