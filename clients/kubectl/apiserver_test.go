@@ -23,8 +23,8 @@ import (
 	"k8s.io/client-go/util/keyutil"
 )
 
-// realAPIServer is a real kube-apiserver with Holdfast's CRDs, and without controllers. Users reach it as they do with Rancher:
-// through a proxy that knows only paths with a prefix, and with a token from a credential program.
+// realAPIServer is a real kube-apiserver with Holdfast's CRDs, but without controllers. The plugin reaches it as it
+// would reach Rancher: through a proxy that requires a path prefix, with a token from an exec credential plugin.
 type realAPIServer struct {
 	folder, address string
 	client          *http.Client
@@ -33,7 +33,7 @@ type realAPIServer struct {
 
 const proxyPathPrefix = "/k8s/clusters/c-1"
 
-// TestMain lets the test binary be the plugin, if it is started under one of the plugin's names.
+// TestMain runs the plugin instead of the tests if the test binary is started under one of the plugin's names.
 func TestMain(m *testing.M) {
 	if strings.HasSuffix(os.Args[0], "-holdfast") {
 		main()
@@ -115,7 +115,8 @@ func eventually(t testing.TB, what string, condition func() bool) {
 	}
 }
 
-// shellCommand prepares a line as the user would type it. $T is a scratch folder on the PATH.
+// shellCommand returns a command that runs a shell line in the test's environment. $T is a temporary directory on the
+// PATH.
 func (s *realAPIServer) shellCommand(line string) *exec.Cmd {
 	command := exec.Command("sh", "-c", line)
 	command.Env = s.environment
@@ -135,7 +136,7 @@ func (s *realAPIServer) expect(t testing.TB, line string, wantCode int, parts ..
 	return out
 }
 
-// sendDirect goes past the proxy.
+// sendDirect sends a request to the API server as an administrator, bypassing the proxy.
 func (s *realAPIServer) sendDirect(method, path string, body any) error {
 	request := must(http.NewRequest(method, s.address+path, bytes.NewReader(must(json.Marshal(body)))))
 	request.Header.Set("Authorization", "Bearer secret")
@@ -155,7 +156,7 @@ func (s *realAPIServer) sendDirect(method, path string, body any) error {
 
 const holdfastAPIPath = "/apis/holdfast.dev/v1alpha1"
 
-// create also writes the object's status.
+// create creates an object, including its status subresource.
 func (s *realAPIServer) create(t testing.TB, path string, manifest object) {
 	t.Helper()
 	err := s.sendDirect("POST", path, manifest)
@@ -167,7 +168,8 @@ func (s *realAPIServer) create(t testing.TB, path string, manifest object) {
 	}
 }
 
-// createExample puts an example of the rules into a new namespace, with its times moved to the present.
+// createExample creates the objects of a case from testdata/examples.json in a new namespace, with their timestamps
+// shifted to the present.
 func (s *realAPIServer) createExample(t testing.TB, namespace, name string, edits ...string) {
 	lock, pods := loadExample(t, name)
 	all, shift := append(pods, lock), time.Since(exampleTime)

@@ -12,7 +12,7 @@ import (
 )
 
 // BenchmarkStatus reports the time of "status -A" as a ratio to that of "kubectl get", for 1,000 locks with two pods each.
-// The commands take turns, and each ratio is the median of the rounds.
+// The commands run alternately, and each ratio is the median of the rounds.
 func BenchmarkStatus(b *testing.B) {
 	s := startAPIServer(b)
 	s.create(b, "/api/v1/namespaces", object{"metadata": object{"name": "shop"}})

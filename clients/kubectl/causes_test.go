@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// A troubleScenario prepares a cluster, and returns the words that name what is wrong with it.
+// A troubleScenario sets up a cluster with one problem, and returns the text that the plugin must print about it.
 type troubleScenario struct {
 	// needsPerson is false for a remark.
 	needsPerson bool
@@ -67,7 +67,7 @@ func eventScenario(needsPerson bool, name, uid string) troubleScenario {
 	}}
 }
 
-// withoutQuorum shows in the set, in the lock and in each pod.
+// withoutQuorum sets up a lost Redis quorum, which appears in the node set, the lock and each pod.
 func withoutQuorum(t *testing.T, reason string) string {
 	lock, _ := loadExample(t, "no quorum")
 	set := withJSONReplacements(nodeSetList(condition("Ready", "False", reason), condition("AllNodesVoting", "False", "SomeDoNotVote")),
@@ -76,7 +76,7 @@ func withoutQuorum(t *testing.T, reason string) string {
 	return "1 of 3 Redis nodes"
 }
 
-// waitingSidecarScenario gives the only pod of a lock this state.
+// waitingSidecarScenario returns a scenario in which the sidecar of a lock's only pod has this state.
 func waitingSidecarScenario(name, state, words string) troubleScenario {
 	return troubleScenario{true, func(t *testing.T, _ string) string {
 		_, pods := loadExample(t, "a port is in use")
@@ -94,7 +94,8 @@ func refusedPods(t *testing.T, _ string) string {
 	return "exceeded quota"
 }
 
-// troubleScenarios has the symptoms, headings and reasons of the troubleshooting page, with | between those of a kind.
+// troubleScenarios maps the symptoms, headings and reasons of the troubleshooting page to their scenarios.
+// Entries that share a scenario are separated by |.
 var troubleScenarios = map[string]troubleScenario{
 	"Pods or locks are refused.": {true, refusedPods},
 	"check the webhook":          responseScenario("create*", badRequest(`failed calling webhook "inject.holdfast.dev"`), "does not give a new pod"),

@@ -91,7 +91,7 @@ func TestCheckOfNodesThatOperatorsRun(t *testing.T) {
 	assertRun(t, "check", 1, ": Redis node dub does not answer")
 }
 
-// lockWithHandOverRequest returns a lock with an annotation, and the operator's answer to a request.
+// lockWithHandOverRequest returns a lock with a hand-over annotation, and with the operator's status for a request.
 func lockWithHandOverRequest(t *testing.T, name, annotation, request, reason string) object {
 	lock, _ := loadExample(t, name)
 	status := lock["status"].(object)

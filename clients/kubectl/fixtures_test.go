@@ -27,7 +27,8 @@ var examples = sync.OnceValue(func() []ruleExample {
 	return append(all.Locks, all.Turns...)
 })
 
-// loadExample returns a copy, whose sidecars have the image v2 and whose containers are ready.
+// loadExample returns a copy of the objects of a case from testdata/examples.json, with the sidecar image v2 and ready
+// containers.
 func loadExample(t testing.TB, name string) (lock object, pods []object) {
 	index := slices.IndexFunc(examples(), func(each ruleExample) bool { return each.Name == name })
 	if index < 0 {
@@ -54,7 +55,8 @@ func writeFile(t testing.TB, folder, name, content string) string {
 
 func listOf(all ...object) object { return object{"items": all} }
 
-// withJSONReplacements replaces texts in the JSON of a value, in pairs of old and new.
+// withJSONReplacements returns a copy of a value with strings replaced in its JSON. The pairs alternate old and new
+// strings.
 func withJSONReplacements[T any](value T, pairs ...string) (result T) {
 	text, _ := json.Marshal(value)
 	if err := json.Unmarshal([]byte(strings.NewReplacer(pairs...).Replace(string(text))), &result); err != nil {

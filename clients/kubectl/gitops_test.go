@@ -34,7 +34,7 @@ func (s *realAPIServer) newGitLock(t *testing.T, tool, suffix string) gitLock {
 
 func (l gitLock) path() string { return holdfastAPIPath + "/namespaces/git/distributedlocks/" + l.name }
 
-// apply takes more fields of the spec, in YAML's flow style.
+// apply applies the lock's manifest with its tool. spec has additional spec fields in YAML flow style.
 func (l gitLock) apply(spec string) {
 	l.t.Helper()
 	l.expect(l.t, fmt.Sprintf("printf '%%s\n' --- '{apiVersion: holdfast.dev/v1alpha1, kind: DistributedLock, metadata: {name: %s}, spec: {leaseDuration: 10s, %s}}' | kubectl -n git %s -f -",

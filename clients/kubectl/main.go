@@ -1,4 +1,5 @@
-// Command kubectl-holdfast is the plugin "kubectl holdfast". It reaches the cluster with kubectl's own libraries.
+// Command kubectl-holdfast is the kubectl plugin "kubectl holdfast". It connects to the cluster with kubectl's own
+// libraries.
 package main
 
 import (
@@ -23,17 +24,17 @@ import (
 	"holdfast.dev/kubectl-holdfast/internal/upgrade"
 )
 
-// version is that of a build from git. The script release sets another.
+// version is the plugin's version. The script "release" overrides this default of development builds.
 var version = "0.1.0-SNAPSHOT"
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	// The first signal lets a command clean up. The second one ends the process.
+	// The first signal cancels ctx so that the command can clean up. A second one kills the process.
 	context.AfterFunc(ctx, stop)
-	// Otherwise a reader such as head would end the process in the middle of a change.
+	// Ignore SIGPIPE, or a reader such as head could kill the process in the middle of a change.
 	signal.Ignore(syscall.SIGPIPE)
 	arguments := os.Args[1:]
-	// kubectl asks a program of this name for completions.
+	// kubectl runs an executable of this name to get shell completions for the plugin.
 	if strings.HasPrefix(filepath.Base(os.Args[0]), "kubectl_complete-") {
 		arguments = append([]string{cobra.ShellCompRequestCmd}, arguments...)
 	}
@@ -42,7 +43,8 @@ func main() {
 	os.Exit(code)
 }
 
-// run returns the exit code. An error with the method ExitCode chooses it, and any other gives 1.
+// run executes the command line, and returns the exit code. That is 1 after an error, unless the error has an ExitCode
+// method.
 func run(ctx context.Context, clock survey.Clock, arguments []string, out, errOut io.Writer) int {
 	root := &cobra.Command{
 		Use:           "kubectl-holdfast",

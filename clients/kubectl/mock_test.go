@@ -24,14 +24,15 @@ import (
 
 type object = map[string]any
 
-// fakeClock moves only while a command sleeps.
+// fakeClock advances only when a command sleeps.
 type fakeClock struct{ now time.Time }
 
 func (c *fakeClock) Now() time.Time                           { return c.now }
 func (c *fakeClock) Sleep(_ context.Context, d time.Duration) { c.now = c.now.Add(d) }
 
-// mockAPIServer is an HTTP server with prepared responses, for what a real API server does not give on demand: objects of a chosen age,
-// and failures in a chosen order. It describes a request in a line such as "patch pods shop/pay-a {...}".
+// mockAPIServer is an HTTP server with canned responses. It provides what a real API server cannot on demand: objects
+// of a chosen age, and failures in a chosen order. It matches and records each request as a line such as "patch pods
+// shop/pay-a {...}".
 type mockAPIServer struct {
 	*testing.T
 	mutex  sync.Mutex
@@ -52,12 +53,12 @@ func notFound(resource, name string) *apierrors.StatusError {
 
 var (
 	forbidden = apierrors.NewForbidden(schema.GroupResource{Resource: "x"}, "", badRequest(`User "ann" cannot list resource "x"`))
-	// proxyNotFound is the 404 of a proxy, which says nothing about any object.
+	// proxyNotFound responds with a proxy's plain 404, which does not mean that an object is missing.
 	proxyNotFound = http.NotFoundHandler()
 )
 
-// newMock has a sound installation with the objects of an example of the rules, and refuses changes. It becomes the current
-// context.
+// newMock starts a mock API server, and makes it the current kubeconfig context. It serves a healthy installation with
+// the objects of a case from testdata/examples.json, and forbids all changes.
 func newMock(t *testing.T, name string) *mockAPIServer {
 	f := &mockAPIServer{T: t}
 	server := httptest.NewServer(f)
@@ -75,7 +76,8 @@ clusters: [{name: here, cluster: {server: "`+server.URL+`"}}]`))
 		on("list nodes /", nodeListWithKubelet("v1.34.3"))
 }
 
-// on responds to the requests that match a pattern with *, and wins over earlier patterns. The last response repeats.
+// on sets the responses to the requests that match a pattern, in which * is a wildcard. Later patterns take precedence.
+// The responses are used in order, and the last one repeats.
 func (f *mockAPIServer) on(pattern string, responses ...any) *mockAPIServer {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
@@ -133,7 +135,8 @@ func respond(out http.ResponseWriter, request *http.Request, response any) {
 	}
 }
 
-// fakeSidecar is a kubelet that forwards a port, behind a proxy that knows no WebSockets. The target is a port and a path.
+// fakeSidecar returns a handler that accepts a port forward, and responds to one HTTP request as a sidecar would. It
+// supports only SPDY, like a proxy without WebSockets. The target is the expected port followed by the path.
 func fakeSidecar(t *testing.T, target string, status int, body string) http.HandlerFunc {
 	return func(out http.ResponseWriter, request *http.Request) {
 		streams := make(chan func() httpstream.Stream, 2)
@@ -155,7 +158,7 @@ func fakeSidecar(t *testing.T, target string, status int, body string) http.Hand
 	}
 }
 
-// runPlugin runs the plugin in this process, at the time of the examples.
+// runPlugin runs the plugin in this process with the clock at exampleTime, and returns its exit code and output.
 func runPlugin(ctx context.Context, words ...string) (int, string) {
 	var out strings.Builder
 	code := run(ctx, &fakeClock{exampleTime}, words, &out, &out)
@@ -180,7 +183,8 @@ func (f *mockAPIServer) expectContains(line string, wantCode int, parts ...strin
 	assertRun(f.T, line, wantCode, parts...)
 }
 
-// expectExactOutput compares all that a command prints. The text begins with a line break.
+// expectExactOutput runs a command line, and compares its exit code and whole output. want must start with an extra
+// newline.
 func (f *mockAPIServer) expectExactOutput(line string, wantCode int, want string) {
 	f.Helper()
 	if code, out := runPlugin(context.Background(), strings.Fields(line)...); code != wantCode || "\n"+out != want {
@@ -188,7 +192,7 @@ func (f *mockAPIServer) expectExactOutput(line string, wantCode int, want string
 	}
 }
 
-// expectCalls compares the requests with this beginning.
+// expectCalls asserts that the recorded requests with this prefix are exactly the wanted ones.
 func (f *mockAPIServer) expectCalls(beginning string, want ...string) {
 	f.Helper()
 	f.mutex.Lock()

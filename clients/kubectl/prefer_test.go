@@ -25,7 +25,7 @@ pay-b
 `)
 }
 
-// expectSuccessor lets the request fail, so that the command does not wait.
+// expectSuccessor asserts that hand-over chooses this pod. The request fails, so that the command does not wait.
 func (f *mockAPIServer) expectSuccessor(pod string) {
 	f.Helper()
 	assertRun(f.T, "hand-over pay", 1, "you may not patch pods")

@@ -33,7 +33,8 @@ func (s *realAPIServer) compareWithReleases(t *testing.T) {
 	for i, name := range []string{"Mutex", shardedExample, rankedExample, passive, "all slots are held", "the image of the holder cannot be pulled", "the history wins over Events"} {
 		s.createExample(t, fmt.Sprint("team", i), name)
 	}
-	// Each release needs a build, so eaf571bc and bfff8980 run only in the slices format-4 and format-5 of CI, which set the variable.
+	// Each release needs a build, so eaf571bc and bfff8980 run only in the CI jobs format-4 and format-5, which set the
+	// variable.
 	for _, commit := range []string{"538a5c76", "fe749976", cmp.Or(os.Getenv("HOLDFAST_TEST_RELEASED_PLUGIN"), "822b3278")} {
 		t.Run(commit, func(t *testing.T) { s.compareWithRelease(t, commit) })
 	}
@@ -67,7 +68,8 @@ func (s *realAPIServer) compareWithRelease(t *testing.T, commit string) {
 	}
 }
 
-// assertBackwardCompatible allows new fields. It ignores the numbers in "why", because a minute may pass between the two runs.
+// assertBackwardCompatible asserts that the current JSON output has all the values of an older release's, and allows
+// new fields. It ignores the numbers in "why", because a minute may pass between the two runs.
 func assertBackwardCompatible(t *testing.T, path string, before, current any) {
 	fields, _ := current.(object)
 	list, _ := current.([]any)
@@ -91,7 +93,7 @@ func (s *realAPIServer) logsInOnce(t *testing.T) {
 			t.Errorf("a login that ends with %q shows:\n%s", end, out)
 		}
 	}
-	// This login waits for the end of the plugin.
+	// This login blocks until the plugin exits.
 	s.expect(t, `LOGIN='kill -TERM $PPID; while kill -0 $PPID; do sleep 0.1; done' kubectl holdfast status`, 1, "error: interrupted")
 	s.expect(t, "kubectl holdfast status --token wrong", 1, "you must be logged in")
 }

@@ -2,7 +2,7 @@ package main
 
 import "testing"
 
-// podsAfterHandOver has the pods after pay-a and another pod have changed places.
+// podsAfterHandOver returns the list of pods after pay-a has handed the lock over to another pod.
 func podsAfterHandOver(pods []object, to string) object {
 	return listOf(withJSONReplacements(pods, `"pay-a"`, `"`+to+`"`, `"`+to+`"`, `"pay-a"`, "token 1798800000000001", "token 1798800000000009")...)
 }

@@ -9,7 +9,7 @@ import (
 var noPod, noOtherPod, noNamespace = notFound("pods", "pay-a"), notFound("pods", "pay-ab"), notFound("namespaces", "shop")
 
 const (
-	// With this timeout, the command looks at a pod once and never sleeps.
+	// With this timeout, the command polls a pod once and never sleeps.
 	upgradeNow = "upgrade --image v2 --skip-image-check --timeout 1ns"
 	readPod    = "get pods shop/pay-a"
 	realPatch  = "patch pods shop/pay-a [*"
@@ -40,7 +40,7 @@ func waitingPod() object {
 	return withJSONReplacements(standbyPod(), "Always", "WhenHeld", `"started":true`, `"started":false`)
 }
 
-// mockDroppingDeletes is a cluster whose proxy passes no deletion on.
+// mockDroppingDeletes returns a mock cluster behind a proxy that does not forward deletions.
 func mockDroppingDeletes(t *testing.T, pod object) *mockAPIServer {
 	return newMock(t, healthyExample).on("list pods*", listOf(pod)).on(readPod, pod).on("patch*", object{}).
 		on("create*", withJSONReplacements(pod, `"v1"`, `"v2"`)).on("delete*", proxyNotFound)
