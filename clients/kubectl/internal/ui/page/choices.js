@@ -7,17 +7,17 @@
  * @property {string} namespace empty for all
  * @property {string} filter
  * @property {Group | undefined} only
- * @property {Scale | undefined} scale absent until the person chooses one
+ * @property {TimeScale | undefined} scale absent until the person chooses one
  * @property {Set<string> | undefined} open the keys of the open locks; absent until the person opens or closes one
  */
 
-/** @typedef {{name: string, millis: number, step: number}} Scale The step lies between two ticks. */
+/** @typedef {{name: string, millis: number, step: number}} TimeScale The step lies between two ticks. */
 
 /** Those that need a person come first. @type {Group[]} */
-export const GROUPS = ["needs-you", "fine", "idle"];
+export const HEALTH_GROUPS = ["needs-you", "fine", "idle"];
 
-/** @type {Scale[]} */
-export const SCALES = [
+/** @type {TimeScale[]} */
+export const TIME_SCALES = [
   { name: "15 min", millis: 900_000, step: 180_000 },
   { name: "hour", millis: 3_600_000, step: 600_000 },
   { name: "day", millis: 86_400_000, step: 14_400_000 },
@@ -27,20 +27,20 @@ export const SCALES = [
 export const isNamespace = (name) => /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/.test(name);
 
 /** @param {string} fragment @returns {Choices} */
-export function readChoices(fragment) {
+export function parseChoices(fragment) {
   const given = new URLSearchParams(fragment.replace(/^#/, ""));
   const open = given.get("open");
   return {
     namespace: given.get("ns") ?? "",
     filter: given.get("q") ?? "",
-    only: GROUPS.find((group) => group === given.get("only")),
-    scale: SCALES.find(({ name }) => name === given.get("last")),
+    only: HEALTH_GROUPS.find((group) => group === given.get("only")),
+    scale: TIME_SCALES.find(({ name }) => name === given.get("last")),
     open: open === null ? undefined : new Set(open.split(",").filter(Boolean)),
   };
 }
 
 /** @param {Choices} choices */
-export function writeChoices({ namespace, filter, only, scale, open }) {
+export function formatChoices({ namespace, filter, only, scale, open }) {
   const kept = new URLSearchParams();
   if (namespace) kept.set("ns", namespace);
   if (filter) kept.set("q", filter);

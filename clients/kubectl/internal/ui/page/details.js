@@ -1,46 +1,55 @@
 // What an open lock shows: each pod and why, the last turns as text, and the votes of its nodes.
 
 /** @import { Child } from "./dom.js" */
-/** @import { Lock, Sharing, State, Turn } from "./picture.js" */
+/** @import { Lock, Sharing, State, Term } from "./picture.js" */
 /** @import { View } from "./row.js" */
 import { connection } from "./connection.js";
 import { h } from "./dom.js";
-import { endedBadly, SHORTEST_GAP_SECONDS, vacancyBefore } from "./lanes.js";
-import { isMutex, time } from "./picture.js";
-import { map } from "./shard-map.js";
-import { moves, shardsText } from "./shards.js";
-import { count, moment, span, withDetail } from "./words.js";
+import { classifyGapBefore, endedInFailure, MIN_GAP_SECONDS } from "./lanes.js";
+import { isMutex, parseTime } from "./picture.js";
+import { renderShardMap } from "./shard-map.js";
+import { formatShards, groupShardMoves } from "./shards.js";
+import { appendDetail, formatCount, formatDuration, formatTimestamp } from "./words.js";
 
 /** @type {Record<State, string>} */
-export const SIGNS = { holds: "●", ready: "○", waits: "◔", paused: "‖", starts: "…", cannot: "✕", off: "–", ended: "–" };
+export const POD_STATE_SYMBOLS = {
+  holds: "●",
+  ready: "○",
+  waits: "◔",
+  paused: "‖",
+  starts: "…",
+  cannot: "✕",
+  off: "–",
+  ended: "–",
+};
 
 /** @param {Lock} lock @param {View} view */
-export function details(lock, view) {
+export function renderDetails(lock, view) {
   const { next, sharing, preferred } = lock;
   return h(
     "section",
     {},
-    next && h("p", { key: "next" }, h("code", {}, withOptions(next)), copyButton("Copy command", next, view)),
-    sharing && clusters(sharing, view),
-    lock.shards && map(lock),
+    next && h("p", { key: "next" }, h("code", {}, withConnectionFlags(next)), renderCopyButton("Copy command", next, view)),
+    sharing && renderClusters(sharing, view),
+    lock.shards && renderShardMap(lock),
     preferred && h("p", { key: "preferred", class: "preferred" }, h("span", { class: "soft" }, "Preferred: "), preferred),
-    pods(lock, view),
-    lock.turns.length > 0 && (lock.shards ? shardMoves(lock, view.now) : turns(lock, view.now)),
-    h("div", { key: "facts" }, votes(lock), h("p", { class: "soft" }, facts(lock))),
+    renderPods(lock, view),
+    lock.turns.length > 0 && (lock.shards ? renderShardMoves(lock, view.now) : renderTermHistory(lock, view.now)),
+    h("div", { key: "facts" }, renderRedisVotes(lock), h("p", { class: "soft" }, formatLeaseSummary(lock))),
   );
 }
 
-const CAPTIONS = { clusters: "Clusters", "pods-of-lock": "Pods", turns: "History" };
+const TABLE_CAPTIONS = { clusters: "Clusters", "pods-of-lock": "Pods", turns: "History" };
 
 /** A plugin's options must follow its name. @param {string} command */
-const withOptions = (command) => command.replace(/^kubectl( holdfast)?/, (program) => program + connection.options);
+const withConnectionFlags = (command) => command.replace(/^kubectl( holdfast)?/, (program) => program + connection.options);
 
-/** @param {keyof typeof CAPTIONS} name @param {Child[]} headings @param {Child[]} rows */
-const table = (name, headings, rows) =>
+/** @param {keyof typeof TABLE_CAPTIONS} name @param {Child[]} headings @param {Child[]} rows */
+const renderTable = (name, headings, rows) =>
   h(
     "table",
     { key: name, class: name },
-    h("caption", {}, CAPTIONS[name]),
+    h("caption", {}, TABLE_CAPTIONS[name]),
     h(
       "thead",
       {},
@@ -54,7 +63,7 @@ const table = (name, headings, rows) =>
   );
 
 /** @param {Sharing} sharing @param {View} view */
-function clusters({ here, clusters: all, faults = [], pendingHandOver }, view) {
+function renderClusters({ here, clusters: all, faults = [], pendingHandOver }, view) {
   const rows = all.map(({ name, candidates, role, handOver }) =>
     h(
       "tr",
@@ -62,22 +71,22 @@ function clusters({ here, clusters: all, faults = [], pendingHandOver }, view) {
       h("td", { class: "mono" }, name, name === here && h("span", { class: "soft" }, " (this one)")),
       h("td", {}, `${candidates}`),
       h("td", { class: candidates ? undefined : "bad" }, role),
-      h("td", {}, handOver && copyButton("Copy hand-over command", handOver, view)),
+      h("td", {}, handOver && renderCopyButton("Copy hand-over command", handOver, view)),
     ),
   );
   return h(
     "div",
     { key: "clusters" },
     rows.length > 0
-      ? table("clusters", ["Cluster", "Candidates", "State", h("span", { class: "spoken" }, "Command")], rows)
+      ? renderTable("clusters", ["Cluster", "Candidates", "State", h("span", { class: "spoken" }, "Command")], rows)
       : h("p", { class: "soft" }, `This is cluster ${here}. The others are unknown, because too few Redis nodes answer.`),
     faults.map((fault) => h("p", { class: "bad" }, fault)),
-    pendingHandOver !== undefined && h("p", { class: "soft" }, withDetail("Hand-over", pendingHandOver)),
+    pendingHandOver !== undefined && h("p", { class: "soft" }, appendDetail("Hand-over", pendingHandOver)),
   );
 }
 
 /** @param {Lock} lock @param {View} view */
-function pods(lock, view) {
+function renderPods(lock, view) {
   if (lock.pods.length === 0)
     return h("p", { class: "soft" }, lock.podsUnknown ? "Its pods could not be read." : "No pod with a sidecar names this lock.");
   const rows = lock.pods.map((verdict) => {
@@ -89,75 +98,84 @@ function pods(lock, view) {
       h(
         "td",
         { class: tone },
-        h("span", { "aria-hidden": true }, `${SIGNS[verdict.state]} `),
+        h("span", { "aria-hidden": true }, `${POD_STATE_SYMBOLS[verdict.state]} `),
         verdict.state === "holds" ? h("b", {}, "holds") : verdict.state,
       ),
       h("td", { class: tone }, verdict.why, verdict.rankText && h("span", { class: "soft" }, ` · rank ${verdict.rankText}`)),
       h("td", { class: "soft" }, verdict.node),
-      h("td", {}, verdict.handOver && copyButton("Copy hand-over command", verdict.handOver, view)),
+      h("td", {}, verdict.handOver && renderCopyButton("Copy hand-over command", verdict.handOver, view)),
     );
   });
-  return table("pods-of-lock", ["Pod", "State", "Reason", "Kubernetes node", h("span", { class: "spoken" }, "Command")], rows);
+  return renderTable(
+    "pods-of-lock",
+    ["Pod", "State", "Reason", "Kubernetes node", h("span", { class: "spoken" }, "Command")],
+    rows,
+  );
 }
 
 /** @param {string} label @param {string} command @param {View} view */
-const copyButton = (label, command, { copy, copied }) =>
+const renderCopyButton = (label, command, { copy, copied }) =>
   h(
     "button",
-    { type: "button", title: withOptions(command), "aria-live": "polite", onclick: () => copy(withOptions(command)) },
-    copied?.command === withOptions(command) ? copied.result : label,
+    {
+      type: "button",
+      title: withConnectionFlags(command),
+      "aria-live": "polite",
+      onclick: () => copy(withConnectionFlags(command)),
+    },
+    copied?.command === withConnectionFlags(command) ? copied.result : label,
   );
 
 /** @param {Lock} lock @param {number} now */
-function turns(lock, now) {
+function renderTermHistory(lock, now) {
   const rows = lock.turns
     .toReversed()
-    .map((turn) =>
+    .map((term) =>
       h(
         "tr",
-        { key: `${turn.slot} ${turn.fencingToken} ${turn.since}` },
-        h("td", { class: "mono" }, turn.pod, turn.slot !== undefined && h("span", { class: "soft" }, ` slot ${turn.slot}`)),
-        course(lock, turn, now),
-        h("td", { class: "mono soft" }, `${turn.fencingToken}`),
+        { key: `${term.slot} ${term.fencingToken} ${term.since}` },
+        h("td", { class: "mono" }, term.pod, term.slot !== undefined && h("span", { class: "soft" }, ` slot ${term.slot}`)),
+        renderTermCells(lock, term, now),
+        h("td", { class: "mono soft" }, `${term.fencingToken}`),
       ),
     );
-  return table("turns", ["Holder", "Start", "Duration", "End reason", "Gap", "Token"], rows);
+  return renderTable("turns", ["Holder", "Start", "Duration", "End reason", "Gap", "Token"], rows);
 }
 
-const MOST_MOVES = 10;
+const MAX_MOVE_ROWS = 10;
 
 /** Shards that moved together have one row. The map has their tokens. @param {Lock} lock @param {number} now */
-function shardMoves(lock, now) {
-  const all = moves(lock.turns).toReversed();
+function renderShardMoves(lock, now) {
+  const all = groupShardMoves(lock.turns).toReversed();
   const rows = all
-    .slice(0, MOST_MOVES)
+    .slice(0, MAX_MOVE_ROWS)
     .map((move) =>
       h(
         "tr",
         { key: `${move.slot} ${move.fencingToken} ${move.since}` },
         h("td", { class: "mono" }, move.pod),
-        course(lock, move, now),
-        h("td", {}, shardsText(move.shards)),
+        renderTermCells(lock, move, now),
+        h("td", {}, formatShards(move.shards)),
       ),
     );
   return h(
     "div",
     { key: "moves" },
-    table("turns", ["Holder", "Start", "Duration", "End reason", "Gap", "Shards"], rows),
+    renderTable("turns", ["Holder", "Start", "Duration", "End reason", "Gap", "Shards"], rows),
     all.length > rows.length && h("p", { class: "soft" }, `kubectl holdfast history has ${all.length - rows.length} more.`),
   );
 }
 
-/** @param {Lock} lock @param {Turn} turn @param {number} now */
-const course = (lock, turn, now) => [
-  h("td", {}, moment(time(turn.since))),
-  h("td", {}, span((turn.until ? time(turn.until) : now) - time(turn.since))),
-  h("td", { class: endedBadly(turn) ? "bad" : undefined }, end(turn)),
-  before(lock, turn),
+/** @param {Lock} lock @param {Term} term @param {number} now */
+const renderTermCells = (lock, term, now) => [
+  h("td", {}, formatTimestamp(parseTime(term.since))),
+  h("td", {}, formatDuration((term.until ? parseTime(term.until) : now) - parseTime(term.since))),
+  h("td", { class: endedInFailure(term) ? "bad" : undefined }, formatEndReason(term)),
+  renderGapCell(lock, term),
 ];
 
 /** @type {Map<string | undefined, string>} */
-const ENDS = new Map([
+const END_REASON_LABELS = new Map([
   ["Released", "released"],
   ["HandedOver", "handed over"],
   ["Vanished", "vanished"],
@@ -168,23 +186,24 @@ const ENDS = new Map([
   ["Suspended", "paused"],
 ]);
 
-/** A later operator may know more words. Events have none. @param {Turn} turn */
-const end = (turn) => (turn.until ? withDetail(ENDS.get(turn.ended) ?? turn.ended ?? "ended", turn.message) : "still holds");
+/** A later operator may know more words. Events have none. @param {Term} term */
+const formatEndReason = (term) =>
+  term.until ? appendDetail(END_REASON_LABELS.get(term.ended) ?? term.ended ?? "ended", term.message) : "still holds";
 
-/** @param {Lock} lock @param {Turn} turn */
-function before(lock, turn) {
-  if (turn.gapSeconds === undefined) return h("td", {});
-  if (turn.gapSeconds < SHORTEST_GAP_SECONDS) return h("td", { class: "soft" }, `gap under ${SHORTEST_GAP_SECONDS} s`);
-  const vacancy = vacancyBefore(lock, turn);
+/** @param {Lock} lock @param {Term} term */
+function renderGapCell(lock, term) {
+  if (term.gapSeconds === undefined) return h("td", {});
+  if (term.gapSeconds < MIN_GAP_SECONDS) return h("td", { class: "soft" }, `gap under ${MIN_GAP_SECONDS} s`);
+  const vacancy = classifyGapBefore(lock, term);
   return h(
     "td",
     { class: vacancy === "gap" ? "bad" : "soft" },
-    `${vacancy === "gap" ? "nobody" : vacancy} for ${span(turn.gapSeconds * 1000)}`,
+    `${vacancy === "gap" ? "nobody" : vacancy} for ${formatDuration(term.gapSeconds * 1000)}`,
   );
 }
 
 /** @param {Lock} lock */
-function votes({ redis }) {
+function renderRedisVotes({ redis }) {
   const { nodeSet, nodes = [], quorum } = redis;
   const signs = nodes.map(({ state }) => (state === "Voting" ? "■" : h("span", { class: "bad" }, "□")));
   return [
@@ -198,15 +217,15 @@ function votes({ redis }) {
     ),
     ...nodes
       .filter(({ state }) => state !== "Voting")
-      .map(({ name, state, reason }) => h("p", { class: "bad" }, withDetail(`${name} is ${state}`, reason))),
+      .map(({ name, state, reason }) => h("p", { class: "bad" }, appendDetail(`${name} is ${state}`, reason))),
   ];
 }
 
 /** @param {Lock} lock */
-function facts(lock) {
+function formatLeaseSummary(lock) {
   const { leaseDuration, lockDelay = "0s" } = lock;
   const delay = /[1-9]/.test(lockDelay) ? `, plus a delay of ${lockDelay}` : "";
   const lease = `After a crash, the lease expires within ${leaseDuration}${delay}.`;
-  const acquired = `Acquired ${count(lock.transitions, "time")}${lock.sharing ? " in this cluster" : ""}.`;
+  const acquired = `Acquired ${formatCount(lock.transitions, "time")}${lock.sharing ? " in this cluster" : ""}.`;
   return isMutex(lock) ? lease : `${lease} ${acquired}`;
 }

@@ -9,46 +9,49 @@
  */
 
 /**
- * @typedef {{tag: string, properties: Properties & Record<string, unknown>, children: Drawn[]}} Tag
- * @typedef {Tag | string} Drawn
- * @typedef {Drawn | false | undefined} Child
+ * @typedef {{tag: string, properties: Properties & Record<string, unknown>, children: VirtualNode[]}} VirtualElement
+ * @typedef {VirtualElement | string} VirtualNode
+ * @typedef {VirtualNode | false | undefined} Child
  */
 
-/** @type {WeakMap<Node, Drawn>} */
-const drawn = new WeakMap();
+/** @type {WeakMap<Node, VirtualNode>} */
+const virtualNodeByDomNode = new WeakMap();
 
 /**
  * Describes an element. An attribute that is undefined is left out.
- * @param {string} tag @param {Tag["properties"]} properties @param {...(Child | Child[])} children @returns {Tag}
+ * @param {string} tag @param {VirtualElement["properties"]} properties @param {...(Child | Child[])} children @returns {VirtualElement}
  */
-export const h = (tag, properties, ...children) => ({ tag, properties, children: present(children.flat()) });
+export const h = (tag, properties, ...children) => ({ tag, properties, children: withoutEmptyChildren(children.flat()) });
 
-/** @param {Child[]} children @returns {Drawn[]} */
-const present = (children) => children.filter((child) => child !== undefined && child !== false).filter((child) => child !== "");
+/** @param {Child[]} children @returns {VirtualNode[]} */
+const withoutEmptyChildren = (children) =>
+  children.filter((child) => child !== undefined && child !== false).filter((child) => child !== "");
 
 /** Makes these the children of the element with this id. @param {string} id @param {Child[]} children */
 export function draw(id, children) {
   const focused = document.activeElement;
-  drawChildren(element(id), present(children));
+  reconcileChildren(elementById(id), withoutEmptyChildren(children));
   // An element that has moved has lost the focus.
   if (focused instanceof HTMLElement && focused !== document.activeElement) focused.focus({ preventScroll: true });
 }
 
 /** @param {string} id */
-export const element = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
+export const elementById = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
 
-/** @param {Drawn | undefined} child @param {number} position */
-const identity = (child, position) =>
+/** @param {VirtualNode | undefined} child @param {number} position */
+const reconciliationKey = (child, position) =>
   typeof child === "object" ? `${child.tag} ${child.properties.key ?? position}` : `${position}`;
 
-/** @param {Element} parent @param {Drawn[]} children */
-function drawChildren(parent, children) {
-  const known = new Map([...parent.childNodes].map((node, position) => [identity(drawn.get(node), position), node]));
+/** @param {Element} parent @param {VirtualNode[]} children */
+function reconcileChildren(parent, children) {
+  const known = new Map(
+    [...parent.childNodes].map((node, position) => [reconciliationKey(virtualNodeByDomNode.get(node), position), node]),
+  );
   const nodes = children.map((child, position) => {
-    const id = identity(child, position);
+    const id = reconciliationKey(child, position);
     const node = known.get(id) ?? (typeof child === "string" ? document.createTextNode("") : document.createElement(child.tag));
     known.delete(id);
-    update(node, child);
+    patchNode(node, child);
     return node;
   });
   for (const unused of known.values()) unused.remove();
@@ -59,10 +62,10 @@ function drawChildren(parent, children) {
   }
 }
 
-/** @param {Node} node @param {Drawn} wanted */
-function update(node, wanted) {
-  const before = drawn.get(node);
-  drawn.set(node, wanted);
+/** @param {Node} node @param {VirtualNode} wanted */
+function patchNode(node, wanted) {
+  const before = virtualNodeByDomNode.get(node);
+  virtualNodeByDomNode.set(node, wanted);
   if (typeof wanted === "string") {
     if (wanted !== before) node.nodeValue = wanted;
   } else if (node instanceof HTMLElement) {
@@ -76,7 +79,7 @@ function update(node, wanted) {
       else if (value === undefined) node.removeAttribute(name);
       else node.setAttribute(name, String(value));
     }
-    drawChildren(node, wanted.children);
+    reconcileChildren(node, wanted.children);
   }
 }
 

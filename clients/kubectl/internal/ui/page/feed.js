@@ -1,60 +1,61 @@
 // Reads the pictures of one namespace, or of all. The path is relative, because the server decides where the page is.
 
-/** @import { Lock, Picture } from "./picture.js" */
-import { time } from "./picture.js";
+/** @import { Lock, Snapshot } from "./picture.js" */
+import { parseTime } from "./picture.js";
 
 /** The server writes a line each second. */
-const LONGEST_SILENCE = 30_000;
-const NO_ANSWER = "This picture is old: the command that serves the page does not answer. If it has ended, start it again.";
+const STREAM_IDLE_TIMEOUT_MILLIS = 30_000;
+const NO_RESPONSE_MESSAGE =
+  "This picture is old: the command that serves the page does not answer. If it has ended, start it again.";
 
-export class Feed {
+export class SnapshotStream {
   /** Absent until a picture has had locks. @type {Map<string, Lock> | undefined} */
   locks;
   /** The time of these locks. It stands still without new pictures, or the page would claim that the holders still hold. */
   now = Date.now();
-  isOld = false;
+  isStale = false;
   /** @type {string[]} */
   notes = [];
   /** @type {string | undefined} */
   operatorAwaySince;
 
-  #changed;
-  #running = new AbortController();
+  #onChange;
+  #abortController = new AbortController();
 
-  /** @param {string} namespace empty for all @param {() => void} changed */
-  constructor(namespace, changed) {
+  /** @param {string} namespace empty for all @param {() => void} onChange */
+  constructor(namespace, onChange) {
     this.namespace = namespace;
-    this.#changed = changed;
+    this.#onChange = onChange;
   }
 
   /** Reads until `stop`, and tries again after each failure. */
   async start() {
     this.stop();
-    this.#running = new AbortController();
-    const { signal } = this.#running;
-    for (let pause = 250; !signal.aborted; pause = Math.min(2 * pause, 15_000)) {
+    this.#abortController = new AbortController();
+    const { signal } = this.#abortController;
+    for (let retryDelay = 250; !signal.aborted; retryDelay = Math.min(2 * retryDelay, 15_000)) {
       const began = Date.now();
-      const note = await this.#read(signal).catch(() => NO_ANSWER);
+      const note = await this.#readStream(signal).catch(() => NO_RESPONSE_MESSAGE);
       if (signal.aborted) return;
-      this.isOld = true;
+      this.isStale = true;
       this.notes = [note];
-      this.#changed();
+      this.#onChange();
       // Only attempts that end quickly lengthen the pause.
-      if (Date.now() - began > 5000) pause = 250;
-      await new Promise((resume) => setTimeout(resume, pause));
+      if (Date.now() - began > 5000) retryDelay = 250;
+      await new Promise((resume) => setTimeout(resume, retryDelay));
     }
   }
 
   /** Closes the connection, and keeps the last picture. */
   stop() {
-    this.#running.abort();
+    this.#abortController.abort();
   }
 
   /** Returns the note that says why the stream has ended. @param {AbortSignal} signal */
-  async #read(signal) {
+  async #readStream(signal) {
     const attempt = new AbortController();
-    const abortAfterSilence = () => setTimeout(() => attempt.abort(), LONGEST_SILENCE);
-    let timer = abortAfterSilence();
+    const startIdleTimer = () => setTimeout(() => attempt.abort(), STREAM_IDLE_TIMEOUT_MILLIS);
+    let timer = startIdleTimer();
     try {
       const response = await fetch(`pictures?${new URLSearchParams({ namespace: this.namespace })}`, {
         signal: AbortSignal.any([signal, attempt.signal]),
@@ -62,36 +63,36 @@ export class Feed {
         cache: "no-store",
       });
       if (!response.ok) return `This picture is old, and the page tries again: ${(await response.json()).message}`;
-      for await (const line of lines(response)) {
+      for await (const line of readLines(response)) {
         clearTimeout(timer);
-        timer = abortAfterSilence();
-        this.#take(JSON.parse(line));
+        timer = startIdleTimer();
+        this.#applySnapshot(JSON.parse(line));
       }
-      return NO_ANSWER;
+      return NO_RESPONSE_MESSAGE;
     } finally {
       clearTimeout(timer);
       attempt.abort();
     }
   }
 
-  /** @param {Picture} picture */
-  #take({ now, old = false, notes = [], operatorAwaySince, locks }) {
+  /** @param {Snapshot} snapshot */
+  #applySnapshot({ now, old = false, notes = [], operatorAwaySince, locks }) {
     // A new stream needs a moment for its lists. Until it has a result, the last picture stays as it is.
     if (!locks && notes.length === 0) return;
-    this.isOld = old;
+    this.isStale = old;
     this.notes = notes;
-    if (locks || !this.locks) this.now = time(now);
+    if (locks || !this.locks) this.now = parseTime(now);
     if (locks) {
       const before = this.locks;
       this.locks = new Map(Object.entries(locks).map(([key, lock]) => [key, /** @type {Lock} */ (lock ?? before?.get(key))]));
       this.operatorAwaySince = operatorAwaySince;
     }
-    this.#changed();
+    this.#onChange();
   }
 }
 
 /** @param {Response} response */
-export async function* lines(response) {
+export async function* readLines(response) {
   if (!response.body) return;
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";

@@ -5,7 +5,9 @@ export function listenToKeys(filter, nextScale) {
   addEventListener("keydown", (event) => {
     if (event.ctrlKey || event.metaKey || event.altKey) return;
     const action =
-      event.target instanceof HTMLInputElement ? inField(event, filter) : outsideFields(event.key, filter, nextScale);
+      event.target instanceof HTMLInputElement
+        ? actionInsideInput(event, filter)
+        : actionOutsideInput(event.key, filter, nextScale);
     if (action) {
       event.preventDefault();
       action();
@@ -14,9 +16,9 @@ export function listenToKeys(filter, nextScale) {
 }
 
 /** @param {KeyboardEvent} event @param {HTMLInputElement} filter */
-function inField({ target, key }, filter) {
+function actionInsideInput({ target, key }, filter) {
   if (target !== filter) return undefined;
-  if (key === "Enter") return () => move(1);
+  if (key === "Enter") return () => moveFocus(1);
   if (key !== "Escape") return undefined;
   return () => {
     filter.value = "";
@@ -26,15 +28,15 @@ function inField({ target, key }, filter) {
 }
 
 /** @param {string} key @param {HTMLInputElement} filter @param {() => void} nextScale */
-function outsideFields(key, filter, nextScale) {
+function actionOutsideInput(key, filter, nextScale) {
   if (key === "/") return () => filter.focus();
-  if (key === "j") return () => move(1);
-  if (key === "k") return () => move(-1);
+  if (key === "j") return () => moveFocus(1);
+  if (key === "k") return () => moveFocus(-1);
   return key === "t" ? nextScale : undefined;
 }
 
 /** @param {number} step */
-function move(step) {
+function moveFocus(step) {
   const all = [...document.querySelectorAll("summary")];
   const present = all.findIndex((summary) => summary.parentElement?.contains(document.activeElement));
   all[Math.min(all.length - 1, Math.max(0, present + step))]?.focus();

@@ -2,21 +2,21 @@
 
 /** @import { Choices } from "./choices.js" */
 /** @import { Actions } from "./overview.js" */
-import { isNamespace, readChoices, SCALES, writeChoices } from "./choices.js";
-import { element } from "./dom.js";
-import { Feed } from "./feed.js";
+import { formatChoices, isNamespace, parseChoices, TIME_SCALES } from "./choices.js";
+import { elementById } from "./dom.js";
+import { SnapshotStream } from "./feed.js";
 import { listenToKeys } from "./keyboard.js";
 import { drawPage } from "./overview.js";
 
-const namespace = /** @type {HTMLInputElement} */ (element("namespace"));
-const filter = /** @type {HTMLInputElement} */ (element("filter"));
+const namespace = /** @type {HTMLInputElement} */ (elementById("namespace"));
+const filter = /** @type {HTMLInputElement} */ (elementById("filter"));
 /** @type {Actions} */
-const actions = { choose, copy, copied: undefined };
+const actions = { choose: updateChoices, copy: copyToClipboard, copied: undefined };
 
-let choices = readChoices(location.hash);
-let feed = new Feed(choices.namespace, drawSoon);
+let choices = parseChoices(location.hash);
+let feed = new SnapshotStream(choices.namespace, drawSoon);
 let view = drawPage(feed, choices, actions);
-let isPlanned = false;
+let isDrawScheduled = false;
 
 function drawNow() {
   view = drawPage(feed, choices, actions);
@@ -24,39 +24,39 @@ function drawNow() {
 
 /** One drawing serves all pictures that have arrived together. */
 function drawSoon() {
-  if (isPlanned || document.hidden) return;
-  isPlanned = true;
+  if (isDrawScheduled || document.hidden) return;
+  isDrawScheduled = true;
   setTimeout(() => {
-    isPlanned = false;
+    isDrawScheduled = false;
     drawNow();
   });
 }
 
 /** A hidden tab leaves its connection to the other tabs, and the server ends its watches. */
-function connect() {
+function syncConnection() {
   if (document.hidden || (feed.namespace && !isNamespace(feed.namespace))) feed.stop();
   else void feed.start();
 }
 
 /** @param {Partial<Choices>} change */
-function choose(change) {
+function updateChoices(change) {
   choices = { ...choices, ...change };
   if (choices.namespace !== feed.namespace) {
     feed.stop();
-    feed = new Feed(choices.namespace, drawSoon);
-    connect();
+    feed = new SnapshotStream(choices.namespace, drawSoon);
+    syncConnection();
   }
   drawNow();
-  history.replaceState(null, "", writeChoices(choices));
+  history.replaceState(null, "", formatChoices(choices));
 }
 
-function fillFields() {
+function syncInputFields() {
   namespace.value = choices.namespace;
   filter.value = choices.filter;
 }
 
 /** @param {string} command */
-async function copy(command) {
+async function copyToClipboard(command) {
   const result = await navigator.clipboard.writeText(command).then(
     () => "Copied",
     () => "Not allowed",
@@ -70,13 +70,13 @@ async function copy(command) {
   }, 1500);
 }
 
-namespace.addEventListener("change", () => choose({ namespace: namespace.value.trim() }));
-filter.addEventListener("input", () => choose({ filter: filter.value }));
+namespace.addEventListener("change", () => updateChoices({ namespace: namespace.value.trim() }));
+filter.addEventListener("input", () => updateChoices({ filter: filter.value }));
 addEventListener("hashchange", () => {
-  choose(readChoices(location.hash));
-  fillFields();
+  updateChoices(parseChoices(location.hash));
+  syncInputFields();
 });
-document.addEventListener("visibilitychange", connect);
-listenToKeys(filter, () => choose({ scale: SCALES[(SCALES.indexOf(view.scale) + 1) % SCALES.length] }));
-fillFields();
-connect();
+document.addEventListener("visibilitychange", syncConnection);
+listenToKeys(filter, () => updateChoices({ scale: TIME_SCALES[(TIME_SCALES.indexOf(view.scale) + 1) % TIME_SCALES.length] }));
+syncInputFields();
+syncConnection();

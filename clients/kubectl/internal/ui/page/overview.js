@@ -1,86 +1,90 @@
 // Draws the whole page from the last picture and what the person has chosen.
 
 /** @import { Choices } from "./choices.js" */
-/** @import { Feed } from "./feed.js" */
+/** @import { SnapshotStream } from "./feed.js" */
 /** @import { Lock } from "./picture.js" */
 /** @import { View } from "./row.js" */
-import { GROUPS, isNamespace, SCALES } from "./choices.js";
+import { HEALTH_GROUPS, isNamespace, TIME_SCALES } from "./choices.js";
 import { connection } from "./connection.js";
-import { draw, element, h } from "./dom.js";
-import { keyOf, time } from "./picture.js";
-import { row } from "./row.js";
-import { ticks, timeZone } from "./ticks.js";
-import { compare, moment } from "./words.js";
+import { draw, elementById, h } from "./dom.js";
+import { lockKey, parseTime } from "./picture.js";
+import { renderLockRow } from "./row.js";
+import { axisTicks, timeZoneName } from "./ticks.js";
+import { compareStrings, formatTimestamp } from "./words.js";
 
 /** @typedef {Pick<View, "copy" | "copied"> & {choose: (change: Partial<Choices>) => void}} Actions */
 
 /** Up to this number, locks are open at first. */
-const FEW = 3;
+const MAX_LOCKS_OPEN_BY_DEFAULT = 3;
 /** Above this number, rows are lower. */
-const MANY = 40;
+const DENSE_LAYOUT_THRESHOLD = 40;
 
-/** @param {Feed} feed @param {Choices} choices @param {Actions} actions */
+/** @param {SnapshotStream} feed @param {Choices} choices @param {Actions} actions */
 export function drawPage(feed, choices, actions) {
-  const { now, locks, isOld } = feed;
+  const { now, locks, isStale } = feed;
   const all = [...(locks?.values() ?? [])].sort(
-    (one, other) => GROUPS.indexOf(one.group) - GROUPS.indexOf(other.group) || compare(keyOf(one), keyOf(other)),
+    (one, other) =>
+      HEALTH_GROUPS.indexOf(one.group) - HEALTH_GROUPS.indexOf(other.group) || compareStrings(lockKey(one), lockKey(other)),
   );
-  const open = choices.open ?? new Set(all.length <= FEW ? all.map(keyOf) : []);
-  const areNew = all.length > 0 && all.every((lock) => now - time(lock.created) < SCALES[0].millis);
+  const open = choices.open ?? new Set(all.length <= MAX_LOCKS_OPEN_BY_DEFAULT ? all.map(lockKey) : []);
+  const areNew = all.length > 0 && all.every((lock) => now - parseTime(lock.created) < TIME_SCALES[0].millis);
   /** @type {View} */
   const view = {
     ...actions,
     now,
     open,
-    scale: choices.scale ?? SCALES[areNew ? 0 : 1],
+    scale: choices.scale ?? TIME_SCALES[areNew ? 0 : 1],
     withNamespace: !choices.namespace,
     toggle: (key) => actions.choose({ open: new Set(open.has(key) ? [...open].filter((each) => each !== key) : [...open, key]) }),
   };
-  const shown = all.filter((lock) => (!choices.only || lock.group === choices.only) && matches(lock, choices.filter));
-  const lines = notes(feed);
+  const shown = all.filter((lock) => (!choices.only || lock.group === choices.only) && matchesFilter(lock, choices.filter));
+  const lines = warningLines(feed);
   const urgent = all.filter((lock) => lock.group === "needs-you").length;
   const title = (urgent > 0 ? `(${urgent}) Locks` : "Locks") + (connection.cluster && ` in ${connection.cluster}`);
 
   if (document.title !== title) document.title = title;
-  document.body.classList.toggle("old", isOld);
-  element("locks").classList.toggle("dense", all.length > MANY);
+  document.body.classList.toggle("old", isStale);
+  elementById("locks").classList.toggle("dense", all.length > DENSE_LAYOUT_THRESHOLD);
   draw("cluster", connection.cluster ? [h("span", { class: "soft" }, "in cluster "), h("b", {}, connection.cluster)] : []);
-  draw("groups", locks ? groups(all, choices, actions) : []);
-  draw("live", [isOld ? h("span", { class: "bad" }, "not live") : locks && h("span", { class: "on" }, "live")]);
+  draw("groups", locks ? renderGroupButtons(all, choices, actions) : []);
+  draw("live", [isStale ? h("span", { class: "bad" }, "not live") : locks && h("span", { class: "on" }, "live")]);
   draw(
     "notes",
     lines.map((line) => h("p", {}, line)),
   );
-  element("locks").style.setProperty("--last-tick", `${ticks(view.scale, now)[0].right}%`);
-  element("locks").style.setProperty("--tick-step", `${(100 * view.scale.step) / view.scale.millis}%`);
-  draw("axis", axis(view, actions));
-  draw("locks", shown.length > 0 ? shown.map((lock) => row(lock, view)) : [h("p", {}, whyEmpty(feed, all, lines))]);
+  elementById("locks").style.setProperty("--last-tick", `${axisTicks(view.scale, now)[0].right}%`);
+  elementById("locks").style.setProperty("--tick-step", `${(100 * view.scale.step) / view.scale.millis}%`);
+  draw("axis", renderTimeAxis(view, actions));
+  draw(
+    "locks",
+    shown.length > 0 ? shown.map((lock) => renderLockRow(lock, view)) : [h("p", {}, emptyListMessage(feed, all, lines))],
+  );
   return view;
 }
 
 /** Whether each word is part of the name of the lock, of one of its pods, or of their nodes. @param {Lock} lock @param {string} words */
-function matches(lock, words) {
-  const names = [keyOf(lock), ...lock.pods.flatMap(({ pod, node }) => [pod, node])].join(" ").toLowerCase();
+function matchesFilter(lock, words) {
+  const names = [lockKey(lock), ...lock.pods.flatMap(({ pod, node }) => [pod, node])].join(" ").toLowerCase();
   return words
     .toLowerCase()
     .split(/\s+/)
     .every((word) => names.includes(word));
 }
 
-/** Says what is missing from the picture, or why it is old. @param {Feed} feed */
-function notes({ namespace, notes: served, operatorAwaySince }) {
+/** Says what is missing from the picture, or why it is old. @param {SnapshotStream} feed */
+function warningLines({ namespace, notes: served, operatorAwaySince }) {
   if (namespace && !isNamespace(namespace))
     return [`"${namespace}" is no name of a namespace. Use lower-case letters, digits and "-".`];
   if (!operatorAwaySince) return served;
   return [
     ...served,
-    `The operator has been away since ${moment(time(operatorAwaySince))}. Locks still move between running pods, but this page does not show that. Run kubectl holdfast check.`,
+    `The operator has been away since ${formatTimestamp(parseTime(operatorAwaySince))}. Locks still move between running pods, but this page does not show that. Run kubectl holdfast check.`,
   ];
 }
 
 /** @param {Lock[]} all @param {Choices} choices @param {Actions} actions */
-const groups = (all, { only }, { choose }) =>
-  GROUPS.map((group) => {
+const renderGroupButtons = (all, { only }, { choose }) =>
+  HEALTH_GROUPS.map((group) => {
     const number = all.filter((lock) => lock.group === group).length;
     const isUrgent = group === "needs-you";
     const onclick = () => choose({ only: only === group ? undefined : group });
@@ -93,8 +97,8 @@ const groups = (all, { only }, { choose }) =>
   });
 
 /** @param {View} view @param {Actions} actions */
-function axis({ scale: chosen, now }, { choose }) {
-  const scales = SCALES.map((scale) =>
+function renderTimeAxis({ scale: chosen, now }, { choose }) {
+  const scales = TIME_SCALES.map((scale) =>
     h("button", { type: "button", "aria-pressed": scale === chosen, onclick: () => choose({ scale }) }, scale.name),
   );
   return [
@@ -102,19 +106,19 @@ function axis({ scale: chosen, now }, { choose }) {
     h(
       "span",
       { class: "scale" },
-      h("span", { class: "zone" }, `Times in ${timeZone(now)}`),
+      h("span", { class: "zone" }, `Times in ${timeZoneName(now)}`),
       h("span", { role: "group", "aria-label": "Time shown" }, scales),
     ),
     h(
       "span",
       { class: "ticks", "aria-hidden": true },
-      ticks(chosen, now).map(({ label, right }) => h("span", { style: { right: `${right}%` } }, label)),
+      axisTicks(chosen, now).map(({ label, right }) => h("span", { style: { right: `${right}%` } }, label)),
     ),
   ];
 }
 
-/** @param {Feed} feed @param {Lock[]} all @param {string[]} lines */
-function whyEmpty({ locks, namespace }, all, lines) {
+/** @param {SnapshotStream} feed @param {Lock[]} all @param {string[]} lines */
+function emptyListMessage({ locks, namespace }, all, lines) {
   if (!locks) return lines.length > 0 ? "No locks could be read." : "Loading …";
   if (all.length > 0) return "No lock matches.";
   return namespace ? `Namespace ${namespace} has no locks. Clear the namespace above to see all.` : "There are no locks.";

@@ -2,7 +2,7 @@
 // Times are texts as in Kubernetes. An optional field is absent if it is empty or false.
 
 /**
- * @typedef {object} Picture One line of the stream `pictures?namespace=`. A line comes after each change, and each second.
+ * @typedef {object} Snapshot One line of the stream `pictures?namespace=`. A line comes after each change, and each second.
  * @property {string} now by the API server's clock. It stands still while the picture is old
  * @property {boolean} [old] whether a watch is broken
  * @property {string[]} [notes] what is missing from the picture, or why the picture is old
@@ -29,11 +29,11 @@
  * @property {boolean} [podsUnknown] whether the pods could not be read
  * @property {boolean} [forJobs] whether a pod belongs to a Job
  * @property {string} [preferred] whether the best pod holds a lock with prefer
- * @property {Turn[]} holders in all clusters
+ * @property {Term[]} holders in all clusters
  * @property {boolean} [holderUnknown] whether a pod may hold it although `holders` is empty
  * @property {string} [freeSince] the start of the present time without a holder
  * @property {string} [pausedSince] absent until the operator has proved the pause
- * @property {Turn[]} turns newest last
+ * @property {Term[]} turns newest last
  * @property {number} transitions
  * @property {{of: number, withoutOwner: number[], restless: number[]}} [shards] only in mode Shards
  * @property {{nodeSet?: string, votes?: string, quorum?: number, nodes?: {name: string, state: string, reason?: string}[]}} redis
@@ -57,7 +57,7 @@
  */
 
 /**
- * @typedef {object} Turn The time in which a pod holds a lock with one token.
+ * @typedef {object} Term The time in which a pod holds a lock with one token.
  * @property {string} pod pod.cluster for a pod of another cluster
  * @property {string} [cluster] absent unless clusters share the lock
  * @property {number} [slot] absent if the lock has one holder. In mode Shards, it is the shard
@@ -81,16 +81,16 @@
  */
 
 /** An absent time is before all others. Go writes it as the year 1. @param {string | undefined} text */
-export const time = (text) => (text && !text.startsWith("0001-") ? Date.parse(text) : -Infinity);
+export const parseTime = (text) => (text && !text.startsWith("0001-") ? Date.parse(text) : -Infinity);
 
 /** @param {Lock} lock */
-export const keyOf = ({ namespace, name }) => `${namespace}/${name}`;
+export const lockKey = ({ namespace, name }) => `${namespace}/${name}`;
 
 /** @param {Lock} lock */
 export const isMutex = (lock) => lock.mode === "Mutex";
 
-/** @param {Turn} turn */
-export const slotOf = (turn) => turn.slot ?? 0;
+/** @param {Term} term */
+export const slotOf = (term) => term.slot ?? 0;
 
 /** @param {Verdict} verdict */
-export const isLiving = ({ state }) => state !== "off" && state !== "ended";
+export const isActivePod = ({ state }) => state !== "off" && state !== "ended";

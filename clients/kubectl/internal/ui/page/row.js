@@ -1,17 +1,17 @@
 // The line of a lock, which opens to show its details.
 
-/** @import { Scale } from "./choices.js" */
+/** @import { TimeScale } from "./choices.js" */
 /** @import { Lock } from "./picture.js" */
-import { details, SIGNS } from "./details.js";
+import { POD_STATE_SYMBOLS, renderDetails } from "./details.js";
 import { h } from "./dom.js";
-import { isLiving, isMutex, keyOf, time } from "./picture.js";
-import { timeline } from "./timeline.js";
-import { count, span } from "./words.js";
+import { isActivePod, isMutex, lockKey, parseTime } from "./picture.js";
+import { renderTimeline } from "./timeline.js";
+import { formatCount, formatDuration } from "./words.js";
 
 /**
  * @typedef {object} View How the page shows all locks at this instant.
  * @property {number} now
- * @property {Scale} scale
+ * @property {TimeScale} scale
  * @property {boolean} withNamespace
  * @property {Set<string>} open
  * @property {(key: string) => void} toggle
@@ -19,16 +19,16 @@ import { count, span } from "./words.js";
  * @property {(command: string) => void} copy
  */
 
-const MARKS = { "needs-you": ["!", "needs you"], fine: ["✓", "fine"], idle: ["–", "idle"] };
-const MOST_SIGNS = 5;
+const GROUP_MARKERS = { "needs-you": ["!", "needs you"], fine: ["✓", "fine"], idle: ["–", "idle"] };
+const MAX_POD_SYMBOLS = 5;
 
 /** @param {Lock} lock @param {View} view */
-export function row(lock, view) {
-  const key = keyOf(lock);
+export function renderLockRow(lock, view) {
+  const key = lockKey(lock);
   const isOpen = view.open.has(key);
-  const [mark, spoken] = MARKS[lock.group];
+  const [mark, spoken] = GROUP_MARKERS[lock.group];
   const tone = lock.group === "needs-you" ? "bad" : "soft";
-  const by = heldBy(lock);
+  const by = formatHolder(lock);
   /** @param {MouseEvent} event */
   const onclick = (event) => {
     event.preventDefault();
@@ -48,44 +48,48 @@ export function row(lock, view) {
         h("b", {}, lock.name),
       ),
       h("span", { class: lock.holders.length > 0 ? "by" : `by ${tone}`, title: by }, by),
-      signs(lock),
-      h("span", { class: "for soft" }, sinceChange(lock, view.now)),
-      isMutex(lock) ? h("span", { class: "keyed soft" }, "each key has its own holder") : timeline(lock, view.scale, view.now),
+      renderPodSymbols(lock),
+      h("span", { class: "for soft" }, formatTimeSinceChange(lock, view.now)),
+      isMutex(lock)
+        ? h("span", { class: "keyed soft" }, "each key has its own holder")
+        : renderTimeline(lock, view.scale, view.now),
       lock.why && h("span", { class: `why ${tone}` }, lock.why),
     ),
-    isOpen && details(lock, view),
+    isOpen && renderDetails(lock, view),
   );
 }
 
 /** @param {Lock} lock */
-function heldBy(lock) {
+function formatHolder(lock) {
   const { holders, shards, slots } = lock;
   if (isMutex(lock)) return "(keys)";
   if (shards) {
     const pods = new Set(holders.map(({ pod }) => pod)).size;
     const owned = `${shards.of - shards.withoutOwner.length} of ${shards.of} shards`;
-    return pods > 0 ? `${owned} on ${count(pods, "pod")}` : owned;
+    return pods > 0 ? `${owned} on ${formatCount(pods, "pod")}` : owned;
   }
   if (holders.length === 0) return lock.holderUnknown ? "unknown" : "nobody";
   return slots > 1 ? `${holders.length} of ${slots} slots` : holders[0].pod;
 }
 
 /** @param {Lock} lock @param {number} now */
-function sinceChange(lock, now) {
-  const starts = lock.holders.map((turn) => time(turn.since));
-  const since = starts.length > 0 ? Math.max(...starts) : time(lock.pausedSince ?? lock.freeSince);
-  return isMutex(lock) || !Number.isFinite(since) ? "" : span(now - since);
+function formatTimeSinceChange(lock, now) {
+  const starts = lock.holders.map((term) => parseTime(term.since));
+  const since = starts.length > 0 ? Math.max(...starts) : parseTime(lock.pausedSince ?? lock.freeSince);
+  return isMutex(lock) || !Number.isFinite(since) ? "" : formatDuration(now - since);
 }
 
 /** @param {Lock} lock */
-function signs(lock) {
-  const living = lock.pods.filter(isLiving);
+function renderPodSymbols(lock) {
+  const living = lock.pods.filter(isActivePod);
   const states = [...new Set(living.map(({ state }) => state))];
   const spoken = states.map((state) => `${living.filter((pod) => pod.state === state).length} ${state}`).join(", ") || "no pods";
   return h(
     "span",
     { class: "pods soft", role: "img", "aria-label": spoken, title: spoken },
-    living.slice(0, MOST_SIGNS).map((pod) => h("span", { class: pod.needsPerson ? "bad" : undefined }, SIGNS[pod.state])),
-    living.length > MOST_SIGNS && "+",
+    living
+      .slice(0, MAX_POD_SYMBOLS)
+      .map((pod) => h("span", { class: pod.needsPerson ? "bad" : undefined }, POD_STATE_SYMBOLS[pod.state])),
+    living.length > MAX_POD_SYMBOLS && "+",
   );
 }

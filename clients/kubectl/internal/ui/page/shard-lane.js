@@ -1,33 +1,33 @@
 // Folds the lanes of all shards into one, because 64 lanes would be too thin to read or too high for a list.
 
-/** @import { Stretch } from "./lanes.js" */
+/** @import { Segment } from "./lanes.js" */
 /** @import { Lock } from "./picture.js" */
-import { lanes } from "./lanes.js";
-import { AT_ONCE, rising } from "./shards.js";
+import { lanesBySlot } from "./lanes.js";
+import { MOVE_TOLERANCE_MILLIS, sortedUnique } from "./shards.js";
 
 /**
- * A stretch is a gap while any shard is in one, and has those shards. A held stretch begins when shards get an owner, and has
+ * A segment is a gap while any shard is in one, and has those shards. A held segment begins when shards get an owner, and has
  * these.
- * @param {Lock} lock @param {number} now @returns {Stretch[]}
+ * @param {Lock} lock @param {number} now @returns {Segment[]}
  */
-export function shardLane(lock, now) {
-  const all = lanes(lock, now).flatMap((lane, shard) =>
-    lane.filter(({ kind, from }) => kind !== "unused" && Number.isFinite(from)).map((stretch) => ({ ...stretch, shard })),
+export function mergeShardLanes(lock, now) {
+  const all = lanesBySlot(lock, now).flatMap((lane, shard) =>
+    lane.filter(({ kind, from }) => kind !== "unused" && Number.isFinite(from)).map((segment) => ({ ...segment, shard })),
   );
-  const edges = rising(all.flatMap(({ from, until }) => [from, until]));
-  /** @type {(Stretch & {shards: number[]})[]} */
+  const edges = sortedUnique(all.flatMap(({ from, until }) => [from, until]));
+  /** @type {(Segment & {shards: number[]})[]} */
   const folded = [];
   for (let i = 1; i < edges.length; i++) {
     const [from, until] = [edges[i - 1], edges[i]];
-    const present = all.filter((stretch) => stretch.from <= from && stretch.until >= until);
+    const present = all.filter((segment) => segment.from <= from && segment.until >= until);
     if (present.length === 0) continue;
     const gaps = present.filter(({ kind }) => kind === "gap");
     const kind = gaps.length > 0 ? "gap" : "held";
-    const shards = (gaps.length > 0 ? gaps : present.filter((stretch) => stretch.from === from)).map(({ shard }) => shard);
+    const shards = (gaps.length > 0 ? gaps : present.filter((segment) => segment.from === from)).map(({ shard }) => shard);
     const last = folded.at(-1);
-    const continues = last?.kind === kind && from - last.until <= AT_ONCE;
-    if (continues && (kind === "gap" || shards.length === 0 || from - last.from <= AT_ONCE)) {
-      Object.assign(last, { until, shards: rising([...last.shards, ...shards]) });
+    const continues = last?.kind === kind && from - last.until <= MOVE_TOLERANCE_MILLIS;
+    if (continues && (kind === "gap" || shards.length === 0 || from - last.from <= MOVE_TOLERANCE_MILLIS)) {
+      Object.assign(last, { until, shards: sortedUnique([...last.shards, ...shards]) });
     } else {
       folded.push({ kind, from, until, shards });
     }

@@ -2,20 +2,20 @@
 
 /** @import { Lock } from "./picture.js" */
 import { h } from "./dom.js";
-import { slotOf, time } from "./picture.js";
-import { rising } from "./shards.js";
-import { compare, moment } from "./words.js";
+import { parseTime, slotOf } from "./picture.js";
+import { sortedUnique } from "./shards.js";
+import { compareStrings, formatTimestamp } from "./words.js";
 
 /** @param {Lock} lock */
-export function map(lock) {
+export function renderShardMap(lock) {
   const { withoutOwner = [], restless = [] } = lock.shards ?? {};
-  const owners = [...new Set(lock.holders.map(({ pod }) => pod))].sort(compare);
+  const owners = [...new Set(lock.holders.map(({ pod }) => pod))].sort(compareStrings);
 
   /** @param {number} shard */
   const cell = (shard) => {
-    const turn = lock.holders.find((each) => slotOf(each) === shard);
+    const term = lock.holders.find((each) => slotOf(each) === shard);
     const isRestless = restless.includes(shard);
-    const state = turn ? `since ${moment(time(turn.since))}, with token ${turn.fencingToken}` : "has no owner";
+    const state = term ? `since ${formatTimestamp(parseTime(term.since))}, with token ${term.fencingToken}` : "has no owner";
     const title = `shard ${shard} ${state}${isRestless ? "; it loses its owner again and again" : ""}`;
     return h("li", { key: `${shard}`, class: isRestless ? "restless" : undefined, title }, `${shard}`, isRestless && "↻");
   };
@@ -33,6 +33,6 @@ export function map(lock) {
     "div",
     { key: "shards", class: "shards", role: "group", "aria-label": "shards by pod" },
     withoutOwner.length > 0 && box("✕ no owner", withoutOwner, lock.group === "idle" ? "unowned" : "unowned bad"),
-    owners.map((pod) => box(pod, rising(lock.holders.filter((turn) => turn.pod === pod).map(slotOf)), "owned")),
+    owners.map((pod) => box(pod, sortedUnique(lock.holders.filter((term) => term.pod === pod).map(slotOf)), "owned")),
   );
 }

@@ -1,54 +1,54 @@
 // The bar that shows who held a lock.
 
-/** @import { Scale } from "./choices.js" */
-/** @import { Stretch } from "./lanes.js" */
+/** @import { TimeScale } from "./choices.js" */
+/** @import { Segment } from "./lanes.js" */
 /** @import { Lock } from "./picture.js" */
 import { h } from "./dom.js";
 import { lanesByCluster } from "./lanes.js";
-import { shardLane } from "./shard-lane.js";
-import { shardsText } from "./shards.js";
-import { count, moment, span } from "./words.js";
+import { mergeShardLanes } from "./shard-lane.js";
+import { formatShards } from "./shards.js";
+import { formatCount, formatDuration, formatTimestamp } from "./words.js";
 
-const TONES = 4;
+const POD_COLOR_COUNT = 4;
 
-/** @param {Lock} lock @param {Scale} scale @param {number} now */
-export function timeline(lock, scale, now) {
+/** @param {Lock} lock @param {TimeScale} scale @param {number} now */
+export function renderTimeline(lock, scale, now) {
   /** From the right edge, in steps that are smaller than a pixel. @param {number} at */
   const percent = (at) => Math.round(1000 * Math.min(1, Math.max(0, (now - at) / scale.millis))) / 10;
-  const all = lock.shards ? [{ cluster: undefined, stretches: shardLane(lock, now) }] : lanesByCluster(lock, now);
-  const shown = all.map(({ cluster, stretches }) => ({
+  const all = lock.shards ? [{ cluster: undefined, segments: mergeShardLanes(lock, now) }] : lanesByCluster(lock, now);
+  const shown = all.map(({ cluster, segments }) => ({
     cluster,
-    stretches: stretches.filter(({ kind, until }) => kind !== "unused" && now - until < scale.millis),
+    segments: segments.filter(({ kind, until }) => kind !== "unused" && now - until < scale.millis),
   }));
-  const pods = [...new Set(lock.turns.map((turn) => turn.pod))];
+  const pods = [...new Set(lock.turns.map((term) => term.pod))];
 
-  /** @param {Stretch} stretch */
-  const piece = (stretch) => {
-    const { kind, from, until, turn, shards = [] } = stretch;
+  /** @param {Segment} segment */
+  const renderSegment = (segment) => {
+    const { kind, from, until, term, shards = [] } = segment;
     const style = {
       right: `${percent(until)}%`,
       width: `${Math.max(0, percent(from) - percent(until)).toFixed(1)}%`,
-      "--tone": turn ? `var(--tone-${pods.indexOf(turn.pod) % TONES})` : "",
+      "--tone": term ? `var(--tone-${pods.indexOf(term.pod) % POD_COLOR_COUNT})` : "",
     };
-    const label = turn
-      ? shortName(turn.cluster === lock.sharing?.here ? turn.pod : turn.pod.replace(/\.[^.]*$/, ""))
+    const label = term
+      ? shortPodName(term.cluster === lock.sharing?.here ? term.pod : term.pod.replace(/\.[^.]*$/, ""))
       : kind === "held"
         ? shards.length > 0 && `${shards.length} acquired`
         : kind === "paused" && "paused";
-    return h("i", { class: kind, style, title: title(stretch) }, label && h("span", {}, label));
+    return h("i", { class: kind, style, title: segmentTooltip(segment) }, label && h("span", {}, label));
   };
 
-  /** @param {Stretch["kind"]} kind */
-  const number = (kind) => new Set(shown.flatMap(({ stretches }) => stretches.filter((each) => each.kind === kind))).size;
-  const spoken = `last ${scale.name}: ${count(number("held"), lock.shards ? "change" : "turn")}, ${count(number("gap"), "gap")}`;
+  /** @param {Segment["kind"]} kind */
+  const countSegments = (kind) => new Set(shown.flatMap(({ segments }) => segments.filter((each) => each.kind === kind))).size;
+  const spoken = `last ${scale.name}: ${formatCount(countSegments("held"), lock.shards ? "change" : "turn")}, ${formatCount(countSegments("gap"), "gap")}`;
   return h(
     "span",
     { class: "lanes", role: "img", "aria-label": spoken },
-    shown.map(({ cluster, stretches }) =>
+    shown.map(({ cluster, segments }) =>
       h(
         "span",
         { class: cluster ? "lane of-cluster" : "lane" },
-        stretches.map(piece),
+        segments.map(renderSegment),
         cluster && h("b", {}, cluster === lock.sharing?.here ? `${cluster} (this one)` : cluster),
       ),
     ),
@@ -56,12 +56,13 @@ export function timeline(lock, scale, now) {
 }
 
 /** The part that differs among the pods of a workload. The number of a StatefulSet's pod says little alone. @param {string} pod */
-const shortName = (pod) => /[^-]+(-\d{1,3})?$/.exec(pod)?.[0] ?? pod;
+const shortPodName = (pod) => /[^-]+(-\d{1,3})?$/.exec(pod)?.[0] ?? pod;
 
-/** @param {Stretch} stretch */
-function title({ kind, from, until, turn, shards }) {
-  if (shards && kind === "gap") return `no owner for ${shardsText(shards)}, within ${span(until - from)} from ${moment(from)}`;
-  if (shards) return `${shards.length > 0 ? `${shardsText(shards)} acquired` : "held"}, from ${moment(from)}`;
-  if (turn && !turn.until) return `${turn.pod} since ${moment(from)}`;
-  return `${turn?.pod ?? (kind === "paused" ? "paused" : "nobody")} for ${span(until - from)}, from ${moment(from)}`;
+/** @param {Segment} segment */
+function segmentTooltip({ kind, from, until, term, shards }) {
+  if (shards && kind === "gap")
+    return `no owner for ${formatShards(shards)}, within ${formatDuration(until - from)} from ${formatTimestamp(from)}`;
+  if (shards) return `${shards.length > 0 ? `${formatShards(shards)} acquired` : "held"}, from ${formatTimestamp(from)}`;
+  if (term && !term.until) return `${term.pod} since ${formatTimestamp(from)}`;
+  return `${term?.pod ?? (kind === "paused" ? "paused" : "nobody")} for ${formatDuration(until - from)}, from ${formatTimestamp(from)}`;
 }

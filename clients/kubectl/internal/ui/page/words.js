@@ -1,6 +1,6 @@
 // Durations, times and counts as text.
 
-const MOMENT = new Intl.DateTimeFormat([], {
+const TIMESTAMP_FORMAT = new Intl.DateTimeFormat([], {
   month: "short",
   day: "numeric",
   hour: "2-digit",
@@ -10,7 +10,7 @@ const MOMENT = new Intl.DateTimeFormat([], {
 });
 
 /** Writes a duration with one unit, rounded down. @param {number} millis */
-export function span(millis) {
+export function formatDuration(millis) {
   const seconds = Math.max(0, Math.floor(millis / 1000));
   if (!Number.isFinite(seconds)) return "an unknown time";
   if (seconds < 100) return `${seconds} s`;
@@ -20,13 +20,13 @@ export function span(millis) {
 }
 
 /** @param {number} millis */
-export const moment = (millis) => (Number.isFinite(millis) ? MOMENT.format(millis) : "an unknown time");
+export const formatTimestamp = (millis) => (Number.isFinite(millis) ? TIMESTAMP_FORMAT.format(millis) : "an unknown time");
 
 /** @param {number} number @param {string} noun whose plural ends in s */
-export const count = (number, noun) => `${number} ${noun}${number === 1 ? "" : "s"}`;
+export const formatCount = (number, noun) => `${number} ${noun}${number === 1 ? "" : "s"}`;
 
 /** Appends a detail that may be empty. @param {string | undefined} sentence @param {string | undefined} detail */
-export const withDetail = (sentence = "", detail = "") => (detail ? `${sentence}: ${detail}` : sentence);
+export const appendDetail = (sentence = "", detail = "") => (detail ? `${sentence}: ${detail}` : sentence);
 
 /** Sorts as Go does, whatever the browser's language. @param {string} one @param {string} other */
-export const compare = (one, other) => Number(one > other) - Number(one < other);
+export const compareStrings = (one, other) => Number(one > other) - Number(one < other);

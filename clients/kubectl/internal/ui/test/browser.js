@@ -13,7 +13,7 @@ import { isDeepStrictEqual } from "node:util";
  * @typedef {{width?: number, height?: number, dark?: boolean}} Screen
  */
 
-const PATIENCE = 30_000;
+const WAIT_TIMEOUT_MILLIS = 30_000;
 const FLAGS = [
   "--headless",
   "--disable-gpu",
@@ -31,7 +31,7 @@ const FLAGS = [
 
 /** Repeats a reading until it gives the wanted value. @param {() => unknown} read @param {unknown} wanted a value, or a pattern for a text */
 export async function eventually(read, wanted) {
-  const deadline = Date.now() + PATIENCE;
+  const deadline = Date.now() + WAIT_TIMEOUT_MILLIS;
   for (;;) {
     const got = await read();
     if (wanted instanceof RegExp ? wanted.test(String(got)) : isDeepStrictEqual(got, wanted)) return;

@@ -5,12 +5,12 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { readChoices, SCALES, writeChoices } from "../page/choices.js";
-import { lines } from "../page/feed.js";
-import { lanes } from "../page/lanes.js";
-import { shardLane } from "../page/shard-lane.js";
-import { moves, ranges, rising } from "../page/shards.js";
-import { span } from "../page/words.js";
+import { formatChoices, parseChoices, TIME_SCALES } from "../page/choices.js";
+import { readLines } from "../page/feed.js";
+import { lanesBySlot } from "../page/lanes.js";
+import { mergeShardLanes } from "../page/shard-lane.js";
+import { formatRanges, groupShardMoves, sortedUnique } from "../page/shards.js";
+import { formatDuration } from "../page/words.js";
 import { FakeApi } from "./fake-api.js";
 import { lockWithPods, minutesAgo, pausedFor, sharedLock } from "./made-up.js";
 import { Plugin } from "./plugin.js";
@@ -25,7 +25,7 @@ async function served(objects) {
   try {
     api.put(objects);
     await plugin.start(api);
-    for await (const line of lines(await fetch(`${plugin.url}pictures`))) {
+    for await (const line of readLines(await fetch(`${plugin.url}pictures`))) {
       const { locks } = JSON.parse(line);
       if (locks) return locks;
     }
@@ -47,19 +47,20 @@ function seeded(seed) {
 
 test("spans are those of the examples", () => {
   assert.ok(examples.spans.length > 0);
-  for (const { seconds, text } of examples.spans) assert.equal(span(seconds * 1000), text);
+  for (const { seconds, text } of examples.spans) assert.equal(formatDuration(seconds * 1000), text);
 });
 
 test("moves are those of the examples", () => {
   assert.ok(examples.moves.length > 0);
-  for (const { name, turns, want } of examples.moves) assert.deepEqual({ name, moves: moves(turns) }, { name, moves: want });
+  for (const { name, turns, want } of examples.moves)
+    assert.deepEqual({ name, moves: groupShardMoves(turns) }, { name, moves: want });
 });
 
 test("ranges can be read back, and are the shortest", () => {
   for (let seed = 1; seed <= 300; seed++) {
     const random = seeded(seed);
-    const numbers = rising(Array.from({ length: 1 + random(100) }, () => random(64)));
-    const parts = ranges(numbers).split(", ");
+    const numbers = sortedUnique(Array.from({ length: 1 + random(100) }, () => random(64)));
+    const parts = formatRanges(numbers).split(", ");
     const read = parts.flatMap((part) => {
       const [first, last = first] = part.split("-").map(Number);
       return Array.from({ length: last - first + 1 }, (_, i) => first + i);
@@ -74,7 +75,7 @@ test("the one lane of shards shows each gap of each shard, and no other", async 
     const random = seeded(i + 1);
     return [0, 1, 2, 3].flatMap((slot) => {
       const end = 10 + random(30);
-      /** @type {import("./made-up.js").ShortTurn[]} */
+      /** @type {import("./made-up.js").ShortTerm[]} */
       const both = [
         ["a", 50, end, "Vanished", { slot }],
         ["b", end - random(4), undefined, undefined, { slot }],
@@ -87,7 +88,7 @@ test("the one lane of shards shows each gap of each shard, and no other", async 
   );
   for (const [i, past] of pasts.entries()) {
     const seed = i + 1;
-    const lane = shardLane(locks[`seed-${seed}/b`], NOW);
+    const lane = mergeShardLanes(locks[`seed-${seed}/b`], NOW);
     for (let minute = 0.5; minute < 50; minute++) {
       const at = Date.parse(minutesAgo(minute));
       const owned = past.filter(([, from, until = 0]) => from > minute && minute > until).length;
@@ -98,7 +99,8 @@ test("the one lane of shards shows each gap of each shard, and no other", async 
 });
 
 /** @param {Json[]} objects */
-const kinds = async (objects) => lanes((await served(objects))["a/b"], NOW).map((lane) => lane.map(({ kind }) => kind).join(" "));
+const kinds = async (objects) =>
+  lanesBySlot((await served(objects))["a/b"], NOW).map((lane) => lane.map(({ kind }) => kind).join(" "));
 
 test("the time between the runs of a Job is no fault, unless a holder vanished", async () => {
   const objects = lockWithPods("a/b", {
@@ -145,11 +147,11 @@ test("a time in which another cluster may have held the lock is no gap", async (
   assert.deepEqual(await kinds(objects), ["held held held"]);
 });
 
-test("stretches never overlap, and every time of two seconds without a holder has one", async () => {
+test("segments never overlap, and every time of two seconds without a holder has one", async () => {
   const objects = Array.from({ length: 300 }, (_, i) => {
     const random = seeded(i + 1);
     let at = 2000;
-    /** @type {import("./made-up.js").ShortTurn[]} */
+    /** @type {import("./made-up.js").ShortTerm[]} */
     const past = Array.from({ length: 1 + random(19) }, () => {
       const from = at - random(4) / 60;
       at = from - random(60);
@@ -159,7 +161,7 @@ test("stretches never overlap, and every time of two seconds without a holder ha
   });
   const locks = await served(objects.flat());
   for (let seed = 1; seed <= 300; seed++) {
-    const [lane] = lanes(locks[`seed-${seed}/b`], NOW);
+    const [lane] = lanesBySlot(locks[`seed-${seed}/b`], NOW);
     assert.equal(lane.at(-1)?.until, NOW, `seed ${seed}`);
     for (let i = 1; i < lane.length; i++) assert.ok([0, 1000].includes(lane[i].from - lane[i - 1].until), `seed ${seed}`);
   }
@@ -174,9 +176,9 @@ test("the address keeps any choices", () => {
       namespace: text(),
       filter: text(),
       only: undefined,
-      scale: SCALES[random(4)],
+      scale: TIME_SCALES[random(4)],
       open: new Set(["a/b", "c/d"].slice(random(3))),
     };
-    assert.deepEqual(readChoices(writeChoices(choices)), choices, `seed ${seed}`);
+    assert.deepEqual(parseChoices(formatChoices(choices)), choices, `seed ${seed}`);
   }
 });

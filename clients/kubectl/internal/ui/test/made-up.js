@@ -1,12 +1,12 @@
 // Made-up objects, for the tests and the pictures.
 
-/** @import { Turn } from "../page/picture.js" */
+/** @import { Term } from "../page/picture.js" */
 /** @import { Json } from "./browser.js" */
 
 /**
- * @typedef {[pod: string, from: number, until?: number, ended?: string, more?: Partial<Turn>]} ShortTurn Times are minutes ago.
- * @typedef {object} Story
- * @property {ShortTurn[]} [turns]
+ * @typedef {[pod: string, from: number, until?: number, ended?: string, more?: Partial<Term>]} ShortTerm Times are minutes ago.
+ * @typedef {object} Scenario
+ * @property {ShortTerm[]} [turns]
  * @property {string[]} [pods] by default, those of the turns
  * @property {Json} [spec]
  * @property {Json[]} [conditions] replace the usual ones of their types
@@ -28,7 +28,7 @@ function object(kind, key, more) {
   };
 }
 
-/** Returns a lock, and then its pods. @param {string} key @param {Story} story @returns {Json[]} */
+/** Returns a lock, and then its pods. @param {string} key @param {Scenario} story @returns {Json[]} */
 export function lockWithPods(key, { turns = [], pods = turns.map(([pod]) => pod), spec, conditions = [], report } = {}) {
   const history = turns.map(([pod, from, until, ended, more], i) => ({
     pod,
@@ -84,7 +84,7 @@ export function lockWithPods(key, { turns = [], pods = turns.map(([pod]) => pod)
 
 /**
  * A lock that the clusters fra and dub share, as dub sees it. A pod of fra is written pod.fra.
- * @param {string} key @param {Story} story @param {{candidates?: number, suspended?: boolean}} [fra] @returns {Json[]}
+ * @param {string} key @param {Scenario} story @param {{candidates?: number, suspended?: boolean}} [fra] @returns {Json[]}
  */
 export function sharedLock(key, story, fra = {}) {
   const [lock, ...pods] = lockWithPods(key, { ...story, spec: { nodeSet: "eu", ...story.spec } });
@@ -110,9 +110,9 @@ export function shardedLock(key, shards, [gone, ...pods], unowned = []) {
   const turns = Array.from({ length: shards }, (_, slot) => {
     const place = Math.floor((slot * pods.length) / shards);
     const [until, ended] = unowned.includes(slot) ? [5, "Released"] : [];
-    /** @type {ShortTurn[]} */
+    /** @type {ShortTerm[]} */
     const before = place === 0 ? [[gone, 50, 20, "Vanished", { slot }]] : [];
-    /** @type {ShortTurn} */
+    /** @type {ShortTerm} */
     const last = [pods[place], place === 0 ? 19 : 50, until, ended, { slot }];
     return [...before, last];
   });
@@ -147,14 +147,14 @@ export const operatorLease = (minutes) => ({
   spec: { renewTime: minutesAgo(minutes) },
 });
 
-/** @param {number} minutes @returns {Story} */
+/** @param {number} minutes @returns {Scenario} */
 export const pausedFor = (minutes) => ({
   spec: { suspend: true },
   conditions: [{ type: "Suspended", status: "True", observedGeneration: 1, lastTransitionTime: minutesAgo(minutes) }],
   report: { reason: "Suspended" },
 });
 
-/** @type {Story} */
+/** @type {Scenario} */
 const UNHEALTHY = {
   spec: { appHealth: { httpGet: { path: "/healthz", port: 8080 } } },
   report: { reason: "NotHeld", message: "its application is not healthy or does not run, so it does not campaign" },
@@ -199,7 +199,7 @@ export function manyLocks() {
     const name = `${jobs[i % 10]}-${["eu", "us", "asia"][Math.floor(i / 100)]}`;
     const pods = [0, 1, 2].map(() => `${name}-7c9d6f-${(36 ** 4 + random(35 * 36 ** 4)).toString(36)}`);
     const isSick = i % 101 === 17;
-    /** @type {ShortTurn[]} */
+    /** @type {ShortTerm[]} */
     const turns = [];
     for (let from = 1500; ; ) {
       const until = from - 120 - random(700);
