@@ -1,19 +1,19 @@
-// What the person has chosen. It is in the address after the #, so a reload keeps it, and no server sees it.
+// The user's view settings. They are stored in the URL fragment, so they survive a reload and are never sent to a server.
 
 /** @import { Group } from "./picture.js" */
 
 /**
  * @typedef {object} Choices
- * @property {string} namespace empty for all
- * @property {string} filter
- * @property {Group | undefined} only
- * @property {TimeScale | undefined} scale absent until the person chooses one
- * @property {Set<string> | undefined} open the keys of the open locks; absent until the person opens or closes one
+ * @property {string} namespace empty for all namespaces
+ * @property {string} filter the search text
+ * @property {Group | undefined} only the only health group to show
+ * @property {TimeScale | undefined} scale undefined until the user chooses one
+ * @property {Set<string> | undefined} open the keys of the expanded locks; undefined until the user expands or collapses one
  */
 
-/** @typedef {{name: string, millis: number, step: number}} TimeScale The step lies between two ticks. */
+/** @typedef {{name: string, millis: number, step: number}} TimeScale The timeline's width and tick interval, in milliseconds. */
 
-/** Those that need a person come first. @type {Group[]} */
+/** The health groups in display order: locks that need attention come first. @type {Group[]} */
 export const HEALTH_GROUPS = ["needs-you", "fine", "idle"];
 
 /** @type {TimeScale[]} */

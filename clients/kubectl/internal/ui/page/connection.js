@@ -1,3 +1,3 @@
-// The plugin serves this module with the name of its cluster, and with the options that a copied command needs to reach it.
+// A placeholder. The plugin serves this module with its cluster's name, and with the kubectl flags that select that cluster.
 
 export const connection = { cluster: "", options: "" };

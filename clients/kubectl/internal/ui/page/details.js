@@ -1,4 +1,4 @@
-// What an open lock shows: each pod and why, the last turns as text, and the votes of its nodes.
+// Renders the details of an expanded lock: the state of each pod, the recent terms, and the votes of its Redis nodes.
 
 /** @import { Child } from "./dom.js" */
 /** @import { Lock, Sharing, State, Term } from "./picture.js" */
@@ -41,7 +41,10 @@ export function renderDetails(lock, view) {
 
 const TABLE_CAPTIONS = { clusters: "Clusters", "pods-of-lock": "Pods", turns: "History" };
 
-/** A plugin's options must follow its name. @param {string} command */
+/**
+ * Inserts the user's connection flags into a kubectl command. For a plugin, they must follow its name.
+ * @param {string} command
+ */
 const withConnectionFlags = (command) => command.replace(/^kubectl( holdfast)?/, (program) => program + connection.options);
 
 /** @param {keyof typeof TABLE_CAPTIONS} name @param {Child[]} headings @param {Child[]} rows */
@@ -144,7 +147,10 @@ function renderTermHistory(lock, now) {
 
 const MAX_MOVE_ROWS = 10;
 
-/** Shards that moved together have one row. The map has their tokens. @param {Lock} lock @param {number} now */
+/**
+ * Renders a sharded lock's history, with one row for the shards that moved together. The shard map shows their tokens.
+ * @param {Lock} lock @param {number} now
+ */
 function renderShardMoves(lock, now) {
   const all = groupShardMoves(lock.turns).toReversed();
   const rows = all
@@ -186,7 +192,10 @@ const END_REASON_LABELS = new Map([
   ["Suspended", "paused"],
 ]);
 
-/** A later operator may know more words. Events have none. @param {Term} term */
+/**
+ * Describes why a term ended. A newer operator may write an unknown reason, and terms read from Events have none.
+ * @param {Term} term
+ */
 const formatEndReason = (term) =>
   term.until ? appendDetail(END_REASON_LABELS.get(term.ended) ?? term.ended ?? "ended", term.message) : "still holds";
 

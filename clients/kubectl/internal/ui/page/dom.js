@@ -1,5 +1,5 @@
-// The only module that writes into the document. A string always becomes a text node, so no text is ever read as HTML.
-// It changes only what differs from the last drawing, so the focus and selected text stay.
+// A minimal virtual DOM, and the only module that creates DOM nodes. A string always becomes a text node, so no text is ever
+// parsed as HTML. It patches only what differs from the last render, which preserves the focus and the text selection.
 
 /**
  * @typedef {object} Properties
@@ -18,7 +18,7 @@
 const virtualNodeByDomNode = new WeakMap();
 
 /**
- * Describes an element. An attribute that is undefined is left out.
+ * Creates a virtual element, as in hyperscript. An attribute whose value is undefined is omitted.
  * @param {string} tag @param {VirtualElement["properties"]} properties @param {...(Child | Child[])} children @returns {VirtualElement}
  */
 export const h = (tag, properties, ...children) => ({ tag, properties, children: withoutEmptyChildren(children.flat()) });
@@ -27,11 +27,11 @@ export const h = (tag, properties, ...children) => ({ tag, properties, children:
 const withoutEmptyChildren = (children) =>
   children.filter((child) => child !== undefined && child !== false).filter((child) => child !== "");
 
-/** Makes these the children of the element with this id. @param {string} id @param {Child[]} children */
+/** Renders these virtual nodes as the children of the element with this id. @param {string} id @param {Child[]} children */
 export function draw(id, children) {
   const focused = document.activeElement;
   reconcileChildren(elementById(id), withoutEmptyChildren(children));
-  // An element that has moved has lost the focus.
+  // Restore the focus, because moving an element in the DOM blurs it.
   if (focused instanceof HTMLElement && focused !== document.activeElement) focused.focus({ preventScroll: true });
 }
 
@@ -83,7 +83,10 @@ function patchNode(node, wanted) {
   }
 }
 
-/** The policy forbids the attribute style. @param {HTMLElement} node @param {Record<string, string>} old @param {Record<string, string>} style */
+/**
+ * Updates inline styles property by property, because the Content-Security-Policy forbids the style attribute.
+ * @param {HTMLElement} node @param {Record<string, string>} old @param {Record<string, string>} style
+ */
 function setStyle(node, old, style) {
   for (const name in { ...old, ...style }) {
     if (style[name] !== old[name]) node.style.setProperty(name, style[name] ?? "");

@@ -1,17 +1,21 @@
-// Reads the pictures of one namespace, or of all. The path is relative, because the server decides where the page is.
+// Reads the server's stream of snapshots for one namespace, or for all. The URL is relative, because the server chooses
+// the page's path prefix.
 
 /** @import { Lock, Snapshot } from "./picture.js" */
 import { parseTime } from "./picture.js";
 
-/** The server writes a line each second. */
+/** The stream is reopened after this long without data. The server normally sends a line each second. */
 const STREAM_IDLE_TIMEOUT_MILLIS = 30_000;
 const NO_RESPONSE_MESSAGE =
   "This picture is old: the command that serves the page does not answer. If it has ended, start it again.";
 
 export class SnapshotStream {
-  /** Absent until a picture has had locks. @type {Map<string, Lock> | undefined} */
+  /** The locks by namespace/name. Undefined until a snapshot has included them. @type {Map<string, Lock> | undefined} */
   locks;
-  /** The time of these locks. It stands still without new pictures, or the page would claim that the holders still hold. */
+  /**
+   * The time of the last snapshot. It does not advance by itself, or a stale page would claim that the holders still hold
+   * their locks.
+   */
   now = Date.now();
   isStale = false;
   /** @type {string[]} */
@@ -28,7 +32,7 @@ export class SnapshotStream {
     this.#onChange = onChange;
   }
 
-  /** Reads until `stop`, and tries again after each failure. */
+  /** Reads the stream until `stop` is called, and reconnects with exponential backoff after each failure. */
   async start() {
     this.stop();
     this.#abortController = new AbortController();
@@ -40,18 +44,18 @@ export class SnapshotStream {
       this.isStale = true;
       this.notes = [note];
       this.#onChange();
-      // Only attempts that end quickly lengthen the pause.
+      // Reset the backoff after an attempt that lasted for a while.
       if (Date.now() - began > 5000) retryDelay = 250;
       await new Promise((resume) => setTimeout(resume, retryDelay));
     }
   }
 
-  /** Closes the connection, and keeps the last picture. */
+  /** Closes the connection, and keeps the last snapshot. */
   stop() {
     this.#abortController.abort();
   }
 
-  /** Returns the note that says why the stream has ended. @param {AbortSignal} signal */
+  /** Reads snapshots until the stream ends, and returns a message that says why it did. @param {AbortSignal} signal */
   async #readStream(signal) {
     const attempt = new AbortController();
     const startIdleTimer = () => setTimeout(() => attempt.abort(), STREAM_IDLE_TIMEOUT_MILLIS);
@@ -59,7 +63,7 @@ export class SnapshotStream {
     try {
       const response = await fetch(`pictures?${new URLSearchParams({ namespace: this.namespace })}`, {
         signal: AbortSignal.any([signal, attempt.signal]),
-        // Otherwise the browser's cache makes a second window wait for the stream of the first.
+        // Bypass the browser's cache, which would make a second window wait for the first one's stream to end.
         cache: "no-store",
       });
       if (!response.ok) return `This picture is old, and the page tries again: ${(await response.json()).message}`;
@@ -77,7 +81,7 @@ export class SnapshotStream {
 
   /** @param {Snapshot} snapshot */
   #applySnapshot({ now, old = false, notes = [], operatorAwaySince, locks }) {
-    // A new stream needs a moment for its lists. Until it has a result, the last picture stays as it is.
+    // A new stream has no locks until the server has listed them. Keep the last snapshot until then.
     if (!locks && notes.length === 0) return;
     this.isStale = old;
     this.notes = notes;

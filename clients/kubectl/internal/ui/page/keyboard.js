@@ -1,4 +1,4 @@
-// The page's shortcuts. Enter and Space on a lock are the browser's own.
+// Keyboard shortcuts. The browser itself handles Enter and Space on a lock's row.
 
 /** @param {HTMLInputElement} filter @param {() => void} nextScale */
 export function listenToKeys(filter, nextScale) {

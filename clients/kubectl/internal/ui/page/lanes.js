@@ -1,4 +1,4 @@
-// Cuts the past of each slot of a lock into segments, and decides which times without a holder were a fault.
+// Splits the history of each slot of a lock into timeline segments, and decides which periods without a holder were a fault.
 
 /** @import { Lock, Term } from "./picture.js" */
 import { isActivePod, parseTime, slotOf } from "./picture.js";
@@ -8,26 +8,30 @@ import { isActivePod, parseTime, slotOf } from "./picture.js";
  * @typedef {{kind: "held" | GapKind, from: number, until: number, term?: Term, shards?: number[]}} Segment
  */
 
-/** Times have whole seconds, so a shorter gap may be a hand-over of some milliseconds. */
+/** Shorter gaps are not drawn: timestamps have whole seconds, so such a gap may be a hand-over of a few milliseconds. */
 export const MIN_GAP_SECONDS = 2;
 
 /** @param {Term} term */
 export const endedInFailure = ({ ended = "" }) => ["Vanished", "LostQuorum", "Unhealthy"].includes(ended);
 
 /**
- * Says what the time before a term was. Nothing records whether pods waited then, so the present pods decide.
+ * Classifies the period without a holder before a term as a pause, as unused, or as a gap, which is a fault.
+ * Nothing records whether pods were waiting at the time, so this judges by the lock's current pods.
  * @param {Lock} lock @param {Term} term @returns {GapKind}
  */
 export function classifyGapBefore({ pods, podsUnknown, forJobs, turns }, term) {
   if (term.afterPause) return "paused";
-  // A move of shards is a copy of its first term.
+  // Search by slot and token instead of identity, because a shard move is a copy of its first term.
   const index = turns.findIndex((each) => slotOf(each) === slotOf(term) && each.fencingToken === term.fencingToken);
   const before = turns.slice(0, index).findLast((each) => slotOf(each) === slotOf(term));
   const hasNoPods = !podsUnknown && !pods.some(isActivePod);
   return (hasNoPods || forJobs) && !(before && endedInFailure(before)) ? "unused" : "gap";
 }
 
-/** Has one lane for each shard, or for each slot that was ever held, and at least one. @param {Lock} lock @param {number} now */
+/**
+ * Returns a lane of segments for each shard, or for each slot that was ever held. There is always at least one lane.
+ * @param {Lock} lock @param {number} now
+ */
 export function lanesBySlot(lock, now) {
   const slots = lock.shards
     ? Array.from({ length: lock.shards.of }, (_, shard) => shard)
@@ -50,7 +54,8 @@ export function lanesBySlot(lock, now) {
 }
 
 /**
- * Has one lane for each cluster of a shared lock. A time without a holder is the same segment in all of them.
+ * Returns a lane for each cluster of a multi-cluster lock, and otherwise for each slot.
+ * A period without a holder appears in the lanes of all clusters.
  * @param {Lock} lock @param {number} now @returns {{cluster?: string, segments: Segment[]}[]}
  */
 export function lanesByCluster(lock, now) {
@@ -68,10 +73,10 @@ function trailingGapSegments(lock, last, now) {
   const from = parseTime(last?.until ?? lock.freeSince ?? lock.created);
   const isWanted = lock.group === "needs-you" || lock.standby > 0 || (lock.shards && lock.holders.length > 0);
   if (lock.sharing?.blind) return [];
-  // Nothing records when another cluster began its pause.
+  // Nothing records when another cluster began its pause, so show the whole period as paused.
   if (lock.sharing?.pausedElsewhere) return [{ kind: "paused", from, until: now }];
   if (last?.ended === "Suspended") {
-    // Nothing records the end of a pause. So only the present instant is known to be a gap.
+    // Nothing records when a pause ended, so only the current instant is known to be a gap.
     /** @type {Segment} */
     const paused = { kind: "paused", from, until: now };
     return isWanted && !lock.suspend ? [paused, { kind: "gap", from: now, until: now }] : [paused];

@@ -1,4 +1,4 @@
-// The start of the page. Data flows one way: the server decides, feed.js reads its pictures, and overview.js draws them.
+// The page's entry point. Data flows one way: the server diagnoses, feed.js reads its snapshots, and overview.js renders them.
 
 /** @import { Choices } from "./choices.js" */
 /** @import { Actions } from "./overview.js" */
@@ -22,7 +22,7 @@ function drawNow() {
   view = drawPage(feed, choices, actions);
 }
 
-/** One drawing serves all pictures that have arrived together. */
+/** Schedules a render, so that snapshots that arrive together cause only one. */
 function drawSoon() {
   if (isDrawScheduled || document.hidden) return;
   isDrawScheduled = true;
@@ -32,7 +32,9 @@ function drawSoon() {
   });
 }
 
-/** A hidden tab leaves its connection to the other tabs, and the server ends its watches. */
+/**
+ * Starts or stops the stream. A hidden tab disconnects, which frees a connection for other tabs and ends the server's watches.
+ */
 function syncConnection() {
   if (document.hidden || (feed.namespace && !isNamespace(feed.namespace))) feed.stop();
   else void feed.start();

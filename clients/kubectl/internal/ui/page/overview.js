@@ -1,4 +1,4 @@
-// Draws the whole page from the last picture and what the person has chosen.
+// Renders the whole page from the last snapshot and the user's view settings.
 
 /** @import { Choices } from "./choices.js" */
 /** @import { SnapshotStream } from "./feed.js" */
@@ -14,9 +14,9 @@ import { compareStrings, formatTimestamp } from "./words.js";
 
 /** @typedef {Pick<View, "copy" | "copied"> & {choose: (change: Partial<Choices>) => void}} Actions */
 
-/** Up to this number, locks are open at first. */
+/** With at most this many locks, all are expanded initially. */
 const MAX_LOCKS_OPEN_BY_DEFAULT = 3;
-/** Above this number, rows are lower. */
+/** With more locks than this, the list uses compact rows. */
 const DENSE_LAYOUT_THRESHOLD = 40;
 
 /** @param {SnapshotStream} feed @param {Choices} choices @param {Actions} actions */
@@ -62,7 +62,10 @@ export function drawPage(feed, choices, actions) {
   return view;
 }
 
-/** Whether each word is part of the name of the lock, of one of its pods, or of their nodes. @param {Lock} lock @param {string} words */
+/**
+ * Whether each search word occurs in the name of the lock, of one of its pods, or of their Kubernetes nodes.
+ * @param {Lock} lock @param {string} words
+ */
 function matchesFilter(lock, words) {
   const names = [lockKey(lock), ...lock.pods.flatMap(({ pod, node }) => [pod, node])].join(" ").toLowerCase();
   return words
@@ -71,7 +74,7 @@ function matchesFilter(lock, words) {
     .every((word) => names.includes(word));
 }
 
-/** Says what is missing from the picture, or why it is old. @param {SnapshotStream} feed */
+/** Returns the messages that say what the snapshot lacks, or why it is stale. @param {SnapshotStream} feed */
 function warningLines({ namespace, notes: served, operatorAwaySince }) {
   if (namespace && !isNamespace(namespace))
     return [`"${namespace}" is no name of a namespace. Use lower-case letters, digits and "-".`];

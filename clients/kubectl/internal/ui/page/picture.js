@@ -2,12 +2,12 @@
 // Times are texts as in Kubernetes. An optional field is absent if it is empty or false.
 
 /**
- * @typedef {object} Snapshot One line of the stream `pictures?namespace=`. A line comes after each change, and each second.
- * @property {string} now by the API server's clock. It stands still while the picture is old
- * @property {boolean} [old] whether a watch is broken
- * @property {string[]} [notes] what is missing from the picture, or why the picture is old
- * @property {string} [operatorAwaySince]
- * @property {Record<string, Lock | null>} [locks] all locks by namespace/name; null if a lock is as in the line before.
+ * @typedef {object} Snapshot One line of the stream `pictures?namespace=`. One is sent after each change, and each second.
+ * @property {string} now the time by the API server's clock. It does not advance while the snapshot is stale
+ * @property {boolean} [old] whether the snapshot is stale, because a watch is failing
+ * @property {string[]} [notes] what the snapshot lacks, or why it is stale
+ * @property {string} [operatorAwaySince] the last renewal of the operator's Lease; absent unless the operator is down
+ * @property {Record<string, Lock | null>} [locks] all locks by namespace/name; null if a lock is unchanged since the previous line.
  * The field is absent until the locks and their pods were read
  */
 
@@ -20,24 +20,24 @@
  * @property {number} slots how many pods may hold it
  * @property {string} leaseDuration
  * @property {string} [lockDelay]
- * @property {boolean} [suspend] whether this cluster asks for a pause
+ * @property {boolean} [suspend] whether spec.suspend is set in this cluster
  * @property {Group} group
  * @property {string} [why]
- * @property {string} [next] the command that helps
+ * @property {string} [next] a suggested command to run next
  * @property {number} standby how many pods can take over, in all clusters
  * @property {Verdict[]} pods sorted by state, then by name
  * @property {boolean} [podsUnknown] whether the pods could not be read
  * @property {boolean} [forJobs] whether a pod belongs to a Job
- * @property {string} [preferred] whether the best pod holds a lock with prefer
- * @property {Term[]} holders in all clusters
+ * @property {string} [preferred] the text of the Preferred condition, if the lock has spec.prefer
+ * @property {Term[]} holders the current terms in all clusters
  * @property {boolean} [holderUnknown] whether a pod may hold it although `holders` is empty
- * @property {string} [freeSince] the start of the present time without a holder
- * @property {string} [pausedSince] absent until the operator has proved the pause
- * @property {Term[]} turns newest last
+ * @property {string} [freeSince] since when the lock has had no holder
+ * @property {string} [pausedSince] absent until the operator has confirmed the pause
+ * @property {Term[]} turns the recent terms, oldest first
  * @property {number} transitions
  * @property {{of: number, withoutOwner: number[], restless: number[]}} [shards] only in mode Shards
  * @property {{nodeSet?: string, votes?: string, quorum?: number, nodes?: {name: string, state: string, reason?: string}[]}} redis
- * @property {Sharing} [sharing] absent unless clusters share the lock
+ * @property {Sharing} [sharing] absent unless several clusters share the lock
  */
 
 /**
@@ -53,34 +53,37 @@
  * @property {boolean} [needsPerson]
  * @property {string} [node]
  * @property {string} [rankText]
- * @property {string} [handOver] a command
+ * @property {string} [handOver] the command that hands the lock over to this pod
  */
 
 /**
- * @typedef {object} Term The time in which a pod holds a lock with one token.
- * @property {string} pod pod.cluster for a pod of another cluster
- * @property {string} [cluster] absent unless clusters share the lock
- * @property {number} [slot] absent if the lock has one holder. In mode Shards, it is the shard
+ * @typedef {object} Term The period in which one pod holds a lock with one fencing token.
+ * @property {string} pod the holder's name, in the form pod.cluster for a pod of another cluster
+ * @property {string} [cluster] absent unless several clusters share the lock
+ * @property {number} [slot] the slot or shard number; absent if the lock allows only one holder
  * @property {number} fencingToken
  * @property {string} [since]
  * @property {string} [until] absent while the pod holds the lock
- * @property {string} [ended] a word such as HandedOver. Later operators may know more words
+ * @property {string} [ended] why the term ended, such as HandedOver. Newer operators may write other values
  * @property {string} [message]
- * @property {number} [gapSeconds] for how long nobody held the slot before; absent if that is not known
- * @property {boolean} [afterPause] whether that gap was wanted
+ * @property {number} [gapSeconds] how long the slot had no holder before this term; absent if that is not known
+ * @property {boolean} [afterPause] whether that gap was intended, because the lock was paused
  */
 
 /**
- * @typedef {object} Sharing
+ * @typedef {object} Sharing The state of a lock that several clusters share.
  * @property {string} here the name of this cluster
- * @property {{name: string, candidates: number, role: string, handOver?: string}[]} clusters empty while too few nodes answer
- * @property {boolean} [blind] whether another cluster may hold or pause the lock unseen
+ * @property {{name: string, candidates: number, role: string, handOver?: string}[]} clusters empty without a Redis quorum
+ * @property {boolean} [blind] whether the other clusters' state is unknown, so that one may hold or pause the lock
  * @property {boolean} [pausedElsewhere]
  * @property {string[]} [faults]
  * @property {string} [pendingHandOver] why a hand-over to a cluster has not happened
  */
 
-/** An absent time is before all others. Go writes it as the year 1. @param {string | undefined} text */
+/**
+ * Parses a timestamp to epoch milliseconds. Returns -Infinity for a missing one, which Go writes as the year 1.
+ * @param {string | undefined} text
+ */
 export const parseTime = (text) => (text && !text.startsWith("0001-") ? Date.parse(text) : -Infinity);
 
 /** @param {Lock} lock */

@@ -1,4 +1,4 @@
-// The line of a lock, which opens to show its details.
+// Renders a lock's row, which expands to show its details.
 
 /** @import { TimeScale } from "./choices.js" */
 /** @import { Lock } from "./picture.js" */
@@ -9,7 +9,7 @@ import { renderTimeline } from "./timeline.js";
 import { formatCount, formatDuration } from "./words.js";
 
 /**
- * @typedef {object} View How the page shows all locks at this instant.
+ * @typedef {object} View The display state and callbacks that all rows share in one render.
  * @property {number} now
  * @property {TimeScale} scale
  * @property {boolean} withNamespace

@@ -1,4 +1,4 @@
-// Folds the lanes of all shards into one, because 64 lanes would be too thin to read or too high for a list.
+// Merges the timeline lanes of all shards into one, because 64 lanes would be too thin to read or too tall for a list.
 
 /** @import { Segment } from "./lanes.js" */
 /** @import { Lock } from "./picture.js" */
@@ -6,8 +6,8 @@ import { lanesBySlot } from "./lanes.js";
 import { MOVE_TOLERANCE_MILLIS, sortedUnique } from "./shards.js";
 
 /**
- * A segment is a gap while any shard is in one, and has those shards. A held segment begins when shards get an owner, and has
- * these.
+ * Returns the merged lane. A segment is a gap while any shard has a gap, and lists those shards. A held segment starts
+ * whenever shards get a new owner, and lists those.
  * @param {Lock} lock @param {number} now @returns {Segment[]}
  */
 export function mergeShardLanes(lock, now) {

@@ -1,4 +1,4 @@
-// The map of an open lock's shards: a box for each pod, with a cell for each of its shards.
+// Renders the shard map of an expanded lock: a box for each pod, with a cell for each of its shards.
 
 /** @import { Lock } from "./picture.js" */
 import { h } from "./dom.js";

@@ -1,17 +1,17 @@
-// Lays out the numbers of shards, and the turns of shards that moved together.
+// Formats shard numbers, and groups the terms of shards that moved together.
 
 /** @import { Term } from "./picture.js" */
 import { parseTime, slotOf } from "./picture.js";
 
-/** @typedef {Term & {shards: number[]}} Move It has the times of the first of its turns, and the longest gap. */
+/** @typedef {Term & {shards: number[]}} Move Terms of shards that moved together, with the first one's times and the longest gap. */
 
-/** How far apart the times of shards that move together may be. */
+/** The most by which the timestamps of terms may differ to be grouped into one move. */
 export const MOVE_TOLERANCE_MILLIS = 2000;
 
 /** @param {number[]} numbers */
 export const sortedUnique = (numbers) => [...new Set(numbers)].sort((one, other) => one - other);
 
-/** Writes rising numbers such as 0-3, 7. @param {number[]} numbers */
+/** Formats ascending numbers as ranges, such as "0-3, 7". @param {number[]} numbers */
 export function formatRanges(numbers) {
   const firsts = numbers.filter((number, i) => numbers[i - 1] !== number - 1);
   const lasts = numbers.filter((number, i) => numbers[i + 1] !== number + 1);
@@ -21,7 +21,7 @@ export function formatRanges(numbers) {
 /** @param {number[]} numbers */
 export const formatShards = (numbers) => `shard${numbers.length === 1 ? "" : "s"} ${formatRanges(numbers)}`.trim();
 
-/** Joins the turns of shards that one pod got together, and lost together for the same reason. @param {Term[]} turns */
+/** Groups the terms of the shards that one pod acquired together, and lost together for the same reason. @param {Term[]} turns */
 export function groupShardMoves(turns) {
   /** @type {Move[]} */
   const all = [];

@@ -1,4 +1,4 @@
-// The bar that shows who held a lock.
+// Renders the timeline bar that shows who held a lock when.
 
 /** @import { TimeScale } from "./choices.js" */
 /** @import { Segment } from "./lanes.js" */
@@ -13,7 +13,7 @@ const POD_COLOR_COUNT = 4;
 
 /** @param {Lock} lock @param {TimeScale} scale @param {number} now */
 export function renderTimeline(lock, scale, now) {
-  /** From the right edge, in steps that are smaller than a pixel. @param {number} at */
+  /** Returns a time's distance from the right edge in percent, rounded to 0.1, which is less than a pixel. @param {number} at */
   const percent = (at) => Math.round(1000 * Math.min(1, Math.max(0, (now - at) / scale.millis))) / 10;
   const all = lock.shards ? [{ cluster: undefined, segments: mergeShardLanes(lock, now) }] : lanesByCluster(lock, now);
   const shown = all.map(({ cluster, segments }) => ({
@@ -55,7 +55,10 @@ export function renderTimeline(lock, scale, now) {
   );
 }
 
-/** The part that differs among the pods of a workload. The number of a StatefulSet's pod says little alone. @param {string} pod */
+/**
+ * Returns the suffix that distinguishes a pod within its workload. A StatefulSet's ordinal keeps the word before it, because it says little alone.
+ * @param {string} pod
+ */
 const shortPodName = (pod) => /[^-]+(-\d{1,3})?$/.exec(pod)?.[0] ?? pod;
 
 /** @param {Segment} segment */

@@ -1,4 +1,4 @@
-// Durations, times and counts as text.
+// Formats durations, timestamps and counts.
 
 const TIMESTAMP_FORMAT = new Intl.DateTimeFormat([], {
   month: "short",
@@ -9,7 +9,7 @@ const TIMESTAMP_FORMAT = new Intl.DateTimeFormat([], {
   hourCycle: "h23",
 });
 
-/** Writes a duration with one unit, rounded down. @param {number} millis */
+/** Formats a duration in a single unit, rounded down, such as "5 min". @param {number} millis */
 export function formatDuration(millis) {
   const seconds = Math.max(0, Math.floor(millis / 1000));
   if (!Number.isFinite(seconds)) return "an unknown time";
@@ -25,8 +25,14 @@ export const formatTimestamp = (millis) => (Number.isFinite(millis) ? TIMESTAMP_
 /** @param {number} number @param {string} noun whose plural ends in s */
 export const formatCount = (number, noun) => `${number} ${noun}${number === 1 ? "" : "s"}`;
 
-/** Appends a detail that may be empty. @param {string | undefined} sentence @param {string | undefined} detail */
+/**
+ * Returns "sentence: detail", or only the sentence if the detail is empty.
+ * @param {string | undefined} sentence @param {string | undefined} detail
+ */
 export const appendDetail = (sentence = "", detail = "") => (detail ? `${sentence}: ${detail}` : sentence);
 
-/** Sorts as Go does, whatever the browser's language. @param {string} one @param {string} other */
+/**
+ * Compares strings independently of the browser's locale, so that the order matches Go's.
+ * @param {string} one @param {string} other
+ */
 export const compareStrings = (one, other) => Number(one > other) - Number(one < other);

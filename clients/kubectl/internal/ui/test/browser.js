@@ -29,7 +29,7 @@ const FLAGS = [
   "--remote-debugging-pipe",
 ];
 
-/** Repeats a reading until it gives the wanted value. @param {() => unknown} read @param {unknown} wanted a value, or a pattern for a text */
+/** Polls until `read` returns the wanted value. @param {() => unknown} read @param {unknown} wanted a value, or a pattern for a text */
 export async function eventually(read, wanted) {
   const deadline = Date.now() + WAIT_TIMEOUT_MILLIS;
   for (;;) {
