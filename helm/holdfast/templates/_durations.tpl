@@ -1,6 +1,6 @@
-{{/* Checks a duration in Go's notation, if it is set. Takes the name of a section, the section, the key, the least and the
-greatest duration, and examples. Prometheus and older operators read only whole numbers with units from large to small, so
-it rewrites other forms. */}}
+{{/* Validates an optional duration in Go notation, and normalizes it in place. Prometheus and older operators accept
+only whole numbers with units in descending order. Arguments: the section's path, the section, the key, the minimum, the
+maximum, and examples for the error message. */}}
 {{- define "holdfast.duration" -}}
 {{- $section := index . 1 -}}
 {{- $key := index . 2 -}}
@@ -20,12 +20,12 @@ it rewrites other forms. */}}
 {{- end -}}
 {{- end -}}
 
-{{/* A regular expression for a number with its unit. */}}
+{{/* A regular expression for one part of a duration: a number and its unit. */}}
 {{- define "holdfast.durationPart" -}}
 ([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µs|ms|s|m|h)
 {{- end -}}
 
-{{/* The whole milliseconds of a duration. */}}
+{{/* Converts a duration to milliseconds, rounded down. */}}
 {{- define "holdfast.milliseconds" -}}
 {{- $units := dict "h" 3600000 "m" 60000 "s" 1000 "ms" 1 "us" 0.001 "µs" 0.001 "ns" 0.000001 -}}
 {{- $sum := 0 -}}
@@ -36,7 +36,7 @@ it rewrites other forms. */}}
 {{- floor $sum -}}
 {{- end -}}
 
-{{/* Milliseconds as in 1h2m3s4ms. */}}
+{{/* Formats a number of milliseconds as a duration such as 1h2m3s4ms. */}}
 {{- define "holdfast.wholeUnits" -}}
 {{- with div . 3600000 }}{{ . }}h{{ end -}}
 {{- with mod (div . 60000) 60 }}{{ . }}m{{ end -}}

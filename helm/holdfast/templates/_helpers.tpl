@@ -1,15 +1,16 @@
-{{/* Selects the operator's pods. */}}
+{{/* The selector labels of the operator's pods. */}}
 {{- define "holdfast.selector" -}}
 app.kubernetes.io/name: holdfast
 app.kubernetes.io/component: operator
 {{- end -}}
 
-{{/* Labels of every object of the chart. */}}
+{{/* The labels that every object of the chart has. */}}
 {{- define "holdfast.labels" -}}
 {{- include "holdfast.labelsBeside" (list . dict) -}}
 {{- end -}}
 
-{{/* The labels of every object, for an object that has more. Takes the root and those other labels, which win over commonLabels. */}}
+{{/* The standard labels for an object that also has labels of its own, which take precedence over commonLabels.
+Arguments: the root context and the object's own labels. */}}
 {{- define "holdfast.labelsBeside" -}}
 {{- $root := index . 0 -}}
 {{- include "holdfast.values" $root -}}
@@ -32,7 +33,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- end -}}
 
-{{/* An image with its digest or tag. The default tag is the chart's appVersion. */}}
+{{/* An image reference with its digest or tag. The tag defaults to the chart's appVersion. */}}
 {{- define "holdfast.image" -}}
 {{- $image := index . 0 -}}
 {{- $chart := index . 1 -}}
@@ -43,7 +44,9 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- end -}}
 {{- end -}}
 
-{{/* Resolves sidecar.waitContainer to true or false. A sidecar's image that is pinned apart may be an older one. */}}
+{{/* Resolves sidecar.waitContainer to true or false. By default it is true only if the sidecar and operator images have
+the same tag, or are both pinned by digest, because a separately pinned sidecar image may be too old for the wait
+container. */}}
 {{- define "holdfast.waitContainer" -}}
 {{- $sidecar := include "holdfast.image" (list .Values.sidecar.image .Chart) -}}
 {{- $operator := include "holdfast.image" (list .Values.operator.image .Chart) -}}
@@ -58,19 +61,20 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- end -}}
 {{- end -}}
 
-{{/* The tag in the name of an image. Empty if the name has only a digest. */}}
+{{/* Extracts the tag from an image reference. Empty if the reference has only a digest. */}}
 {{- define "holdfast.tagOf" -}}
 {{ splitList "@" . | first | regexFind ":[^:/]+$" | trimPrefix ":" }}
 {{- end -}}
 
-{{/* The spec of the node set for a namespace that asks for its own nodes, as JSON. It leaves out pods and resources, which
-are sized for the whole cluster, and imagePullSecrets, which are in the release's namespace. */}}
+{{/* The spec of a namespace's dedicated node set, as JSON. It is clusterNodeSet without pods and resources, which are
+sized for the whole cluster, and without imagePullSecrets, which exist only in the release's namespace. */}}
 {{- define "holdfast.ownNodeSet" -}}
 {{ pick (include "holdfast.clusterNodeSet" . | fromJson) "image" "nodes" "tls" "maxLeaseDuration" "scheduling" "storage"
   "podLabels" "podAnnotations" "podDisruptionBudget" | toJson }}
 {{- end -}}
 
-{{/* Quotes JSON for an environment variable. The kubelet would expand $(NAME) and $$ in it, such as in an annotation. */}}
+{{/* Quotes JSON for an environment variable, and escapes dollar signs. The kubelet would otherwise expand $(NAME) and
+$$, for example in an annotation. */}}
 {{- define "holdfast.jsonVariable" -}}
 {{ replace "$" `\u0024` . | quote }}
 {{- end -}}

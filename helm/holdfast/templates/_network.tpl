@@ -1,4 +1,4 @@
-{{/* Checks the operator's ports, its DNS policy and the values for the host's network. */}}
+{{/* Validates the operator's ports, DNS policy and host network settings. */}}
 {{- define "holdfast.checkNetwork" -}}
 {{- $operator := .Values.operator -}}
 {{- if eq (int .Values.webhook.port) (int $operator.healthPort) -}}
@@ -20,7 +20,8 @@
 {{- range $operator.hostNetworkCIDRs -}}
 {{- include "holdfast.checkCidr" . -}}
 {{- end -}}
-{{- /* Helm knows kinds only from a cluster. Without one, some programs that embed Helm fail in lookup. */ -}}
+{{- /* Helm lists kinds among the capabilities only when it is connected to a cluster. Without one, lookup fails in some
+programs that embed Helm. */ -}}
 {{- if .Capabilities.APIVersions.Has "v1/Node" -}}
 {{- include "holdfast.checkCidrsHaveANode" $operator.hostNetworkCIDRs -}}
 {{- end -}}
@@ -29,7 +30,8 @@
 {{- end -}}
 {{- end -}}
 
-{{/* Checks one CIDR. The operator writes it into NetworkPolicies later, when Helm can no longer fail. */}}
+{{/* Validates one CIDR. The operator writes it into NetworkPolicies later, when an error can no longer fail the
+release. */}}
 {{- define "holdfast.checkCidr" -}}
 {{- $byte := "(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])" -}}
 {{- $group := "[0-9a-fA-F]{1,4}" -}}
@@ -45,8 +47,8 @@
 {{- end -}}
 {{- end -}}
 
-{{/* Refuses IPv4 ranges that contain no Kubernetes node, such as only the range of the pods. It checks nothing if a range is IPv6,
-or if Helm has no cluster, as in helm template and Argo CD. */}}
+{{/* Fails if none of the IPv4 ranges contains a Kubernetes node, for example if only the pod range is listed. The check
+is skipped if any range is IPv6, or if Helm has no cluster access, as in helm template and Argo CD. */}}
 {{- define "holdfast.checkCidrsHaveANode" -}}
 {{- if not (contains ":" (join "," .)) -}}
 {{- $example := "" -}}
@@ -68,7 +70,7 @@ or if Helm has no cluster, as in helm template and Argo CD. */}}
 {{- end -}}
 {{- end -}}
 
-{{/* An IPv4 address, or the address in a CIDR, as a number. */}}
+{{/* Converts an IPv4 address, or the address part of a CIDR, to an integer. */}}
 {{- define "holdfast.ipv4Number" -}}
 {{- $number := 0 -}}
 {{- range splitList "/" . | first | splitList "." -}}

@@ -1,11 +1,12 @@
-{{/* Values that have an older name. The older name applies as long as today's has its default. */}}
+{{/* Compatibility with renamed values. A legacy name takes effect as long as the current name has its default
+value. */}}
 
 {{- define "holdfast.secretPropagationTimeout" -}}
 {{- $timeout := .Values.operator.secretPropagationTimeout -}}
 {{ eq $timeout "5m" | ternary .Values.operator.secretsArriveWithin "" | default $timeout }}
 {{- end -}}
 
-{{/* The spec of the cluster's node set, as JSON. */}}
+{{/* The spec of the default node set as JSON: clusterNodeSet merged over the legacy defaultNodeSet. */}}
 {{- define "holdfast.clusterNodeSet" -}}
 {{- $older := .Values.defaultNodeSet | default dict -}}
 {{- $spec := mergeOverwrite (deepCopy $older) (omit .Values.clusterNodeSet "enabled" "trustWallClocks") -}}
@@ -15,7 +16,7 @@
 {{ toJson $spec }}
 {{- end -}}
 
-{{/* Today's name of an alert. */}}
+{{/* Maps a legacy alert name to its current name. */}}
 {{- define "holdfast.alertName" -}}
 {{- $renamed := dict
   "HoldfastTwoHolders" "HoldfastTooManyHolders"

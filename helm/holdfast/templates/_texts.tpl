@@ -1,4 +1,5 @@
-{{/* Checks the texts among the values. The schema could refuse them only with a regular expression as its message. */}}
+{{/* Validates the string values. This is not left to the schema, whose error messages would show only a regular
+expression. */}}
 {{- define "holdfast.checkTexts" -}}
 {{- range $program := list "operator" "sidecar" -}}
 {{- $section := get $ $program -}}
@@ -53,7 +54,7 @@
 {{- include "holdfast.check" (list "webhook.certificate.certManager.issuerRef.group" .group
   "[a-z0-9]([-.a-z0-9]*[a-z0-9])?" "write an API group without its version, such as cert-manager.io") -}}
 {{- end -}}
-{{- /* The message leaves the text out, because it may be a private key. */ -}}
+{{- /* The error message omits the value, because it may be a private key. */ -}}
 {{- if not (regexMatch `^\s*(-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\s*)*$` .webhook.certificate.secret.caBundle) -}}
 {{- fail "webhook.certificate.secret.caBundle is not PEM; write only certificates, each from -----BEGIN CERTIFICATE----- on, and do not encode them in Base64 again" -}}
 {{- end -}}
@@ -61,8 +62,8 @@
   `https?://[^\s#]+` "write an address that begins with https:// or http://, without # and spaces") -}}
 {{- end -}}
 
-{{/* Repeats the rules of a RedisNodeSet for podLabels and podAnnotations, because the operator creates the sets after Helm has
-succeeded. Takes clusterNodeSet. */}}
+{{/* Validates podLabels and podAnnotations with the same rules as the RedisNodeSet CRD. The operator creates the node
+sets only after Helm has succeeded, so Helm would not report these errors otherwise. Argument: clusterNodeSet. */}}
 {{- define "holdfast.checkRedisPodMetadata" -}}
 {{- include "holdfast.checkLabels" (list "clusterNodeSet.podLabels" .podLabels) -}}
 {{- $reserved := dict "podAnnotations" list "podLabels" (list "app.kubernetes.io/name" "app.kubernetes.io/instance"
@@ -86,7 +87,8 @@ succeeded. Takes clusterNodeSet. */}}
 {{- end -}}
 {{- end -}}
 
-{{/* Refuses a second variable of one name. It would silently override the first, and server-side apply rejects it. */}}
+{{/* Rejects entries of operator.extraEnv that could duplicate a variable. A duplicate would silently override the first
+one, and server-side apply rejects it. */}}
 {{- define "holdfast.checkExtraEnv" -}}
 {{- $names := list -}}
 {{- range . -}}
@@ -99,7 +101,7 @@ succeeded. Takes clusterNodeSet. */}}
 {{- end -}}
 {{- end -}}
 
-{{/* Takes the name of a value and its labels. */}}
+{{/* Validates the keys and values of labels. Arguments: the value's path and the labels. */}}
 {{- define "holdfast.checkLabels" -}}
 {{- $name := index . 0 -}}
 {{- range $key, $value := index . 1 -}}
@@ -109,20 +111,22 @@ succeeded. Takes clusterNodeSet. */}}
 {{- end -}}
 {{- end -}}
 
-{{/* Takes the name of a value and the key of one of its labels or annotations. */}}
+{{/* Validates a label or annotation key. Arguments: the value's path and the key. */}}
 {{- define "holdfast.checkKey" -}}
 {{- include "holdfast.check" (concat . (list "([a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?/)?[A-Za-z0-9]([-_.A-Za-z0-9]{0,61}[A-Za-z0-9])?"
   "write a key of at most 63 letters, digits, '-', '_' and '.', with an optional domain, such as team or example.com/team")) -}}
 {{- end -}}
 
-{{/* Takes the name of a value, its text, a regular expression for the whole text, and what to write instead. */}}
+{{/* Fails unless a string fully matches a regular expression. Arguments: the value's path, the string, the expression,
+and advice for the error message. */}}
 {{- define "holdfast.check" -}}
 {{- if not (regexMatch (printf "^(%s)$" (index . 2)) (index . 1)) -}}
 {{- fail (printf "%s has %q; %s" (index . 0) (index . 1) (index . 3)) -}}
 {{- end -}}
 {{- end -}}
 
-{{/* This and the next three take the name of a value and the value. */}}
+{{/* Validates a Kubernetes object name. Arguments of this and the next three templates: the value's path and the
+value. */}}
 {{- define "holdfast.checkName" -}}
 {{- include "holdfast.check" (concat . (list "[a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?"
   "write one name of at most 253 lower-case letters, digits, '-' and '.'")) -}}
@@ -139,7 +143,8 @@ succeeded. Takes clusterNodeSet. */}}
   "write one namespace, with at most 63 lower-case letters, digits and '-'")) -}}
 {{- end -}}
 
-{{/* Returns a quantity as text. toString would give a large number an exponent. */}}
+{{/* Validates a quantity and returns it as a string. It uses toJson, because toString would write a large number with
+an exponent. */}}
 {{- define "holdfast.amount" -}}
 {{- $amount := index . 1 -}}
 {{- $text := kindIs "string" $amount | ternary $amount (toJson $amount) -}}

@@ -1,5 +1,5 @@
-{{/* Completes and checks .Values in place, so that templates find each value in one form. Each template that reads a value
-includes this first. */}}
+{{/* Applies defaults to .Values, normalizes it in place and validates it, so that templates see each value in one form.
+Every template that reads a value includes this first. */}}
 {{- define "holdfast.values" -}}
 {{- if not (hasKey . "HasCompleteValues") -}}
 {{- $_ := set . "HasCompleteValues" true -}}
@@ -25,7 +25,8 @@ includes this first. */}}
 {{- end -}}
 {{- end -}}
 
-{{/* Sets .AutoCpu. The request becomes the least one, which is also all that an older operator reads. */}}
+{{/* Sets .AutoCpu from the sidecar's CPU request. An automatic request is replaced by its minimum, which an older
+operator uses as a fixed request. */}}
 {{- define "holdfast.completeSidecarCpu" -}}
 {{- $requests := (.Values.sidecar.resources).requests | default dict -}}
 {{- $modes := dict "" "UNLESS_UPGRADED" "auto" "ALWAYS" -}}
@@ -35,9 +36,10 @@ includes this first. */}}
 {{- end -}}
 {{- end -}}
 
-{{/* Refuses a memory limit below what an idle sidecar uses. The webhook requires 96Mi in an annotation (ComputeResource.MEMORY),
-but released charts accepted less, and a sidecar with few locks runs with it. So such a limit only sets .HasLowSidecarMemory, for a
-warning in the notes. For the kubelet, 0 means no limit. */}}
+{{/* Rejects a sidecar memory limit below what an idle sidecar uses. The webhook requires 96Mi in an annotation
+(ComputeResource.MEMORY), but released charts accepted less, which is enough for a few locks. A limit in between
+therefore only sets .HasLowSidecarMemory, which causes a warning in NOTES.txt. A limit of 0 means no limit to the
+kubelet. */}}
 {{- define "holdfast.checkSidecarMemory" -}}
 {{- with ((.Values.sidecar.resources).limits).memory -}}
 {{- $text := include "holdfast.amount" (list "sidecar.resources.limits.memory" .) -}}
@@ -52,8 +54,8 @@ warning in the notes. For the kubelet, 0 means no limit. */}}
 {{- end -}}
 {{- end -}}
 
-{{/* YAML reads a section with only comments as null. Helm removes only those nulls for which the chart has a default.
-The section global belongs to other charts too. */}}
+{{/* Removes null values recursively. YAML parses a section with only comments as null, and Helm removes a null only if
+the chart has a default for it. The global section is skipped, because other charts share it. */}}
 {{- define "holdfast.removeNulls" -}}
 {{- if kindIs "map" . -}}
 {{- range $key, $value := . -}}
@@ -70,8 +72,9 @@ The section global belongs to other charts too. */}}
 {{- end -}}
 {{- end -}}
 
-{{/* Takes values, their defaults and their path. Helm drops the defaults of a null, and with --reuse-values those that an
-older chart lacked. Templates cannot read values.yaml, so files/defaults.yaml repeats it. */}}
+{{/* Fills in missing defaults recursively. Helm drops the defaults of a null section and, with --reuse-values, those
+that the older chart lacked. Templates cannot read values.yaml, so files/defaults.yaml is a copy of it. Arguments: the
+values, their defaults and their path. */}}
 {{- define "holdfast.addDefaults" -}}
 {{- $values := index . 0 -}}
 {{- $path := index . 2 -}}
@@ -86,7 +89,8 @@ older chart lacked. Templates cannot read values.yaml, so files/defaults.yaml re
 {{- end -}}
 {{- end -}}
 
-{{/* Takes the name of a value and its Secrets, as names or as in a pod. Returns them as in a pod, as JSON. */}}
+{{/* Normalizes image pull Secrets, given as names or as objects, to the pod spec's format, and returns them as JSON.
+Arguments: the value's path and the Secrets. */}}
 {{- define "holdfast.pullSecrets" -}}
 {{- $name := index . 0 -}}
 {{- $secrets := list -}}
@@ -98,7 +102,8 @@ older chart lacked. Templates cannot read values.yaml, so files/defaults.yaml re
 {{- toJson $secrets -}}
 {{- end -}}
 
-{{/* Takes the name of a section and the section. Gives its values the form that a RedisNodeSet of every version accepts. */}}
+{{/* Validates a node set section, and normalizes it in place to a form that every version of the RedisNodeSet CRD
+accepts. Arguments: the section's name and the section. */}}
 {{- define "holdfast.completeNodeSet" -}}
 {{- $name := index . 0 -}}
 {{- $set := index . 1 -}}
@@ -109,7 +114,7 @@ older chart lacked. Templates cannot read values.yaml, so files/defaults.yaml re
 {{- end -}}
 {{- end -}}
 {{- end -}}
-{{- /* Leaves out the defaults of newer fields, which an older operator or definition does not know. */ -}}
+{{- /* Omit newer fields that have their default value, because an older operator or CRD does not know them. */ -}}
 {{- range $key := list "podLabels" "podAnnotations" -}}
 {{- if not (get $set $key) -}}
 {{- $_ := unset $set $key -}}
@@ -118,7 +123,7 @@ older chart lacked. Templates cannot read values.yaml, so files/defaults.yaml re
 {{- if $set.podDisruptionBudget -}}
 {{- $_ := unset $set "podDisruptionBudget" -}}
 {{- end -}}
-{{- /* YAML reads On and Off without quotes as true and false. */ -}}
+{{- /* YAML parses unquoted On and Off as true and false. */ -}}
 {{- if hasKey $set "tls" -}}
 {{- $tls := toString $set.tls -}}
 {{- include "holdfast.check" (list (print $name ".tls") $tls "(?i)enabled|on|true|disabled|off|false" "write Enabled or Disabled") -}}

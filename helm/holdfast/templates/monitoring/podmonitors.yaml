@@ -53,7 +53,7 @@ spec:
 {{- end }}
 {{- end }}
 
-{{- /* Sets the labels that alerts and dashboard need. Not every Prometheus sets them. */}}
+{{- /* Adds the namespace and pod labels that the alerts and the dashboard need. Not every Prometheus sets them. */}}
 {{- define "holdfast.podOfTarget" -}}
 relabelings:
   - sourceLabels: [__meta_kubernetes_namespace]

@@ -9,7 +9,8 @@ metadata:
     {{- include "holdfast.labelsBeside" (list . $component) | nindent 4 }}
     app.kubernetes.io/component: operator
   annotations:
-    {{- /* For the policy holdfast-rollback. */}}
+    {{- /* Tells the admission policy holdfast-rollback that this operator version can pause and resume locks of mode
+    Shards. */}}
     pauses-shards: "true"
 spec:
   replicas: {{ .Values.operator.replicas }}
@@ -39,7 +40,8 @@ spec:
         kubectl.kubernetes.io/default-container: operator
     spec:
       serviceAccountName: holdfast-operator
-      {{- /* The ServiceAccount has them too, but a change there does not replace pods that cannot pull their image. */}}
+      {{- /* The ServiceAccount lists these Secrets too, but changing it would not replace pods that cannot pull their
+      image. */}}
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets:
         {{- toYaml . | nindent 8 }}
@@ -137,7 +139,8 @@ spec:
             - name: HOLDFAST_SECRET_PROPAGATION_TIMEOUT
               value: {{ include "holdfast.secretPropagationTimeout" . | quote }}
             - name: HOLDFAST_WATCH_NAMESPACES
-              {{- /* The API server drops an empty value, so each server-side apply by another manager would be a conflict. */}}
+              {{- /* Omit an empty value. The API server drops it, so every server-side apply by another field manager
+              would conflict. */}}
               {{- with .Values.watchNamespaces }}
               value: {{ join "," . | quote }}
               {{- end }}
@@ -170,7 +173,7 @@ spec:
               path: /livez
               port: http
             periodSeconds: 1
-            {{- /* On a full Kubernetes node the start can take minutes, and a restart would only repeat it. */}}
+            {{- /* On a busy Kubernetes node, startup can take minutes, and a restart would only repeat it. */}}
             timeoutSeconds: 5
             failureThreshold: 300
           readinessProbe:

@@ -1,6 +1,7 @@
-{{- /* Renders nothing. It refuses an installation while pods use the cluster's Redis of an earlier release in another namespace,
-because the new operator would replace their password, and they would lose their locks. Helm fails here before it changes anything.
-lookup finds nothing under helm template, so the operator makes a similar check in PreviousInstallation. */ -}}
+{{- /* A pre-install check that renders nothing. It fails while pods still use the default node set of an earlier
+release in another namespace, because the new operator would replace their password and they would lose their locks.
+Helm fails here before it changes anything. Under helm template, lookup finds nothing, so the operator has a similar
+check in PreviousInstallation. */ -}}
 {{- if and .Release.IsInstall (.Capabilities.APIVersions.Has "holdfast.dev/v1alpha1") -}}
 {{- $previous := list -}}
 {{- range (lookup "holdfast.dev/v1alpha1" "RedisNodeSet" "" "").items -}}
@@ -24,7 +25,7 @@ lookup finds nothing under helm template, so the operator makes a similar check 
 {{- end -}}
 {{- end -}}
 {{- if $user -}}
-{{- /* Only the lock's configuration says which namespace's Redis its pods use. */ -}}
+{{- /* Only the lock file shows in which namespace the pods' Redis nodes are. */ -}}
 {{- $configuration := lookup "v1" "Secret" $namespace (printf "holdfast-%s-lock" $name) | dig "data" (print $name ".json") "" | b64dec -}}
 {{- range $previous -}}
 {{- if contains (printf "\"holdfast-cluster-0.%s.svc" .) $configuration -}}

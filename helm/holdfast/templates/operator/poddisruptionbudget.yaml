@@ -1,5 +1,5 @@
 {{- include "holdfast.values" . -}}
-{{- /* With a single replica, a budget would block drains. */}}
+{{- /* With a single replica, a PodDisruptionBudget would block drains. */}}
 {{- if and .Values.operator.podDisruptionBudget (gt (int .Values.operator.replicas) 1) }}
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -1,5 +1,6 @@
-{{/* The match conditions and variables of the policies in mistakes.yaml. `pod` is the CEL expression for the pod or its
-template. `around` is one for the list of the metadata around a template. */}}
+{{/* The match conditions and variables that the policies in mistakes.yaml share. `pod` is the CEL expression for the
+pod or pod template. `around` is the CEL expression for a list of the metadata of the objects that enclose the
+template. */}}
 {{- define "holdfast.mistakes" -}}
 {{- $prefix := "(?i)(/|^holdfast.dev.?)" -}}
 matchConditions:

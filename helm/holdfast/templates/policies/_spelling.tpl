@@ -1,4 +1,5 @@
-{{/* A regular expression for a word with at most one slip: a character is missing, wrong, added, or swapped with the next. */}}
+{{/* A regular expression that matches a word with at most one typo: a missing, wrong or extra character, or two
+adjacent characters swapped. */}}
 {{- define "holdfast.withOneSlip" -}}
 {{- $word := . -}}
 {{- $end := len $word -}}
@@ -16,7 +17,7 @@
 {{- join "|" (uniq $ways) -}}
 {{- end -}}
 
-{{/* Regular expressions for what people write when they mean the names inject, locks, start and on-lost. */}}
+{{/* Regular expressions for the key names inject, locks, start and on-lost, including likely misspellings. */}}
 {{- define "holdfast.likeInject" -}}
 {{ include "holdfast.withOneSlip" "inject" }}|injection
 {{- end -}}
@@ -33,13 +34,13 @@
 {{ include "holdfast.withOneSlip" "on-lost" }}
 {{- end -}}
 
-{{/* A regular expression for the prefixes that people write when they mean holdfast.dev/. */}}
+{{/* A regular expression for the key prefix holdfast.dev/, including likely misspellings. */}}
 {{- define "holdfast.likePrefix" -}}
 (sidecar[.])?holdfast([.][a-z]+)?/|{{ include "holdfast.withOneSlip" "holdfast.dev/" }}
 {{- end -}}
 
-{{/* A regular expression for the keys that are meant for Holdfast: all of holdfast.dev, and the four names after a prefix
-that is nearly right. Other keys of such a prefix may belong to another product. */}}
+{{/* A regular expression for label and annotation keys that are intended for Holdfast: any key under holdfast.dev, and
+the four names above after a misspelled prefix. Other keys with such a prefix may belong to another product. */}}
 {{- define "holdfast.ourKeys" -}}
 (?i)^([^/]*[.])?holdfast[.]dev/|^({{ include "holdfast.likePrefix" . }})({{ include "holdfast.likeInject" . }}|{{ include "holdfast.likeLocks" . }}|{{ include "holdfast.likeStart" . }}|{{ include "holdfast.likeOnLost" . }})$
 {{- end -}}

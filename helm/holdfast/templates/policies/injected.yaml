@@ -2,7 +2,8 @@
 {{- if .Values.policies.injected.enabled }}
 {{- /* Only a native sidecar counts, because the pod may have its own container of that name. */}}
 {{- $hasSidecar := "object.spec.?initContainers.orValue([]).exists(c, c.name == 'holdfast' && c.?restartPolicy.orValue('') == 'Always')" }}
-{{- /* The webhook fails open, so this policy checks the result. It runs in the API server, so it is always reachable. */}}
+{{- /* Rejects opted-in pods that got no sidecar, which can happen because the webhook fails open. A policy runs in the
+API server, so it is always available. */}}
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

@@ -1,7 +1,8 @@
 {{- include "holdfast.values" . -}}
 {{- if .Values.policies.injected.enabled }}
-{{- /* No policy can refuse the pods of such a workload, because they lack the annotation. A workload that has the mistake already can
-still be changed, and so can those that its controller creates. */}}
+{{- /* Rejects a workload that has a Holdfast annotation on itself instead of on its pod template. No policy could
+reject its pods, because they lack the annotation. A workload that already has this mistake can still be updated, and
+workloads that a controller owns are exempt. */}}
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

@@ -1,7 +1,8 @@
 {{- include "holdfast.values" . -}}
 {{- if .Values.policies.injected.enabled }}
-{{- /* The webhook sees only pods with the exact label. These policies find the pods that meant to have it, and other mistakes
-after which a pod would work without its lock. They run in the API server, so they need no operator. */}}
+{{- /* Policies that catch a missing or misspelled inject label, and other mistakes that would let a pod run without its
+lock. The webhook cannot do this, because it sees only pods with the exact label. The policies run in the API server, so
+they work without the operator. */}}
 {{- $ofPod := dict "pod" "dyn(object)" "around" "[]" }}
 {{- $ofWorkload := dict
   "pod" "dyn(object).spec.?jobTemplate.orValue(dyn(object)).spec.template"

@@ -1,7 +1,7 @@
 {{- include "holdfast.values" . -}}
 {{- if .Values.policies.injected.enabled }}
-{{- /* The webhook sees only namespaces with the exact label holdfast.dev/nodes: own. These policies find the namespaces that
-meant to have it, and say what a change of the label leaves as it is. */}}
+{{- /* Policies that catch a misspelled or misplaced holdfast.dev/nodes: own label on a namespace, since the webhook
+matches only the exact label. They also warn that changing the label does not move existing locks. */}}
 {{- $likeTheKey := printf "(?i)^(%s)(%s)$" (include "holdfast.likePrefix" .) (include "holdfast.withOneSlip" "nodes") }}
 {{- range $name := list "holdfast-namespace-mistakes" "holdfast-namespace-warnings" }}
 {{- $refuses := eq $name "holdfast-namespace-mistakes" }}

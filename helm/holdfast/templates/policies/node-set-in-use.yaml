@@ -1,6 +1,6 @@
 {{- include "holdfast.values" . -}}
 {{- if .Values.policies.nodeSetInUse.enabled }}
-{{- /* A finalizer could only delay the deletion, so a policy refuses it. */}}
+{{- /* Rejects the deletion of a RedisNodeSet that a lock uses. A finalizer could only delay the deletion. */}}
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

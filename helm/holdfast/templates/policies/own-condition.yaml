@@ -1,7 +1,8 @@
 {{- include "holdfast.values" . -}}
 {{- if .Values.policies.ownCondition.enabled }}
-{{- /* With the right to patch pods/status, a workload could change the labels and the status of every pod in its
-namespace. This policy allows only the conditions holdfast.dev/<lock> of its own pod, for the locks that the pod names. */}}
+{{- /* Restricts the sidecar's permission to patch pods/status, with which a workload could otherwise change the labels
+and status of every pod in its namespace. A workload may change only its own pod, and only the holdfast.dev/<lock>
+conditions of the locks that the pod names and the annotations that the sidecar writes. */}}
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

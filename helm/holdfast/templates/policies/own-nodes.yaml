@@ -1,6 +1,6 @@
 {{- include "holdfast.values" . -}}
 {{- if .Values.policies.injected.enabled }}
-{{- /* Policies for the locks and the node set of a namespace with the label holdfast.dev/nodes: own. */}}
+{{- /* Policies for the locks and the dedicated node set of a namespace with the label holdfast.dev/nodes: own. */}}
 {{- $policies := dict
   "holdfast-lock-bound" "Deny"
   "holdfast-lock-label" "Deny"

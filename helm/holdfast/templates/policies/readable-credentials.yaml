@@ -1,7 +1,8 @@
 {{- include "holdfast.values" . -}}
 {{- if .Values.policies.readableCredentials.enabled }}
-{{- /* The operator logs in to external nodes with the Secret that the node set names. Without this policy, the author of a
-node set could make the operator send any Secret of the namespace to any server. */}}
+{{- /* Requires the author of a RedisNodeSet to have read access to the credentials Secret that it names. The operator
+logs in to external Redis nodes with that Secret, so the author could otherwise make it send any Secret of the namespace
+to any server. */}}
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

@@ -1,7 +1,8 @@
 {{- include "holdfast.values" . -}}
 {{- if .Values.policies.injected.enabled }}
-{{- /* Refuses an operator or a definition that is too old for a resource in use. Helm deletes this policy only after all its updates
-have succeeded. The operator names those resources in the annotations of an empty Secret. */}}
+{{- /* Rejects a rollback to an operator or CRD that is too old for a resource in use. The policy is still active then,
+because Helm deletes it only after all updates have succeeded. The operator lists those resources in the annotations of
+an empty Secret. */}}
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

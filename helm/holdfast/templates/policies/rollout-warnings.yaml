@@ -1,7 +1,7 @@
 {{- include "holdfast.values" . -}}
 {{- if .Values.policies.rolloutWarnings.enabled }}
-{{- /* Makes kubectl apply warn about a Deployment or StatefulSet whose rollout cannot complete, because only the holder is
-Ready, or in which the operator may evict a pod with WhenHeld. */}}
+{{- /* Makes kubectl apply warn about a Deployment or StatefulSet whose rollout cannot complete because only the holder
+is Ready, or during whose rollout the operator may have to evict a WhenHeld pod. */}}
 {{- $instead := ", or use exposure.service instead of readinessGate" }}
 {{- $policies := dict "deployments" "holdfast-deployment-rollouts" "statefulsets" "holdfast-statefulset-rollouts" }}
 {{- range $resource, $name := $policies }}

@@ -1,7 +1,7 @@
 {{- include "holdfast.values" . -}}
 {{- if .Values.policies.rolloutWarnings.enabled }}
-{{- /* Makes kubectl apply warn about settings that do not fit holdfast-run. It cannot see an image's ENTRYPOINT, so it also
-recognizes a container by its probes. */}}
+{{- /* Makes kubectl apply warn about workload settings that are incompatible with holdfast-run. The policy cannot see
+an image's ENTRYPOINT, so it also detects holdfast-run in a container's probes. */}}
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

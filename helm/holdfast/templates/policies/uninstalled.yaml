@@ -1,7 +1,7 @@
 {{- include "holdfast.values" . -}}
 {{- if .Values.policies.injected.enabled }}
-{{- /* Outlasts helm uninstall, as the locks do. It refuses the pods that would work without their lock, and only while that lock
-exists. Its name is that of the release, because Helm lets no other release take it over. */}}
+{{- /* A policy that survives helm uninstall, as the locks do. It rejects pods that would run without their lock, for as
+long as that lock exists. Its name includes the release, because Helm does not let another release adopt it. */}}
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

@@ -1,5 +1,5 @@
-{{- /* Machines and volumes are cluster-scoped. The operator works without these rights, but then moves neither
-Redis nodes off a shared machine nor locks off a cordoned one. */}}
+{{- /* Read access to Kubernetes nodes and PersistentVolumes, which are cluster-scoped. The operator works without it,
+but then moves neither Redis nodes off a shared Kubernetes node nor locks off a cordoned one. */}}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

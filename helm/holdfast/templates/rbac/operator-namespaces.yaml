@@ -1,6 +1,7 @@
 {{- include "holdfast.values" . -}}
 {{- if or .Values.clusterNodeSet.enabled .Values.clusterName }}
-{{- /* A Role cannot grant this, because it is deleted with its namespace. */}}
+{{- /* Read access to namespaces. It needs a ClusterRole, because a Role would be deleted together with its
+namespace. */}}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -1,5 +1,5 @@
 {{- include "holdfast.values" . -}}
-{{- /* Rights of the operator in its own namespace only. */}}
+{{- /* The permissions that the operator has only in its own namespace. */}}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

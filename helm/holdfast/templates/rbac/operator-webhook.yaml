@@ -1,7 +1,7 @@
 {{- include "holdfast.values" . -}}
-{{- /* The operator writes its CA into the webhook's configuration, which is cluster-scoped. With another source, the role
-stays without rules. Helm updates roles before webhooks, but deletes objects last, so old replicas would otherwise still
-have the right to overwrite the new caBundle. */}}
+{{- /* Lets the operator write its CA into the cluster-scoped webhook configuration. With another certificate source,
+the role is kept but has no rules. Helm updates roles before webhooks but deletes objects last, so with a deleted role,
+old replicas could still overwrite the new caBundle. */}}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

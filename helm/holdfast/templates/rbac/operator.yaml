@@ -1,6 +1,6 @@
 {{- include "holdfast.values" . -}}
-{{- /* Rights of the operator in the namespaces of locks. Server-side apply needs patch, and create for new objects.
-A test checks that no right is missing and that the operator uses each one. */}}
+{{- /* The operator's permissions in the namespaces that have locks. Server-side apply needs patch, plus create for new
+objects. A test checks that no permission is missing or unused. */}}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -105,7 +105,7 @@ rules:
     resources: [events]
     verbs: [create, list]
 {{- if .Values.watchNamespaces }}
-{{- /* The cluster's Redis is in the release's namespace. */}}
+{{- /* Include the release's namespace, because the default node set runs there. */}}
 {{- range .Values.clusterNodeSet.enabled | ternary (append .Values.watchNamespaces .Release.Namespace) .Values.watchNamespaces }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

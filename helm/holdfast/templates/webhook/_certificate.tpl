@@ -1,4 +1,5 @@
-{{/* Refuses contradictory values of webhook.certificate, and says what to do. A schema could not say that. */}}
+{{/* Rejects contradictory webhook.certificate values with advice on how to fix them, which a schema could not
+give. */}}
 {{- define "holdfast.certificate.check" -}}
 {{- $certificate := .Values.webhook.certificate -}}
 {{- $source := $certificate.source -}}
@@ -20,7 +21,7 @@
 {{- end -}}
 {{- end -}}
 
-{{/* The Secret to mount. Empty if the operator creates the certificate. */}}
+{{/* The name of the certificate Secret to mount. Empty if the operator generates the certificate. */}}
 {{- define "holdfast.certificate.secret" -}}
 {{- if eq .Values.webhook.certificate.source "CertManager" -}}
 holdfast-webhook-tls

@@ -1,4 +1,4 @@
-{{/* How the API server calls the operator. The same for each entry of the webhook's configuration. */}}
+{{/* The client configuration with which the API server calls the operator. All webhook entries share it. */}}
 {{- define "holdfast.webhook.call" -}}
 admissionReviewVersions: [v1]
 clientConfig:
@@ -14,8 +14,8 @@ clientConfig:
     port: 443
 {{- end -}}
 
-{{/* The part of a namespaceSelector that selects the namespaces which the webhook serves. GKE warns of a webhook
-that includes kube-node-lease. */}}
+{{/* The namespaceSelector expressions for the namespaces that the webhook serves. kube-node-lease is excluded because
+GKE warns about webhooks that include it. */}}
 {{- define "holdfast.webhook.namespaces" -}}
 matchExpressions:
   - key: kubernetes.io/metadata.name
@@ -32,7 +32,8 @@ matchExpressions:
   {{- end }}
 {{- end -}}
 
-{{/* AKS would edit the namespaceSelector and so become its owner. Each upgrade with Helm 4 would end with a conflict. */}}
+{{/* Disables AKS's admissions enforcer. It would edit the namespaceSelector and become its field manager, so that every
+upgrade with Helm 4 would fail with a conflict. */}}
 {{- define "holdfast.webhook.annotations" -}}
 admissions.enforcer/disabled: "true"
 {{- end -}}
