@@ -6,7 +6,7 @@ value. */}}
 {{ eq $timeout "5m" | ternary .Values.operator.secretsArriveWithin "" | default $timeout }}
 {{- end -}}
 
-{{/* The spec of the default node set as JSON: clusterNodeSet merged over the legacy defaultNodeSet. */}}
+{{/* The spec of the cluster-wide node set as JSON: clusterNodeSet merged over the legacy defaultNodeSet. */}}
 {{- define "holdfast.clusterNodeSet" -}}
 {{- $older := .Values.defaultNodeSet | default dict -}}
 {{- $spec := mergeOverwrite (deepCopy $older) (omit .Values.clusterNodeSet "enabled" "trustWallClocks") -}}

@@ -1,4 +1,4 @@
-{{- /* A pre-install check that renders nothing. It fails while pods still use the default node set of an earlier
+{{- /* A pre-install check that renders nothing. It fails while pods still use the cluster-wide node set of an earlier
 release in another namespace, because the new operator would replace their password and they would lose their locks.
 Helm fails here before it changes anything. Under helm template, lookup finds nothing, so the operator has a similar
 check in PreviousInstallation. */ -}}

@@ -105,7 +105,7 @@ rules:
     resources: [events]
     verbs: [create, list]
 {{- if .Values.watchNamespaces }}
-{{- /* Include the release's namespace, because the default node set runs there. */}}
+{{- /* Include the release's namespace, because the cluster-wide node set runs there. */}}
 {{- range .Values.clusterNodeSet.enabled | ternary (append .Values.watchNamespaces .Release.Namespace) .Values.watchNamespaces }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

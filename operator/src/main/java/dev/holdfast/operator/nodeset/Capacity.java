@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * The {@code CapacitySufficient} condition of the default node set: whether its Redis nodes are sized for the pods that
+ * The {@code CapacitySufficient} condition of the cluster-wide node set: whether its Redis nodes are sized for the pods that
  * use them.
  */
 public record Capacity(String reason, String message) {
@@ -24,7 +24,7 @@ public record Capacity(String reason, String message) {
                         "more than " + planned + " pods take part in locks; raise clusterNodeSet.pods of the chart");
     }
 
-    /** Whether the set's status has this condition, which means that it was last reconciled as the default node set. */
+    /** Whether the set's status has this condition, which means that it was last reconciled as the cluster-wide node set. */
     public static boolean isShownBy(RedisNodeSet set) {
         return set.getStatus() != null
                 && Conditions.find(set.getStatus().conditions(), TYPE).isPresent();

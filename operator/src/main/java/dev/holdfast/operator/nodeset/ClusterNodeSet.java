@@ -106,7 +106,7 @@ final class ClusterNodeSet {
     }
 
     /**
-     * Returns the {@code Configured} condition of the default node set. Until {@link #apply} has a result for that set,
+     * Returns the {@code Configured} condition of the cluster-wide node set. Until {@link #apply} has a result for that set,
      * this is the condition that the previous leader wrote.
      */
     Optional<ConfiguredCondition> condition(RedisNodeSet set) {
@@ -117,7 +117,7 @@ final class ClusterNodeSet {
     }
 
     /**
-     * Creates the default node set if it is missing, and updates it if its configuration has changed. Call it
+     * Creates the cluster-wide node set if it is missing, and updates it if its configuration has changed. Call it
      * periodically, because the API server may reject the configuration, and a user may delete the set.
      *
      * @return whether the {@link #condition} has changed

@@ -5,7 +5,7 @@ import dev.holdfast.operator.api.Conditions;
 import java.util.Optional;
 
 /**
- * The {@code Configured} condition of the default node set: whether the API server has accepted the Helm chart's
+ * The {@code Configured} condition of the cluster-wide node set: whether the API server has accepted the Helm chart's
  * {@code clusterNodeSet} values.
  */
 record ConfiguredCondition(boolean isAccepted, String message) {

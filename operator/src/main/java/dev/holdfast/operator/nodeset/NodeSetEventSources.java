@@ -26,7 +26,7 @@ final class NodeSetEventSources {
     private NodeSetEventSources() {}
 
     /**
-     * Creates the informer for the operator's Secrets. A namespace's credentials for the default node set are mapped to
+     * Creates the informer for the operator's Secrets. A namespace's credentials for the cluster-wide node set are mapped to
      * that set, in the operator's namespace.
      */
     static InformerEventSource<Secret, RedisNodeSet> secrets(

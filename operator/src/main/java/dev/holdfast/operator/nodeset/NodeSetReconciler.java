@@ -68,7 +68,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     private final EventRecorder events;
     private final BooleanSupplier hasCurrentCaches;
 
-    /** Applies the default node set's configuration. Empty if the Helm chart disables that set. */
+    /** Applies the cluster-wide node set's configuration. Empty if the Helm chart disables that set. */
     private final Optional<ClusterNodeSet> clusterNodeSet;
 
     /** Triggers reconciliations for changes that produce no Kubernetes event, such as another cluster's report. */
@@ -141,7 +141,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     }
 
     /**
-     * Creates or updates the default node set; see {@link ClusterNodeSet#apply}. Only the leader calls it,
+     * Creates or updates the cluster-wide node set; see {@link ClusterNodeSet#apply}. Only the leader calls it,
      * periodically. Blocks on the API server.
      */
     public void applyClusterNodeSet() {
@@ -169,7 +169,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     }
 
     /**
-     * Monitors the default node set's quarantines while this replica is a standby; see {@link StandbyWatch}. Call it
+     * Monitors the cluster-wide node set's quarantines while this replica is a standby; see {@link StandbyWatch}. Call it
      * periodically. Blocks on the API server and Redis.
      */
     public void watchAsStandby(RedisNodeSet cluster) {

@@ -73,7 +73,7 @@ final class NodeSetReconciliation {
     private static final Duration POLL_WHEN_CROWDED = Duration.ofSeconds(10);
     private static final Duration POLL_WHEN_DEGRADED = Duration.ofSeconds(3);
     /**
-     * The poll interval during the bootstrap, and while the default node set has no quorum. No event signals that a new
+     * The poll interval during the bootstrap, and while the cluster-wide node set has no quorum. No event signals that a new
      * Redis node is running, because its pod becomes Ready only once it votes.
      */
     private static final Duration POLL_WHEN_STARTING = Duration.ofSeconds(1);

@@ -13,11 +13,11 @@ import java.util.stream.Stream;
 /**
  * The operator settings that apply to all node sets.
  *
- * @param operatorNamespace the namespace of the operator and of the default node set
+ * @param operatorNamespace the namespace of the operator and of the cluster-wide node set
  * @param secretPropagationTimeout how long kubelets may take to deliver a changed Secret to pods
- * @param clusterNodeSet the spec of the default node set; empty if it is disabled
+ * @param clusterNodeSet the spec of the cluster-wide node set; empty if it is disabled
  * @param clusterName this cluster's name in multi-cluster node sets; empty if it has none
- * @param trustsWallClocks whether the default node set may rely on wall clocks to vote again early after losing a
+ * @param trustsWallClocks whether the cluster-wide node set may rely on wall clocks to vote again early after losing a
  *     majority
  * @param sidecarImage the sidecar image that is injected into new pods
  * @param operatorCidrs the source addresses of an operator on the host's network; empty for one on the pod network
@@ -50,7 +50,7 @@ public record NodeSetSettings(
     }
 
     /**
-     * Returns the namespaces to watch for node sets: the given ones, plus the operator's if the default node set is
+     * Returns the namespaces to watch for node sets: the given ones, plus the operator's if the cluster-wide node set is
      * enabled.
      */
     public Set<String> watched(Set<String> namespaces) {
@@ -60,7 +60,7 @@ public record NodeSetSettings(
                         .collect(Collectors.toSet());
     }
 
-    /** Whether the set is the default node set, which serves all namespaces. */
+    /** Whether the set is the cluster-wide node set, which serves all namespaces. */
     public boolean isForAll(RedisNodeSet set) {
         return set.getMetadata().getName().equals(PodContract.CLUSTER_NODE_SET)
                 && set.getMetadata().getNamespace().equals(operatorNamespace);

@@ -52,7 +52,7 @@ final class NodeSetStatus {
     /** Whether a password rotation is in progress, so that the nodes accept both the old and the new password. */
     boolean isPasswordChanging;
 
-    /** The {@code CapacitySufficient} condition, which only the default node set has. */
+    /** The {@code CapacitySufficient} condition, which only the cluster-wide node set has. */
     Optional<Capacity> capacity = Optional.empty();
 
     /** The {@code Configured} condition, which only the set that the Helm chart configures has. */

@@ -20,7 +20,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lets a standby operator start timing the default node set's quarantines while the leader is down. A quarantine is
+ * Lets a standby operator start timing the cluster-wide node set's quarantines while the leader is down. A quarantine is
  * timed from when a process first observes it, so after a reboot it would otherwise start only once the old leader's
  * Lease has expired. The standby only measures the time, and ends no quarantine early until it becomes the leader.
  * Thread-safe.

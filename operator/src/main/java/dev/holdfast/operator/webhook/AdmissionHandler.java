@@ -255,7 +255,7 @@ public final class AdmissionHandler {
         <T extends HasMetadata> Optional<T> find(Class<T> kind, String namespace, String name);
 
         /**
-         * Whether a lock of this name has pods, all of which use the default node set. Does not block, and returns
+         * Whether a lock of this name has pods, all of which use the cluster-wide node set. Does not block, and returns
          * false if unknown. A wrong result cannot cause a second holder, because a lock moves to other nodes only after
          * its old pods are gone.
          */

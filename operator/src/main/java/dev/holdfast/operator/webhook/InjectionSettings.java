@@ -12,7 +12,7 @@ import java.util.Set;
  * @param logLevel the sidecar's {@code HOLDFAST_LOG_LEVEL}; empty for its default
  * @param resources the sidecar's requests and limits
  * @param namespaces the namespaces whose pods can get a sidecar; empty for all
- * @param hasClusterRedis whether the default node set is enabled, which serves locks that name no node set
+ * @param hasClusterRedis whether the cluster-wide node set is enabled, which serves locks that name no node set
  * @param sidecarsResume whether sidecars save their leases, to resume them after a restart
  * @param autoCpu when the CPU request is derived from the pod. The request in {@code resources} is then the minimum
  * @param addsWaitContainer whether {@code WhenHeld} pods get {@code holdfast-wait}, which older images cannot run

@@ -23,7 +23,7 @@ enum LockBinding {
     /** A new lock is bound to the namespace's dedicated node set. */
     OWN_NODES,
     /**
-     * A lock is recreated while its pods still use the default node set, so it stays there. On other nodes, its new
+     * A lock is recreated while its pods still use the cluster-wide node set, so it stays there. On other nodes, its new
      * pods would have to wait.
      */
     PODS_ON_CLUSTER,

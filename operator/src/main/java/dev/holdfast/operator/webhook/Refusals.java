@@ -273,7 +273,7 @@ final class Refusals {
     }
 
     /**
-     * Creates the rejection for a lock that needs the default node set while that is disabled. The pod would otherwise
+     * Creates the rejection for a lock that needs the cluster-wide node set while that is disabled. The pod would otherwise
      * wait forever for the credentials Secret.
      */
     static Refusal withoutClusterRedis(Pod pod, String namespace, WantedLock lock) {

@@ -202,7 +202,7 @@ final class SidecarVolumes {
 
         private static final List<String> LOGIN = List.of(SidecarFiles.USERNAME, SidecarFiles.PASSWORD);
 
-        /** The credentials of the default node set. The CA is optional, because it exists only with TLS. */
+        /** The credentials of the cluster-wide node set. The CA is optional, because it exists only with TLS. */
         static final List<WantedCredentials> OF_CLUSTER = List.of(
                 new WantedCredentials(PodContract.CLUSTER_NODE_SET, PodContract.CLUSTER_CREDENTIALS, LOGIN, false),
                 new WantedCredentials(

@@ -31,7 +31,7 @@ final class ClusterIpResolver {
     private final NodeResolver resolver = NodeResolver.ofServices(this::clusterIp);
 
     /**
-     * Caches the ClusterIP of a managed node, and returns its endpoint. Only nodes of the default node set also get a
+     * Caches the ClusterIP of a managed node, and returns its endpoint. Only nodes of the cluster-wide node set also get a
      * fallback host. On other sets, the operator would then reach a replaced node before older sidecars do, and evict
      * the next one too early; see decision 66 in docs/decisions.md.
      */
