@@ -35,7 +35,8 @@ class QueuedCallTest {
         return Stream.of(table.split("\n== "))
                 .skip(1)
                 .map(text -> text.lines().toList())
-                .map(lines -> dynamicTest(lines.getFirst(), () -> run(lines.getFirst(), lines.subList(1, lines.size()))));
+                .map(lines ->
+                        dynamicTest(lines.getFirst(), () -> run(lines.getFirst(), lines.subList(1, lines.size()))));
     }
 
     private static void run(String title, List<String> steps) {

@@ -102,12 +102,11 @@ final class QueueScenario implements Sidecar {
             thread = Thread.currentThread();
             callsByThread.put(thread, this);
             try {
-                boolean hasRun =
-                        switch (action) {
-                            case "try" -> client.tryWithKey("lock", keys.getFirst(), lease -> work());
-                            case "acquire" -> client.withKey("lock", keys.getFirst(), wait, lease -> work());
-                            default -> client.withKeys("lock", keys, wait, leases -> work());
-                        };
+                boolean hasRun = switch (action) {
+                    case "try" -> client.tryWithKey("lock", keys.getFirst(), lease -> work());
+                    case "acquire" -> client.withKey("lock", keys.getFirst(), wait, lease -> work());
+                    default -> client.withKeys("lock", keys, wait, leases -> work());
+                };
                 if (!hasRun) {
                     events.add(name + " refused");
                 }
@@ -135,12 +134,11 @@ final class QueueScenario implements Sidecar {
     public CompletableFuture<Answer> acquire(String lock, String key, Wait wait) {
         Call call = Objects.requireNonNull(
                 callsByRequestId.computeIfAbsent(wait.requestId(), id -> callsByThread.get(Thread.currentThread())));
-        String kind =
-                switch (wait.waitFor()) {
-                    case Wait.VANISHED -> "watch";
-                    case Wait.OVERDUE -> "try";
-                    default -> wait.cancels() ? "cancel" : "wait=" + wait.longest().toMillis();
-                };
+        String kind = switch (wait.waitFor()) {
+            case Wait.VANISHED -> "watch";
+            case Wait.OVERDUE -> "try";
+            default -> wait.cancels() ? "cancel" : "wait=" + wait.longest().toMillis();
+        };
         events.add(call.name + " send " + kind);
         call.response = clock.newFuture();
         return call.response;
