@@ -8,26 +8,29 @@ import java.util.Optional;
 import java.util.Set;
 
 /**
- * The state of the application's containers, read from this pod's status in the API server.
+ * The state of the application's containers, derived from this pod's status in the API server.
  *
- * @param hasEnded whether all containers have stopped for good. This is valid only after this process has received its
- *     own signal. The kubelet stops them before the sidecar, but kills all containers together when the grace period
- *     ends. So they have ended if all have terminated, or if the grace period is not over by the API server's clock
- * @param isDown whether no container runs, because each one crashes, has terminated or cannot start
- * @param isDelayed whether the kubelet also waits before it restarts one, because that has crashed several times
+ * @param hasEnded whether all containers have stopped for good. This is meaningful only after the sidecar has received
+ *     SIGTERM. The kubelet normally stops the application before the sidecar, but kills all containers together when
+ *     the grace period expires. So the application has stopped if all its containers have terminated, or if the grace
+ *     period has not yet expired by the API server's clock
+ * @param isDown whether no container is running, because each one is crashing, has terminated or cannot start
+ * @param isDelayed whether the application is down, and one container is also in {@code CrashLoopBackOff}
  */
 record Application(boolean hasEnded, boolean isDown, boolean isDelayed) {
 
-    /** Both times are rounded to seconds. */
+    /**
+     * The margin for comparing the deletion timestamp with the API server's time, because both are rounded to seconds.
+     */
     private static final Duration CERTAIN = Duration.ofSeconds(1);
 
-    /** The reasons of waiting containers that are starting, or that wait for this sidecar. */
+    /** The {@code waiting} reasons of containers that are starting normally, or are waiting for this sidecar. */
     private static final Set<String> STARTING = Set.of("ContainerCreating", "PodInitializing");
 
     /**
-     * Reads the state from a pod.
+     * Derives the application's state from a pod object.
      *
-     * @param date the answer's {@code Date} header; empty if it has none
+     * @param date the {@code Date} header of the API server's response; empty if it has none
      */
     static Application of(JsonObject pod, Optional<String> date) {
         List<JsonObject> containers = JsonFields.list(pod, "status", "containerStatuses").stream()
@@ -44,7 +47,7 @@ record Application(boolean hasEnded, boolean isDown, boolean isDelayed) {
         return state.containsKey("terminated") || (state.containsKey("waiting") && !STARTING.contains(reason(state)));
     }
 
-    /** Why a container waits. */
+    /** Returns the reason why a container is waiting, with {@code ContainerCreating} as the default. */
     private static String reason(JsonObject state) {
         return state.getJsonObject("waiting", new JsonObject()).getString("reason", "ContainerCreating");
     }

@@ -5,7 +5,10 @@ import dev.holdfast.redlock.FailureCause;
 import java.util.List;
 import java.util.Optional;
 
-/** Reduces the failures of all Redis nodes to one, so that the operator can give advice, and a pod's condition seldom changes. */
+/**
+ * Reduces the connection failures of all Redis nodes to the most common one. That lets the operator give advice, and
+ * keeps the pod's condition from changing often.
+ */
 final class ConnectionFailures {
 
     private ConnectionFailures() {}
@@ -15,7 +18,10 @@ final class ConnectionFailures {
                 causes.stream().flatMap(cause -> reported(cause).stream()).toList());
     }
 
-    /** The engine is a library of its own, so it does not know the contract with the operator. */
+    /**
+     * Maps the engine's failure cause to the one that is reported to the operator. The two enums are separate because
+     * the engine is a standalone library, which does not depend on the contract module.
+     */
     private static Optional<ConnectionFailure> reported(FailureCause cause) {
         return switch (cause) {
             case NO_DNS_RESPONSE -> Optional.of(ConnectionFailure.NO_DNS_RESPONSE);
@@ -24,7 +30,7 @@ final class ConnectionFailures {
             case TLS_FAILED -> Optional.of(ConnectionFailure.TLS_FAILED);
             case CONNECTION_REFUSED -> Optional.of(ConnectionFailure.CONNECTION_REFUSED);
             case TIMEOUT -> Optional.of(ConnectionFailure.TIMEOUT);
-            // The status of the node set names these.
+            // The status of the RedisNodeSet already reports these causes.
             case REPLICATION, SEVERAL_SERVERS, REPLACED, IN_USE -> Optional.empty();
         };
     }

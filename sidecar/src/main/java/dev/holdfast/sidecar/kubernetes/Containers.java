@@ -6,26 +6,36 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 
-/** How far the application's containers have come, according to this pod's status. */
+/** The combined lifecycle phase of the application's containers, according to this pod's status. */
 public enum Containers {
-    /** Not all of them run yet, or one restarts. */
+    /** Not all containers are running yet, or one is restarting. */
     WAITING,
-    /** All run, but one began a moment ago. One that crashes again and again looks like this after each restart. */
+    /**
+     * All containers are running, but one has only just started. A crash-looping container looks like this after each
+     * restart.
+     */
     NEW,
-    /** All have run for a while. */
+    /** All containers have been running for at least {@link #PROOF}. */
     STEADY,
-    /** None runs, and one cannot start or has crashed again. */
+    /** No container is running, and one cannot start or has crashed repeatedly. */
     FAILING,
-    /** All have ended, and the kubelet restarts none. */
+    /** All containers have terminated, and the kubelet will not restart any of them. */
     FINISHED;
 
-    /** How long a container must run to count as working. */
+    /** How long a container must have been running to count as stable. */
     public static final Duration PROOF = Duration.ofSeconds(10);
 
-    /** The kubelet delays the next restart of a restarted container that has run for less. Its status may show that much later. */
+    /**
+     * How long a container must run before the kubelet resets its restart backoff. If a restarted container exits
+     * sooner, its next restart is delayed, although its status may show that only much later.
+     */
     private static final Duration BACK_OFF_ENDS = Duration.ofMinutes(10);
 
-    /** @param now the API server's time; empty if it is unknown */
+    /**
+     * Derives the phase from a pod object.
+     *
+     * @param now the API server's time; empty if it is unknown
+     */
     static Containers of(JsonObject pod, Optional<Instant> now) {
         List<JsonObject> statuses = JsonFields.list(pod, "status", "containerStatuses");
         String policy = JsonFields.at(pod, "spec").getString("restartPolicy", "Always");
@@ -49,7 +59,7 @@ public enum Containers {
 
     private static boolean fails(JsonObject status) {
         JsonObject last = JsonFields.at(status, "state", "terminated");
-        // The kubelet restarts a container at once after its first crash.
+        // The first crash does not count, because the kubelet then restarts the container immediately.
         return last.isEmpty()
                 ? Application.isDown(JsonFields.at(status, "state"))
                 : status.getInteger("restartCount", 0) > 0

@@ -11,19 +11,23 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The annotations that an admission policy denies. After a rollback of the chart, an older version's policy lets
- * sidecars change conditions only, and denies the whole patch otherwise. Not thread-safe.
+ * Remembers the annotations that an admission policy has denied, so that later patches omit them. After a chart
+ * rollback, the older policy lets sidecars change only conditions, and denies any patch that also changes an
+ * annotation. Not thread-safe.
  */
 final class DeniedAnnotations {
 
-    /** After this time, a denied annotation is sent again. The policy may have changed meanwhile. */
+    /** How long a denied annotation is omitted before it is sent again, in case the policy has changed. */
     static final Duration LEFT_OUT = Duration.ofMinutes(10);
 
     private static final int FORBIDDEN = 403;
 
     private final Environment environment;
 
-    /** The denied values by name. Another value is sent, and so shows whether the policy still denies it. */
+    /**
+     * The denied values by annotation name. A different value is still sent, which tests whether the policy has
+     * changed.
+     */
     private final Map<String, @Nullable Object> denied = new HashMap<>();
 
     private Tick deniedAt;
@@ -33,7 +37,7 @@ final class DeniedAnnotations {
         this.deniedAt = environment.now();
     }
 
-    /** The annotations to send: those that no policy has denied lately. */
+    /** Returns the given annotations without those that were recently denied. */
     JsonObject allowed(JsonObject annotations) {
         if (environment.now().leastSince(deniedAt) >= LEFT_OUT.toNanos()) {
             denied.clear();
@@ -48,8 +52,9 @@ final class DeniedAnnotations {
     }
 
     /**
-     * Whether a policy denied a patch that had these annotations. Then it may allow the conditions alone. Missing rights
-     * are forbidden as well, but they concern the conditions too.
+     * Records the sent annotations as denied if an admission policy rejected the patch, and returns whether it did. The
+     * policy may still allow the conditions alone. Missing RBAC permissions also cause status 403, but do not count,
+     * because they block the conditions too.
      */
     boolean learn(Answer.Failed answer, JsonObject sent) {
         boolean isDenied = !sent.isEmpty()

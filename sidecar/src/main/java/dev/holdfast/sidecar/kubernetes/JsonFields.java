@@ -9,12 +9,12 @@ import java.time.format.DateTimeParseException;
 import java.util.List;
 import java.util.Optional;
 
-/** Reads fields of the API server's answers, any of which may be absent. */
+/** Null-safe accessors for the JSON objects that the API server returns, in which any field may be absent. */
 final class JsonFields {
 
     private JsonFields() {}
 
-    /** The object at this path, or else an empty one. */
+    /** Returns the nested object at this path, or an empty object if it is absent. */
     static JsonObject at(JsonObject root, String... path) {
         JsonObject found = root;
         for (String name : path) {
@@ -37,7 +37,7 @@ final class JsonFields {
         return parse(Optional.ofNullable(parent.getString(name)), DateTimeFormatter.ISO_OFFSET_DATE_TIME);
     }
 
-    /** Reads the header {@code Date}. */
+    /** Parses an HTTP {@code Date} header. Returns empty if it is absent or invalid. */
     static Optional<Instant> date(Optional<String> header) {
         return parse(header, DateTimeFormatter.RFC_1123_DATE_TIME);
     }

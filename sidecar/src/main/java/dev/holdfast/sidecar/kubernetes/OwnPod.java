@@ -3,24 +3,30 @@ package dev.holdfast.sidecar.kubernetes;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
-/** Reads and annotates the pod that this process runs in. Thread-safe, and never blocks. */
+/** Reads and annotates the pod that this sidecar runs in. Thread-safe, and never blocks. */
 public interface OwnPod {
 
-    /** Adds an observer of each answer of the API server. It runs on any thread, and must neither block nor {@link #read}. */
+    /**
+     * Adds an observer that receives the pod's state from each API server response. It may run on any thread, and must
+     * neither block nor call {@link #read}.
+     */
     void observe(Consumer<PodView> observer);
 
     /**
-     * Reads the pod now.
+     * Requests the pod's current state from the API server.
      *
-     * @return completes after the observers have received the answer to a request that was sent after this call. That
-     *     may take for ever
+     * @return completes after the observers have received the response to a request that was sent after this call. It
+     *     may never complete
      */
     CompletableFuture<PodView> read();
 
-    /** Sets the annotation {@code holdfast.dev/may-start}. A later {@link PodView#creation} shows the result. */
+    /**
+     * Sets the annotation {@code holdfast.dev/may-start}, which allows or blocks the creation of the application's
+     * containers. A later {@link PodView#creation} shows the result.
+     */
     void allowStart(boolean isAllowed);
 
-    /** The pod of a process that runs in none, or cannot read it. It never answers. */
+    /** The no-op implementation for a sidecar that runs outside a pod or cannot read it. Its reads never complete. */
     final class None implements OwnPod {
         @Override
         public void observe(Consumer<PodView> observer) {}

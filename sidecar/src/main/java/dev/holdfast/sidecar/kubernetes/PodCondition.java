@@ -24,12 +24,12 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The content of this pod's condition for a lock.
+ * The content of the pod condition that reports this pod's state for one lock.
  *
  * @param reason one of {@link ConditionReasons}
- * @param fencingToken 0 if this pod does not hold the lock
- * @param slot this pod's slot among the lock's holders, from 0 on
- * @param shards null unless the lock has mode Shards. Then the tokens are in here
+ * @param fencingToken the token of the current term; 0 if this pod does not hold the lock
+ * @param slot this pod's zero-based slot among the lock's holders
+ * @param shards the owned shards with their fencing tokens; null unless the lock has mode Shards
  */
 record PodCondition(
         String lock,
@@ -54,10 +54,11 @@ record PodCondition(
 
     private static CandidateReport whyNotHeld(Election election, Leadership leadership) {
         return switch (leadership) {
-            // This pod leaves the lock's endpoint at once. The election releases the lock when the last validity
-            // has ended.
+            // Report "not held" already, so that the pod leaves the lock's Service endpoints immediately. The election
+            // releases the lock when the last granted validity has expired.
             case Leadership.Leading _ -> whyNot(election).handingOver();
-            // Whatever else keeps the pod from the lock, because the operator must learn when the pause has ended here.
+            // Suspension takes precedence over other causes, because the operator must be able to see when the pause
+            // has ended in this pod.
             case Leadership.Following _, Leadership.NoQuorum _, Leadership.Starting _
             when election.isSuspended() -> CandidateReport.suspended();
             case Leadership.Following(var holder)
@@ -70,9 +71,10 @@ record PodCondition(
     }
 
     /**
-     * A shard that is leaving counts until its release, because no other pod has it before.
+     * Builds the condition for a Shards lock. A shard that is being handed over counts as owned until its release,
+     * because no other pod can have it before then.
      *
-     * @param nextShards the number of shards that this pod can change to; else 0
+     * @param nextShards the new shard count that this pod is ready for; 0 if there is none
      */
     static PodCondition of(Shards shards, Set<Flag> flags, int nextShards) {
         String lock = shards.lock();
@@ -93,7 +95,10 @@ record PodCondition(
         return new PodCondition(lock, false, without.reason(), message, 0, 0, report);
     }
 
-    /** All shards are on the same Redis nodes, so the first one speaks for them. */
+    /**
+     * Explains why this pod owns no shard. All shards use the same Redis nodes, so the state of the first one applies
+     * to all.
+     */
     private static CandidateReport whyNoShard(Shards shards, List<Election> elections) {
         return switch (elections.getFirst().leadership()) {
             case Leadership.NoQuorum _ -> noQuorum(elections.getFirst());
@@ -151,7 +156,10 @@ record PodCondition(
                 .orElse(report);
     }
 
-    /** What replaces this condition when the process stops. It removes the same annotation. */
+    /**
+     * Returns the condition that replaces this one when the sidecar stops. It refers to the same annotation, so that
+     * the patch removes it.
+     */
     PodCondition atStop() {
         return shards == null ? stopping(lock) : stopping(lock).withNoneOf(shards.of());
     }
@@ -160,12 +168,15 @@ record PodCondition(
         return new PodCondition(lock, false, reason, message, 0, 0, new ShardReport(of, List.of()));
     }
 
-    /** The annotation that this pod has while it holds the lock. The operator reads the token and the slot from it. */
+    /**
+     * Returns the name of the annotation that this pod has while it holds the lock. The operator reads the fencing
+     * token and the slot from it.
+     */
     String annotation() {
         return shards == null ? PodContract.fencingTokenAnnotation(lock) : PodContract.shardsAnnotation(lock);
     }
 
-    /** The value of the annotation; null if this pod does not hold the lock. */
+    /** Returns the value of this lock's annotation; null if this pod does not hold the lock. */
     @Nullable
     String annotated() {
         if (!held) {
@@ -174,7 +185,11 @@ record PodCondition(
         return shards == null ? new HoldReport(fencingToken, slot).annotation() : shards.annotation();
     }
 
-    /** @param since when {@code held} last changed */
+    /**
+     * Renders this as an entry of the pod's {@code status.conditions}.
+     *
+     * @param since when {@code held} last changed
+     */
     JsonObject json(Instant since) {
         return new JsonObject()
                 .put("type", PodContract.conditionType(lock))

@@ -34,49 +34,61 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Maintains one condition of this pod for each of its Leader and Shards locks. {@link #next} sends what is due, or sets a timer for
- * it. Every change, answer and timer calls it again. Only one request is under way at a time, and it contains the state
- * at the time of sending. The answers also show whether the application runs. Thread-safe, and never blocks.
+ * Keeps one condition of this pod up to date for each of its Leader and Shards locks. Thread-safe, and never blocks.
+ *
+ * <p>{@link #next} sends a patch if one is due, and otherwise sets a timer. Every change, response and timer calls it
+ * again. At most one request is in flight, and it carries the state at the time of sending. Each response contains the
+ * pod, so it also shows whether the application is running.
  */
 public final class PodConditions implements OwnPod {
 
     /**
-     * How long after an unanswered request all conditions are sent again. The API server may have applied that request
-     * after a later one.
+     * The delay before all conditions are sent again after a request that got no response. The API server may have
+     * applied that request after a later one.
      */
     static final Duration RECHECK = Duration.ofSeconds(5);
 
     /**
-     * A change of only the message waits for this time, or up to twice as long. After a hand-over every follower has a
-     * new message, and those requests would delay the one of the new holder.
+     * The minimum delay of a patch that changes only a message; jitter makes it up to twice as long. After a hand-over,
+     * every standby has a new message, and their patches would delay that of the new holder.
      */
     static final Duration MESSAGE_DELAY = Duration.ofSeconds(1);
 
-    /** Shards come and go in bursts, and no Service waits for them. So a change waits this long for further ones. */
+    /**
+     * How long a change of shards is delayed, to batch it with further ones. Shards move in bursts, and no Service
+     * depends on them.
+     */
     static final Duration SHARDS_DELAY = Duration.ofMillis(500);
 
     /**
-     * How often all conditions are sent again while this pod holds a lock or key. Another client may have changed them,
-     * or the application may have ended.
+     * The interval at which all conditions are sent again while this pod holds a lock or key. Another API client may
+     * have changed them, or the application may have exited.
      */
     static final Duration REPEAT = Duration.ofSeconds(30);
 
     /**
-     * A restarting container is down for a moment. So two answers, one repetition apart, must show that the application
-     * is down, unless the kubelet delays the restart.
+     * How long the containers must be seen down before the application counts as down, unless one is in
+     * {@code CrashLoopBackOff}. A restarting container is briefly down too, so this requires two responses that are one
+     * resync apart.
      */
     private static final Duration DOWN_FOR_LONG = REPEAT.minusSeconds(5);
 
-    /** After this time, a kubelet has restarted a container for which it waits for the first time. */
+    /**
+     * How soon the pod is read again after the application has gone down. By then, the kubelet's first restart backoff
+     * has passed.
+     */
     static final Duration SHORTEST_DELAY = Duration.ofSeconds(12);
 
-    /** The least time between two requests of a sidecar that lacks CPU, whose locks may come and go all the time. */
+    /** The minimum interval between two patches of a CPU-starved sidecar, whose locks may flap constantly. */
     static final Duration STARVED_PAUSE = Duration.ofSeconds(2);
 
     private static final Duration FIRST_PAUSE = Duration.ofMillis(250);
     private static final Duration LONGEST_PAUSE = Duration.ofSeconds(15);
     private static final long NEVER = Long.MAX_VALUE;
-    /** During an outage of the API server, the application counts as running. Otherwise no pod might lead. */
+    /**
+     * The state that is assumed during an API server outage: the application counts as running, because otherwise no
+     * pod might lead.
+     */
     private static final Application UNKNOWN = new Application(false, false, false);
 
     private static final Logger log = LoggerFactory.getLogger("kubernetes");
@@ -90,7 +102,7 @@ public final class PodConditions implements OwnPod {
     private final Map<String, Instant> since = new HashMap<>();
     private final Map<String, Integer> nextShards = new HashMap<>();
 
-    /** The conditions in the API server, as far as this process knows. */
+    /** The conditions that the API server is known to have stored, by lock name. */
     private final Map<String, PodCondition> patched = new HashMap<>();
 
     private final DeniedAnnotations denied;
@@ -108,15 +120,17 @@ public final class PodConditions implements OwnPod {
     private boolean isDown;
     private boolean lacksCpu;
 
-    /** Whether the next request is due even if no condition has changed. */
+    /** Whether a request is due even if no condition has changed. */
     private boolean mustSend;
 
     private boolean needsRecheck;
 
-    /** The value of {@code holdfast.dev/may-start} that the API server has not applied yet. */
+    /**
+     * The value for {@code holdfast.dev/may-start} that the API server has not applied yet; null if none is pending.
+     */
     private @Nullable String mayStart;
 
-    // In nanoseconds since this object was created.
+    // The following times are in nanoseconds since this object was created.
 
     private long retryAt;
     private long messagesAt = NEVER;
@@ -125,7 +139,11 @@ public final class PodConditions implements OwnPod {
     private long seenAt;
     private long answeredAt;
 
-    /** @param api sends conditions and annotations, like {@link PodStatus#patch} */
+    /**
+     * Creates an instance that sends nothing until {@link #start}.
+     *
+     * @param api patches conditions and annotations, like {@link PodStatus#patch}
+     */
     PodConditions(
             BiFunction<JsonArray, JsonObject, CompletableFuture<Answer>> api,
             Environment environment,
@@ -137,7 +155,7 @@ public final class PodConditions implements OwnPod {
         this.denied = new DeniedAnnotations(environment);
     }
 
-    /** Creates the conditions of the pod that this process runs in. */
+    /** Creates an instance that patches the pod that this sidecar runs in. */
     public static PodConditions of(Cluster.Pod pod, Vertx vertx, Environment environment, Clock wallClock) {
         return new PodConditions(new PodStatus(pod, vertx)::patch, environment, wallClock);
     }
@@ -145,7 +163,8 @@ public final class PodConditions implements OwnPod {
     /**
      * Maintains a condition for this election's lock. Call it before {@link #start}, and before the election starts.
      *
-     * @param ofPriority must take no monitor. Call {@link #onChange} when its result changes
+     * @param ofPriority supplies the flags that describe this pod's priority. It must not acquire any monitor. Call
+     *     {@link #onChange} when its result changes
      */
     public void keep(Election election, Supplier<Set<Flag>> ofPriority) {
         keep(election.lock(), () -> PodCondition.of(election, flagsOf(election, ofPriority.get())));
@@ -187,13 +206,18 @@ public final class PodConditions implements OwnPod {
         return lacksCpu ? EnumSet.of(Flag.SHORT_OF_CPU) : EnumSet.noneOf(Flag.class);
     }
 
-    /** Tells the operator that this pod can change to this number of shards; 0 ends that. */
+    /**
+     * Reports to the operator that this pod is ready for a new shard count. A count of 0 withdraws the confirmation.
+     */
     public synchronized void confirmResize(String lock, int shards) {
         nextShards.put(lock, shards);
         next();
     }
 
-    /** Tells users whether this sidecar lacks CPU. While it does, it spends less on requests. */
+    /**
+     * Sets whether the sidecar is starved of CPU. While it is, the conditions show that to users, and patches are sent
+     * less often.
+     */
     public synchronized void reportCpu(boolean isStarved) {
         lacksCpu = isStarved;
         next();
@@ -204,11 +228,12 @@ public final class PodConditions implements OwnPod {
     }
 
     /**
-     * Reports whether the application runs, while this pod holds a lock or key for it. Call it before {@link #start}.
+     * Registers a listener for whether the application is running. That is checked while this pod holds a lock or key.
+     * Call it before {@link #start}.
      *
      * @param holdsKeys whether this pod holds keys for the application
-     * @param onRunning called after each change, and again and again while the application is down, on any thread. At
-     *     first the application counts as running
+     * @param onRunning called on any thread after each change, and repeatedly while the application is down. Initially,
+     *     the application counts as running
      */
     public synchronized void watchApplication(BooleanSupplier holdsKeys, Consumer<Boolean> onRunning) {
         this.holdsKeys = holdsKeys;
@@ -229,7 +254,9 @@ public final class PodConditions implements OwnPod {
         return view;
     }
 
-    /** Like {@link #read}, but sends all conditions again, because the API server may have lost them. */
+    /**
+     * Sends all conditions again, because the API server may have lost them, and returns the pod like {@link #read}.
+     */
     public synchronized CompletableFuture<PodView> reportAgain() {
         patched.clear();
         return read();
@@ -245,7 +272,10 @@ public final class PodConditions implements OwnPod {
         }
     }
 
-    /** Sends all conditions, because an earlier process may have left outdated ones. Then sends each change. */
+    /**
+     * Starts reporting. The first patch contains all conditions, because a previous sidecar process may have left stale
+     * ones. Later patches contain the changes.
+     */
     public synchronized void start() {
         isStarted = true;
         repeatAt = now() + REPEAT.toNanos();
@@ -253,15 +283,16 @@ public final class PodConditions implements OwnPod {
     }
 
     /**
-     * Reports all locks as not held, for good.
+     * Permanently reports all locks as not held, because the sidecar is shutting down.
      *
-     * @return completes when the API server has applied this, with whether the application ended before this process
-     *     received its signal
+     * @return completes when the API server has applied the patch, with whether the application had exited before the
+     *     sidecar received SIGTERM
      */
     public synchronized CompletableFuture<Boolean> stop() {
         if (!isStopping) {
             isStopping = true;
-            // Only a pod that is read after the signal shows whether the application has ended.
+            // Force a request, because only a pod status that is read after SIGTERM shows whether the application has
+            // exited.
             mustSend = true;
             retryAt = 0;
             if (!isStarted) {
@@ -272,7 +303,7 @@ public final class PodConditions implements OwnPod {
         return stopped;
     }
 
-    /** How many requests failed so far. */
+    /** Returns the total number of failed requests. */
     public synchronized long failures() {
         return failures;
     }
@@ -281,12 +312,15 @@ public final class PodConditions implements OwnPod {
         return environment.now().mostSince(created);
     }
 
-    /** Reads only this lock. A lost quorum changes all locks, so their cost would otherwise grow with the square of their number. */
+    /**
+     * Updates the condition of one lock after its state has changed. Only that lock is read: a lost quorum changes
+     * every lock, so reading all of them each time would have quadratic cost.
+     */
     public synchronized void onChange(String lock) {
         next(Set.of(lock));
     }
 
-    /** Sends what is due, or sets a timer for it. */
+    /** Reads the state of all locks, and sends a patch if one is due. Otherwise it sets a timer for the next one. */
     synchronized void next() {
         next(sources.keySet());
     }
@@ -298,7 +332,8 @@ public final class PodConditions implements OwnPod {
         }
         changed.forEach(this::readLock);
         if (sent != null) {
-            // A lost lock must not wait for an answer that may never come. But a new TLS connection takes much CPU.
+            // Abandon the request in flight if it reports a lock that has since been lost, because its response may
+            // never come. A CPU-starved sidecar waits instead, because a new TLS connection is expensive.
             if (!lacksCpu && sent.conditions.stream().anyMatch(this::isHeldNoMore)) {
                 sent.answer.complete(new Answer.Abandoned());
             }
@@ -371,8 +406,8 @@ public final class PodConditions implements OwnPod {
     }
 
     /**
-     * A random time from half of {@code longest} to all of it. Many pods lose the API server, or observe a new holder,
-     * at the same time.
+     * Adds jitter: returns a random time in nanoseconds between half of the given duration and all of it. Many pods
+     * lose the API server, or observe a new holder, at the same moment.
      */
     private long randomly(Duration longest) {
         return (long) (longest.toNanos() * (0.5 + environment.random().nextDouble() / 2));
@@ -471,7 +506,8 @@ public final class PodConditions implements OwnPod {
         long now = now();
         seenAt = now;
         downSince = application.isDown() ? Math.min(downSince, now) : NEVER;
-        // After another crash, the container is terminated for a moment before the kubelet reports the delay.
+        // Once down, the application stays down while no container runs. After another crash, a container briefly shows
+        // as terminated before the kubelet reports the backoff.
         boolean isDownNow = application.isDelayed()
                 || (isDown && application.isDown())
                 || now - downSince >= DOWN_FOR_LONG.toNanos();
@@ -479,7 +515,7 @@ public final class PodConditions implements OwnPod {
             log.atInfo().addKeyValue("runs", !isDownNow).log("the application's containers have changed");
         }
         if (isDownNow && !isDown) {
-            repeatAt = Math.min(repeatAt, now + SHORTEST_DELAY.toNanos()); // Then this pod can lead again soon.
+            repeatAt = Math.min(repeatAt, now + SHORTEST_DELAY.toNanos()); // Notice a restart soon.
         }
         if (isDownNow || isDown) {
             environment.after(0, () -> onRunning.accept(!isDownNow));
@@ -488,7 +524,7 @@ public final class PodConditions implements OwnPod {
     }
 
     /**
-     * The request that is under way.
+     * The patch request that is in flight.
      *
      * @param isLast whether it was sent after {@link #stop}
      */

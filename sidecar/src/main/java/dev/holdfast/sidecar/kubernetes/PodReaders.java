@@ -5,7 +5,10 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
-/** Those who wait for a view of this pod. {@link PodConditions} guards it, because its requests bring the views. */
+/**
+ * The observers and pending reads of this pod's state. Guarded by the monitor of {@link PodConditions}, whose patch
+ * responses supply that state.
+ */
 final class PodReaders {
 
     private final List<Consumer<PodView>> observers = new ArrayList<>();
@@ -17,7 +20,7 @@ final class PodReaders {
         observers.add(observer);
     }
 
-    /** Completes with the answer to a later request. */
+    /** Registers a read, which completes with the response to a request that is sent after this call. */
     CompletableFuture<PodView> add() {
         if (isGone) {
             return CompletableFuture.completedFuture(PodView.GONE);

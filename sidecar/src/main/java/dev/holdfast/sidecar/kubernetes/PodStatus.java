@@ -27,20 +27,26 @@ import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Patches this pod's status in the API server, and uses only the verb {@code patch} on {@code pods/status}. The pod's
- * uid is a precondition, so a patch never changes a later pod with the same name.
+ * A minimal API server client that patches this pod's status. It needs only the verb {@code patch} on
+ * {@code pods/status}. The pod's uid is a precondition, so a patch never changes a later pod with the same name.
  */
 final class PodStatus {
 
     private static final Duration TIMEOUT = Duration.ofSeconds(5);
 
-    /** Only one is in use at a time. Others may hang while they connect or close. */
+    /**
+     * The size of the connection pool. Only one connection is in use at a time, but others may hang while connecting or
+     * closing.
+     */
     private static final int CONNECTIONS = 3;
 
-    /** How often Vert.x closes connections that were idle for a minute. */
+    /** How often Vert.x evicts pooled connections that have been idle for a minute. */
     private static final Duration CLOSE_UNUSED = Duration.ofSeconds(10);
 
-    /** So long that a policy's denial is in it, after the longest name of a pod. */
+    /**
+     * The length to which the API server's error message is truncated. It is long enough to include an admission
+     * policy's denial after the longest possible pod name.
+     */
     private static final int LONGEST_REASON = 600;
 
     private final Cluster.Pod pod;
@@ -50,8 +56,9 @@ final class PodStatus {
     private final RequestOptions options;
 
     /**
-     * Otherwise Java also computes a key for P-256, which few servers use. The first one takes a fifth of the CPU time of the
-     * whole start, on the event loop. Only the event loop uses this field.
+     * Whether the TLS handshake offers only the key exchange group X25519. By default, Java also computes a P-256 key,
+     * which few servers use. The first such key takes a fifth of the startup CPU time, on the event loop. Only the
+     * event loop accesses this field.
      */
     private boolean offersOnlyX25519 = true;
 
@@ -62,7 +69,8 @@ final class PodStatus {
         this.client = vertx.createHttpClient(
                 new HttpClientOptions()
                         .setSsl(true)
-                        // A handshake takes much CPU, and a new leader begins one just when its application asks.
+                        // Run TLS handshakes off the event loop. They are CPU-intensive, and a new leader starts one
+                        // just when its application sends requests.
                         .setSslEngineOptions(new JdkSSLEngineOptions().setUseWorkerThread(true))
                         .setConnectTimeout((int) TIMEOUT.toMillis()),
                 new PoolOptions().setHttp1MaxSize(CONNECTIONS).setCleanerPeriod((int) CLOSE_UNUSED.toMillis()));
@@ -77,17 +85,18 @@ final class PodStatus {
                 .putHeader("User-Agent", "holdfast-sidecar");
     }
 
-    /** The kubelet names an IPv6 address without brackets, and Vert.x refuses that. */
+    /** Puts an IPv6 address in brackets. The kubelet provides it without them, which Vert.x rejects. */
     private static String inAuthority(String host) {
         return host.contains(":") && !host.startsWith("[") ? "[" + host + "]" : host;
     }
 
     /**
-     * Patches these conditions and annotations, and no others. If there are none, it only reads the pod.
+     * Patches the given conditions and annotations, and leaves all others unchanged. If both are empty, it only reads
+     * the pod.
      *
      * @param annotations the values by name; null removes an annotation
-     * @return completes within five seconds, never exceptionally, but not at all if this process ends. Complete it
-     *     earlier to abandon the request
+     * @return completes within five seconds and never exceptionally, but not at all if the process is exiting. Complete
+     *     it earlier to abandon the request
      */
     CompletableFuture<Answer> patch(JsonArray conditions, JsonObject annotations) {
         JsonObject metadata = new JsonObject().put("uid", pod.uid());
@@ -109,13 +118,15 @@ final class PodStatus {
                                 failure -> answer.complete(new Answer.Failed(Answer.NONE, describe(failure), false)));
             });
         } catch (RejectedExecutionException _) {
-            // The event loop has ended, because this process ends. Without an answer no other request follows.
+            // The event loop has shut down, because the process is exiting. The future stays incomplete, so no further
+            // request follows.
         }
         return answer;
     }
 
     /**
-     * Reads the mounted token and CA for each request. The token changes about every hour, and the CA may change too.
+     * Opens an authenticated request. The mounted token and CA are read each time, because the token rotates about
+     * every hour, and the CA may change too.
      */
     private Future<HttpClientRequest> open() {
         return Future.join(read(pod.token()), read(pod.authority())).compose(files -> {
@@ -133,7 +144,10 @@ final class PodStatus {
         });
     }
 
-    /** An API server in FIPS mode refuses X25519. One that is only slow must not cost a busy sidecar the other key. */
+    /**
+     * Retries a failed TLS handshake with all key exchange groups, because an API server in FIPS mode rejects X25519. A
+     * timeout causes no such retry, so that a slow server does not make a busy sidecar compute the P-256 key.
+     */
     private Future<HttpClientRequest> openWithAllGroups(Throwable failure) {
         if (!offersOnlyX25519 || !(failure instanceof SSLException) || isTimeout(failure)) {
             return Future.failedFuture(failure);
@@ -151,7 +165,7 @@ final class PodStatus {
     }
 
     private static void send(HttpClientRequest request, Buffer body, CompletableFuture<Answer> answer) {
-        // The answer reports the failure. Without a handler Vert.x would log it as well.
+        // The result already reports the failure. Without this handler, Vert.x would log it too.
         request.exceptionHandler(_ -> {});
         if (answer.isDone()) {
             request.reset();
@@ -170,14 +184,14 @@ final class PodStatus {
         });
     }
 
-    /** Includes the cause, because the outermost message of a TLS failure explains nothing. */
+    /** Describes a failure together with its cause, because the outermost message of a TLS failure is uninformative. */
     private static String describe(Throwable failure) {
         String message = failure.getMessage() == null ? failure.getClass().getSimpleName() : failure.getMessage();
         Throwable cause = failure.getCause();
         return cause == null ? message : message + ": " + cause.getMessage();
     }
 
-    /** Reads an answer. {@code date} is its {@code Date} header. */
+    /** Converts the API server's response to a patch result. {@code date} is the response's {@code Date} header. */
     static Answer answer(int status, Optional<String> date, Buffer body) {
         JsonObject json = json(body);
         if (status == 200) {
@@ -186,9 +200,10 @@ final class PodStatus {
         String message = json.getString("message", "");
         String reason = message.substring(0, Math.min(message.length(), LONGEST_REASON));
         boolean isGone = switch (status) {
-            // A proxy in front of the API server may also answer 404, but without this reason.
+            // A proxy in front of the API server may also return 404, but without this reason.
             case 404 -> "NotFound".equals(json.getString("reason"));
-            // Other conflicts and rejections are temporary, for example those of admission policies.
+            // Only a uid mismatch means that the pod is gone. Other conflicts and rejections, such as those of
+            // admission policies, are temporary.
             case 409 -> message.contains("Precondition failed: UID");
             case 422 -> message.contains("metadata.uid");
             default -> false;
@@ -204,29 +219,29 @@ final class PodStatus {
         }
     }
 
-    /** How a request ended. */
+    /** The result of one request to patch the pod's status. */
     sealed interface Answer {
 
-        /** The status of a request that got no answer. */
+        /** The placeholder for the HTTP status of a request that got no response. */
         int NONE = 0;
 
         /** The API server has applied the patch. */
         record Patched(Application application, PodView pod) implements Answer {}
 
         /**
-         * The API server rejected the patch, or did not answer.
+         * The API server rejected the patch, or did not respond.
          *
          * @param mayHaveChanged whether the API server may have applied the patch, or may still apply it
          */
         record Failed(int status, String reason, boolean mayHaveChanged) implements Answer {}
 
         /**
-         * This process stopped waiting for the answer. The API server may have applied the patch, or may still apply
+         * The sidecar stopped waiting for the response. The API server may have applied the patch, or may still apply
          * it.
          */
         record Abandoned() implements Answer {}
 
-        /** The pod does not exist any more. Another pod may have its name. */
+        /** The pod no longer exists, although another pod may now have its name. */
         record PodGone(int status, String reason) implements Answer {}
     }
 }

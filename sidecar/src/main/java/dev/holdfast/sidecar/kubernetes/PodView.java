@@ -7,12 +7,12 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * This pod, as one answer of the API server shows it.
+ * A snapshot of this pod, taken from one response of the API server.
  *
- * @param isReady whether all containers are ready, whatever the readiness gates say
- * @param isCreated whether the kubelet has ever created a container of the application
- * @param sidecarImage the image that the pod's spec names for the sidecar; empty if it names none
- * @param canResume false if the pod says that this image cannot resume saved leases
+ * @param isReady whether all containers are ready, regardless of readiness gates
+ * @param isCreated whether the kubelet has ever created one of the application's containers
+ * @param sidecarImage the sidecar's image in the pod spec; empty if there is none
+ * @param canResume false if an annotation marks that image as unable to resume saved leases
  * @param sidecarRestarts how often the kubelet has restarted the sidecar
  */
 public record PodView(
@@ -26,51 +26,69 @@ public record PodView(
         Restarts restarts,
         Creation creation) {
 
-    /** The view of a pod that does not exist any more. */
+    /** The snapshot that stands for a pod that no longer exists. */
     public static final PodView GONE = new PodView(
             Containers.WAITING, false, true, new Fate.Gone(), "", true, 0, Restarts.NONE, Creation.UNSTOPPABLE);
 
     private static final String SIDECAR = "holdfast";
 
-    /** The plugin for kubectl sets this annotation to the name of the next image, after it has tried that image. */
+    /**
+     * The annotation that names a sidecar image that cannot resume saved leases. The kubectl plugin sets it after it
+     * has tested the next image.
+     */
     private static final String CANNOT_RESUME = "holdfast.dev/cannot-resume";
 
-    /** A kubelet waits at least this long between SIGTERM and SIGKILL, even if a hook has used up the grace period. */
+    /**
+     * The minimum time that the kubelet leaves between SIGTERM and SIGKILL, even if a {@code preStop} hook has used up
+     * the grace period.
+     */
     private static final long LEAST_SECONDS = 2;
 
-    /** What can keep the kubelet from creating the application's containers, after it has begun to try. */
+    /**
+     * Which mechanism, if any, can still keep the kubelet from creating the application's containers once it has begun
+     * trying.
+     */
     public enum Creation {
-        /** The sidecar is the last init container, so after its restart the kubelet waits for its startup probe. */
+        /**
+         * The sidecar is the last init container, so after a sidecar restart the kubelet waits for its startup probe.
+         */
         FOLLOWS_PROBE,
-        /** The annotation {@code holdfast.dev/may-start} can, and does not. */
+        /** The annotation {@code holdfast.dev/may-start} controls container creation, and currently allows it. */
         ALLOWED,
-        /** That annotation does. */
+        /** The annotation {@code holdfast.dev/may-start} controls container creation, and currently blocks it. */
         BLOCKED,
-        /** Nothing can, because the kubelet looks only at the last init container. */
+        /**
+         * Nothing can block container creation, because the kubelet checks only the last init container, which is not
+         * one of Holdfast's.
+         */
         UNSTOPPABLE
     }
 
-    /** Whether and how the pod ends. */
+    /** Whether the pod is terminating, and how. */
     public sealed interface Fate {
 
-        /** Nothing shows that it ends. */
+        /** There is no sign that the pod is terminating. */
         record Stays() implements Fate {}
 
-        /** Kubernetes is about to evict it, and has named no time. */
+        /** Kubernetes is about to evict the pod ({@code DisruptionTarget}), but has set no deadline yet. */
         record Disrupted() implements Fate {}
 
         /**
-         * The kubelet kills the application when the grace period is over.
+         * The pod is being deleted, and the kubelet kills the application when the grace period expires.
          *
-         * @param mayOverrun whether a {@code preStop} hook may take so long that the kill comes up to two seconds later
+         * @param mayOverrun whether a {@code preStop} hook may run so long that the kill comes up to two seconds later
          */
         record Deleted(Duration grace, boolean mayOverrun) implements Fate {}
 
-        /** It was deleted by force. The kubelet kills the application about two seconds after it learns of that. */
+        /** The pod was force-deleted. The kubelet kills the application about two seconds after it learns of that. */
         record Gone() implements Fate {}
     }
 
-    /** @param date the answer's {@code Date} header; empty if it has none */
+    /**
+     * Creates a snapshot from a pod object.
+     *
+     * @param date the {@code Date} header of the API server's response; empty if it has none
+     */
     static PodView of(JsonObject pod, Optional<String> date) {
         List<JsonObject> statuses = JsonFields.list(pod, "status", "containerStatuses");
         String image = sidecar(JsonFields.list(pod, "spec", "initContainers")).getString("image", "");

@@ -7,15 +7,18 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** When the containers that can call the sidecar have started, by the clock of this machine and in whole seconds. */
+/**
+ * The restart times of the containers that can call the sidecar. The times come from this Kubernetes node's clock, in
+ * whole seconds.
+ */
 public record Restarts(List<Run> containers) {
     public static final Restarts NONE = new Restarts(List.of());
 
     /**
-     * The last run of a container that has ended.
+     * A container's previous run, up to its latest restart. Both times are empty if the container has never restarted.
      *
-     * @param from empty, like {@code until}, if its first run goes on
-     * @param until when its present run began
+     * @param from when the previous run started
+     * @param until when the current run started
      */
     public record Run(Optional<Instant> from, Optional<Instant> until) {
         private boolean hasEndedSince(Instant time) {
@@ -41,15 +44,15 @@ public record Restarts(List<Run> containers) {
     }
 
     /**
-     * True if every container has restarted since {@code time}. False if {@code time} is before their last runs, because an init
-     * container may have acquired a key for the containers that follow it.
+     * Whether every container has restarted since {@code time}. It is false if {@code time} lies before all their
+     * previous runs, because an init container may have acquired a key for the containers that follow it.
      */
     public boolean haveAllRestartedSince(Instant time) {
         return containers.stream().allMatch(run -> run.hasEndedSince(time))
                 && containers.stream().anyMatch(run -> run.includes(time));
     }
 
-    /** True if any container has restarted since {@code time}. */
+    /** Whether any container has restarted since {@code time}. */
     public boolean hasAnyRestartedSince(Instant time) {
         return containers.stream().anyMatch(run -> run.hasEndedSince(time));
     }
