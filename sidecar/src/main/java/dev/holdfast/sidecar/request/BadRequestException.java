@@ -3,8 +3,8 @@ package dev.holdfast.sidecar.request;
 import java.util.function.Supplier;
 
 /**
- * A mistake in a request. The caller gets status 400 with the message, so the message says what to send instead. Any
- * other exception is a bug of the sidecar, which is logged and gets status 500.
+ * Signals an invalid request. The client gets status 400 with the message, so the message should say what to send
+ * instead. Any other exception counts as a bug in the sidecar, is logged, and results in status 500.
  */
 public final class BadRequestException extends IllegalArgumentException {
 
@@ -19,8 +19,8 @@ public final class BadRequestException extends IllegalArgumentException {
     }
 
     /**
-     * Calls the engine or a library, which refuses a value of the request with an {@link IllegalArgumentException}. Pass
-     * only the call that checks the value, or a bug in the other code would be blamed on the caller.
+     * Runs engine or library code that validates a request value, and converts its {@link IllegalArgumentException} to
+     * this exception. Wrap only the validating call, or a bug in other code would be reported as the client's error.
      */
     public static <T> T ifRefused(Supplier<T> check) {
         try {

@@ -1,4 +1,4 @@
-/** What the packages that check the input of a request share. */
+/** The exception that all packages use to reject an invalid HTTP request. */
 @NullMarked
 package dev.holdfast.sidecar.request;
 
