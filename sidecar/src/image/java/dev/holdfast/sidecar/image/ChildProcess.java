@@ -8,7 +8,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.ThreadLocalRandom;
 
-/** A program that the build step has started. Each failure shows its log. */
+/** A subprocess of the image build, and its log file. If waiting for it fails, the exception includes the log. */
 record ChildProcess(Process process, Path log) {
 
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
@@ -17,7 +17,10 @@ record ChildProcess(Process process, Path log) {
         boolean isMet() throws IOException, InterruptedException;
     }
 
-    /** The program ends with the build step at the latest. */
+    /**
+     * Starts the command with its output redirected to the log file. A shutdown hook kills it when the build step
+     * exits.
+     */
     static ChildProcess start(ProcessBuilder command, Path log) throws IOException {
         Process process =
                 command.redirectErrorStream(true).redirectOutput(log.toFile()).start();
@@ -25,7 +28,7 @@ record ChildProcess(Process process, Path log) {
         return new ChildProcess(process, log);
     }
 
-    /** Returns a free port whose successor is free too. Both are below the ports of outgoing connections. */
+    /** Returns a free port whose next higher port is free too. Both are below the ephemeral port range. */
     static int freePortPair() throws IOException {
         while (true) {
             int port = ThreadLocalRandom.current().nextInt(15_000, 19_000);
@@ -33,7 +36,7 @@ record ChildProcess(Process process, Path log) {
                     ServerSocket _ = new ServerSocket(port + 1)) {
                 return port;
             } catch (BindException _) {
-                // One of them is in use.
+                // One of the two ports is in use, so try another pair.
             }
         }
     }

@@ -15,7 +15,10 @@ import java.util.List;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
 
-/** Accepts every request over TLS, so that the training run loads the classes that write a pod's conditions. */
+/**
+ * A stub Kubernetes API server that accepts every request over TLS, so that the training run loads the classes that
+ * patch pod conditions.
+ */
 final class FakeApiServer implements AutoCloseable {
 
     private static final String PASSWORD = "changeit";
@@ -24,7 +27,10 @@ final class FakeApiServer implements AutoCloseable {
 
     private final HttpsServer server;
 
-    /** Starts the server on the loopback address, and writes the files of a service account into the directory. */
+    /**
+     * Starts the server on the loopback address, and writes a service account token and CA certificate into the
+     * directory.
+     */
     FakeApiServer(Path directory) throws IOException, InterruptedException, GeneralSecurityException {
         KeyStore keys = selfSigned(Files.createDirectories(directory));
         String certificate = Base64.getMimeEncoder()

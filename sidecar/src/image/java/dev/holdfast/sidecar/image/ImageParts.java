@@ -8,14 +8,18 @@ import java.util.List;
 import java.util.spi.ToolProvider;
 
 /**
- * The build step that makes the parts of the image: a Java runtime with the needed modules, the Java options, and an
- * archive of the classes that a sidecar loads in a pod. The Maven profile {@code images} runs it from its source.
+ * The build step that creates the contents of the sidecar's image: a minimal Java runtime, the JVM options, and an AOT
+ * cache of the classes that a sidecar loads in a pod. The Maven profile {@code images} runs it as a source-file
+ * program.
  */
 final class ImageParts {
 
     private ImageParts() {}
 
-    /** Takes the folder that has {@code sidecar.jar} and gets the parts, the file of Java options, and the modules. */
+    /**
+     * Builds the image contents. The arguments are the output directory, which already contains {@code sidecar.jar},
+     * the file with the JVM options, and the list of Java modules.
+     */
     static void main(String[] arguments) throws Exception {
         Path parts = Path.of(arguments[0]).toAbsolutePath();
         Path options = Path.of(arguments[1]);
@@ -32,7 +36,8 @@ final class ImageParts {
         try (TrainingRun training = new TrainingRun(parts.resolve("training"))) {
             List<String> staged = image.arguments(options, image.root().toString());
             training.run(java, staged, "-XX:AOTCacheOutput=" + archive);
-            // With this mode, Java does not start without the archive. In the container, it does.
+            // Verify the cache: with AOTMode=on, the JVM fails to start if it cannot use it. The container does
+            // not set this mode.
             training.run(java, staged, "-XX:AOTCache=" + archive, "-XX:AOTMode=on");
         }
 
@@ -45,7 +50,10 @@ final class ImageParts {
         Files.write(layer.root().resolve(StagedImage.ARGUMENTS), inContainer);
     }
 
-    /** The parts contain the Java that makes them, which must be one for Linux. */
+    /**
+     * Runs this build step in Docker, for hosts other than Linux. The output includes the Java runtime that builds it,
+     * which must be a Linux one.
+     */
     private static void makeInDocker(Path dockerfile, Path parts) throws IOException, InterruptedException {
         String architecture = System.getProperty("os.arch").equals("aarch64") ? "arm64" : "amd64";
         String advice = "on " + System.getProperty("os.name") + ", the sidecar's image needs Docker with Buildx; ";
@@ -68,7 +76,7 @@ final class ImageParts {
         }
     }
 
-    /** Returns the launcher of the new runtime. */
+    /** Creates a Java runtime with these modules using jlink, and returns the path of its {@code java} launcher. */
     private static Path link(String modules, Path runtime) throws IOException {
         String[] options = {
             "--add-modules=" + modules,
@@ -76,7 +84,8 @@ final class ImageParts {
             "--strip-java-debug-attributes",
             "--no-header-files",
             "--no-man-pages",
-            // The sidecar trusts only the authorities in its configuration, but Java would load the public ones too.
+            // Omit the public CA certificates. The sidecar trusts only the CAs in its configuration, but Java would
+            // load these too.
             "--exclude-files=**cacerts",
             "--output=" + runtime
         };

@@ -10,14 +10,14 @@ import java.util.List;
 import java.util.stream.Stream;
 
 /**
- * The files of the image, in a folder that replaces {@code /} of the container. Java accepts the archive of classes
- * only if the jar has the same path and the same modification time.
+ * A staging directory with the file layout of the image. The JVM accepts the AOT cache only if the jar has the same
+ * path and modification time as in the training run.
  *
- * @param root the folder that replaces {@code /}
+ * @param root the directory that stands for {@code /} in the container
  */
 record StagedImage(Path root) {
 
-    /** Jib sets this modification time for every file. */
+    /** The modification time that Jib sets on every file of an image. */
     private static final FileTime JIBS_TIME = FileTime.fromMillis(1000);
 
     private static final String JAR = "app/sidecar.jar";
@@ -45,8 +45,8 @@ record StagedImage(Path root) {
     }
 
     /**
-     * The Java options, with {@code prefix} before the path of the jar. The prefix is empty in the container, and the
-     * root folder outside of it.
+     * Returns the JVM options from the file, followed by the classpath. {@code prefix} is prepended to the jar's path:
+     * it is empty inside the container, and the staging directory outside of it.
      */
     List<String> arguments(Path options, String prefix) throws IOException {
         List<String> arguments = new ArrayList<>();

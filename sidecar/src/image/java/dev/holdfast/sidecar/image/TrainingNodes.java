@@ -17,14 +17,14 @@ import java.util.UUID;
 import java.util.stream.Stream;
 import redis.embedded.core.ExecutableProvider;
 
-/** The Redis nodes of the training run. */
+/** Starts the local Redis nodes for the AOT training run. */
 final class TrainingNodes {
 
     private static final int NODES = 3;
 
     private TrainingNodes() {}
 
-    /** Returns when the nodes vote. They run until the build step ends. */
+    /** Starts the Redis nodes, and returns once they can vote. They run until the build step exits. */
     static NodeSet start(Path directory, Duration maxLease)
             throws IOException, InterruptedException, UnusableNodeException {
         String server = server(directory).toString();
@@ -44,7 +44,10 @@ final class TrainingNodes {
         return set;
     }
 
-    /** Prefers an installed server, because the bundled one does not run on every system. */
+    /**
+     * Finds a Redis or Valkey executable. An installed one is preferred, because the bundled one does not run on every
+     * system.
+     */
     private static Path server(Path directory) throws IOException {
         List<String> folders = List.of(System.getenv().getOrDefault("PATH", "").split(File.pathSeparator, -1));
         Optional<Path> installed = Stream.of("redis-server", "valkey-server")

@@ -18,12 +18,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 
-/** Uses a sidecar as a pod does, so that Java sees which classes belong in the archive. */
+/** Exercises a sidecar as a pod would, so that the JVM records which classes belong in the AOT cache. */
 final class TrainingRun implements AutoCloseable {
 
     private static final Duration LEASE = Duration.ofSeconds(2);
 
-    /** Of the leases that outlast the start of a training run. */
+    /** The duration of the leases that must survive the sidecar restart at the start of a training run. */
     private static final Duration LONG_LEASE = Duration.ofSeconds(60);
 
     private static final String RESUMED_KEY = "/v1/locks/orders/keys/c/acquire";
@@ -64,10 +64,10 @@ final class TrainingRun implements AutoCloseable {
     }
 
     /**
-     * Starts a sidecar that resumes the leases of a killed one, uses it, and ends it.
+     * Starts a sidecar that resumes the leases of a killed one, exercises it, and shuts it down.
      *
-     * @param arguments of both sidecars
-     * @param archive further arguments of the second one
+     * @param arguments the JVM arguments of both sidecars
+     * @param archive the additional AOT cache options of the second sidecar
      */
     void run(Path java, List<String> arguments, String... archive) throws Exception {
         Path state = Files.createTempDirectory(directory, "state");
@@ -84,7 +84,7 @@ final class TrainingRun implements AutoCloseable {
         sidecar.awaitSuccess();
     }
 
-    /** Returns when the sidecar serves. */
+    /** Starts a sidecar process, and returns once it responds to requests. */
     private ChildProcess start(Path java, List<String> arguments, int port, Path state) throws Exception {
         List<String> command = new ArrayList<>(List.of(java.toString()));
         command.addAll(arguments);
@@ -123,14 +123,14 @@ final class TrainingRun implements AutoCloseable {
         }
     }
 
-    /** Acquires a lock and a key, and kills the sidecar. */
+    /** Acquires a lock and a key, and then kills the sidecar, so that the next one has leases to resume. */
     private void leaveLeases(ChildProcess sidecar, int port) throws Exception {
         get(port, "/v1/locks/shifts?until=held&timeout=20s");
         post(port, RESUMED_KEY, RESUMED_REQUEST);
         sidecar.process().destroyForcibly().waitFor();
     }
 
-    /** Releases the resumed leases, or the shutdown would wait for their promises. */
+    /** Releases the resumed leases, because the shutdown would otherwise wait for their granted validity to expire. */
     private void useResumed(int port) throws Exception {
         release(port, new JsonObject(post(port, RESUMED_KEY, RESUMED_REQUEST)).getString("leaseId"));
         long token = new JsonObject(get(port, "/v1/locks/shifts")).getLong("fencingToken");
@@ -145,7 +145,7 @@ final class TrainingRun implements AutoCloseable {
                 BodyHandlers.ofString());
     }
 
-    /** Runs all code that a pod needs soon after its start. */
+    /** Exercises all code paths that a pod needs soon after it starts. */
     private void use(int port) throws Exception {
         get(port, "/v1/locks/payments?until=held&timeout=20s");
         try (InputStream _ = stream(port, "/v1/locks/payments/events");
@@ -168,7 +168,7 @@ final class TrainingRun implements AutoCloseable {
         work(port);
     }
 
-    /** Leads and resigns as the clients do. */
+    /** Leads and resigns as a worker, the way the client libraries do. */
     private void work(int port) throws IOException, InterruptedException {
         String path = "/v1/locks/payments";
         get(port, path + "?until=held&timeout=20s");
@@ -200,7 +200,7 @@ final class TrainingRun implements AutoCloseable {
         return client.send(request.build(), BodyHandlers.ofString()).body();
     }
 
-    /** Returns when the first event begins. */
+    /** Opens an event stream, and returns once the first byte of an event has arrived. */
     private InputStream stream(int port, String path) throws IOException, InterruptedException {
         InputStream events = client.send(HttpRequest.newBuilder(uri(port, path)).build(), BodyHandlers.ofInputStream())
                 .body();

@@ -1,6 +1,6 @@
 /**
- * Builds the parts of the sidecar's image besides its jar, which are a Java runtime, the Java options, and an archive
- * of classes from a training run.
+ * Builds the contents of the sidecar's image other than its jar: a Java runtime, the JVM options, and an AOT cache from
+ * a training run.
  */
 @NullMarked
 package dev.holdfast.sidecar.image;
