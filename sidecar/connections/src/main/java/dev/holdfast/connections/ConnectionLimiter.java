@@ -19,14 +19,17 @@ import java.util.SequencedMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps the connections of one server within its limits. It never closes a busy connection. Set it as the server's
+ * Enforces the {@link ConnectionLimits} of one HTTP server. It never closes a busy connection. Set it as the server's
  * connection handler, and use it on the server's event loop only.
  *
- * @param <C> the connections of this server
+ * @param <C> the server's connection type
  */
 public abstract class ConnectionLimiter<C extends LimitedConnection> implements Handler<HttpConnection> {
 
-    /** Timeouts count checks instead of time, so that a pause of this process does not count against its clients. */
+    /**
+     * The number of periodic checks after which a timeout expires. Timeouts count checks instead of elapsed time, so
+     * that a pause of this process does not count against its clients.
+     */
     private static final int CHECKS = 12;
 
     private static final Duration WARN_EVERY = Duration.ofMinutes(1);
@@ -35,10 +38,10 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
 
     private final Vertx vertx;
 
-    /** In the order of their last use. */
+    /** The open connections, least recently used first. */
     private final Map<HttpConnection, C> open = new LinkedHashMap<>(16, 0.75f, true);
 
-    /** The bytes of each connection that keeps any, the oldest first. */
+    /** The buffered bytes of each connection that has any, in the order in which they began buffering. */
     private final SequencedMap<C, Long> keeping = new LinkedHashMap<>();
 
     private long keptBytes;
@@ -52,30 +55,37 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
         this.limits = limits;
     }
 
-    /** The options that a limited server needs. */
+    /** Returns the server options that the limiter requires. */
     public static HttpServerOptions serverOptions() {
         return new HttpServerOptions()
                 .setHandle100ContinueAutomatically(true)
-                // With HTTP/2, one connection could carry many requests, and would count only after its first bytes.
+                // Disable HTTP/2: one connection could carry many requests, and would be counted only after its first
+                // bytes.
                 .setHttp2ClearTextEnabled(false)
-                // There are no WebSockets, but each request would pass through their handlers.
+                // The server has no WebSockets, but every request would pass through their compression handlers.
                 .setPerFrameWebSocketCompressionSupported(false)
                 .setPerMessageWebSocketCompressionSupported(false);
     }
 
-    /** Wraps a new connection, which has not been read yet. */
+    /** Wraps a new connection, from which nothing has been read yet. */
     protected abstract C accept(HttpConnection http);
 
-    /** Closes one of these, because there are too many. None is busy, and the least recently used one is first. */
+    /**
+     * Closes one of the candidates, because the connection limit is exceeded. None of them is busy, and the least
+     * recently used one comes first.
+     */
     protected abstract void freeConnection(List<C> candidates);
 
-    /** Frees the bytes of one of these, and returns it. The one that has kept bytes for the longest time is first. */
+    /**
+     * Frees the buffered bytes of one of the candidates, because the memory limit is exceeded, and returns that
+     * candidate. The one that has been buffering for longest comes first.
+     */
     protected abstract C freeBytes(SequencedCollection<C> candidates);
 
-    /** Closes a connection that has reached one of the timeouts. */
+    /** Closes a connection that has reached the idle timeout or the request timeout. */
     protected abstract void timeOut(C connection);
 
-    /** Returns null if the connection has just been closed. Each call counts as a use of the connection. */
+    /** Looks up a connection, and marks it as the most recently used. Returns null if it has just been closed. */
     protected final @Nullable C use(HttpConnection http) {
         return open.get(http);
     }
@@ -84,7 +94,9 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
         return open.values();
     }
 
-    /** True at most once a minute, so that a flood does not fill the log. */
+    /**
+     * Rate-limits warnings: returns true at most once a minute, so that a flood of connections does not fill the log.
+     */
     protected final boolean mayWarn() {
         long now = System.nanoTime();
         if (now - quietUntil < 0) {
@@ -110,7 +122,7 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
         }
         onChange(connection);
         if (open.size() > limits.connections()) {
-            // At least the new connection is not busy.
+            // The list is never empty, because the new connection is not busy.
             freeConnection(open.values().stream().filter(it -> !it.isBusy()).toList());
         }
     }
@@ -123,7 +135,7 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
             checksUnfinished = true;
             vertx.setPeriodic(limits.requestTimeout().dividedBy(CHECKS).toMillis(), this::checkUnfinished);
         }
-        // A refusal is a response, and so comes here again.
+        // Guard against re-entry: rejecting a request writes a response, which calls this method again.
         if (count(connection) > 0 && keptBytes > limits.bytes() && !freesBytes) {
             freesBytes = true;
             try {
@@ -135,15 +147,15 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
     }
 
     private void keepWithinBytes() {
-        // No event reports that a client has read a part of its responses.
+        // Recount first, because no event reports that a client has read part of its responses.
         List.copyOf(keeping.keySet()).forEach(this::count);
-        // The last one stays, so that a response of any size can be read.
+        // Never evict the last connection, so that a response of any size can be delivered.
         while (keptBytes > limits.bytes() && keeping.size() > 1) {
             count(freeBytes(keeping.sequencedKeySet()));
         }
     }
 
-    /** Updates and returns the bytes that a connection keeps. */
+    /** Updates the accounting of a connection's buffered bytes, and returns their number. */
     private long count(C connection) {
         long bytes = connection.isDropped() ? 0 : connection.bytes();
         if (bytes > 0 || !keeping.isEmpty()) {
@@ -157,7 +169,7 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
         List<C> unfinished =
                 open.values().stream().filter(LimitedConnection::isUnfinished).toList();
         unfinished.stream().filter(it -> it.unfinishedChecks++ >= CHECKS).forEach(this::timeOut);
-        if (unfinished.isEmpty()) { // An idle process should sleep.
+        if (unfinished.isEmpty()) { // Stop the timer, so that an idle process does not wake up.
             checksUnfinished = false;
             vertx.cancelTimer(timer);
         }
@@ -170,8 +182,9 @@ public abstract class ConnectionLimiter<C extends LimitedConnection> implements 
     }
 
     /**
-     * Accepts connections no faster than the event loop counts them. Vert.x accepts on another thread, so they would
-     * pile up in memory while the event loop is busy.
+     * Applies backpressure to the listening socket, so that it accepts connections no faster than the event loop
+     * registers them. Vert.x accepts on another thread, so connections would otherwise pile up in memory while the
+     * event loop is busy.
      */
     private static final class AcceptPace extends ChannelInboundHandlerAdapter {
         private static final int AT_A_TIME = 32;

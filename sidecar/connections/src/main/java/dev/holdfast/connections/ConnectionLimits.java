@@ -3,11 +3,12 @@ package dev.holdfast.connections;
 import java.time.Duration;
 
 /**
- * What all clients of one server may hold together. A timeout takes effect up to a twelfth late.
+ * The resource limits for all clients of one server together. A timeout may fire up to a twelfth of its duration late.
  *
- * @param connections including those in a TLS handshake
- * @param bytes the memory for unfinished requests and unread responses
- * @param idleTimeout from the last response
- * @param requestTimeout for each step in which a connection is {@linkplain LimitedConnection#isUnfinished unfinished}
+ * @param connections the maximum number of connections, including those in a TLS handshake
+ * @param bytes the maximum memory for incomplete requests and unread responses
+ * @param idleTimeout how long a connection may stay idle after its last response
+ * @param requestTimeout how long each phase may last in which a connection is
+ *     {@linkplain LimitedConnection#isUnfinished unfinished}
  */
 public record ConnectionLimits(int connections, long bytes, Duration idleTimeout, Duration requestTimeout) {}

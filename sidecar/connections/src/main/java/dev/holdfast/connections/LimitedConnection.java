@@ -19,17 +19,18 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One connection, and what it keeps in memory. It replaces the decoder of Vert.x, because only a decoder sees where a
- * request begins. It decodes a request only after the last response, and only while the client reads its responses.
- * Use it on the server's event loop only.
+ * An HTTP connection that tracks how much memory it uses. It replaces the request decoder of Vert.x, because only a
+ * decoder can see where a request begins. It applies backpressure by decoding a request only after the previous
+ * response has been written, and only while the client keeps reading. Use it on the server's event loop only.
  */
 public abstract class LimitedConnection extends ByteToMessageDecoder {
 
     private static final int READS_AT_A_TIME = 16;
 
-    /** How many checks of the limiter have found it without a new response, and in the same unfinished step. */
+    /** The number of the limiter's idle checks since the last response. */
     int idleChecks;
 
+    /** The number of the limiter's request timeout checks that have found the connection in its current phase. */
     int unfinishedChecks;
 
     private final HttpConnection http;
@@ -47,13 +48,14 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
     private int requestHeaders;
 
     /**
-     * How a server reads requests. Sizes are in bytes.
+     * The limits with which a server reads and decodes requests. Sizes are in bytes.
      *
-     * @param readSize an unfinished line or TLS record keeps the whole buffer of its read
-     * @param headersSize of all headers together
-     * @param headers their greatest number
-     * @param pipelining whether a request that comes before the last response waits in the kernel. Otherwise the
-     *     connection ends after that response
+     * @param readSize the buffer size of one read. An incomplete line or TLS record retains that whole buffer
+     * @param lineSize the maximum size of the request line
+     * @param headersSize the maximum size of all headers together
+     * @param headers the maximum number of headers
+     * @param pipelining whether a request that arrives before the previous response waits in the kernel's buffer.
+     *     Otherwise the connection is closed after that response
      */
     public record DecoderLimits(int readSize, int lineSize, int headersSize, int headers, boolean pipelining) {}
 
@@ -63,19 +65,25 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
         this.decoderLimits = decoderLimits;
     }
 
-    /** Whether the server works on its request. The limiter never closes it then. */
+    /** Whether the server is processing a request of this connection. The limiter never closes a busy connection. */
     public abstract boolean isBusy();
 
-    /** Whether the request timeout runs. */
+    /**
+     * Whether the request timeout currently applies to this connection, for example because a request is incomplete.
+     */
     public abstract boolean isUnfinished();
 
-    /** An estimate of the memory that its client makes the server keep. Call {@link #changed} when it grows. */
+    /**
+     * Estimates the memory that the server holds for this connection, in bytes. Call {@link #changed} when it grows.
+     */
     public abstract long bytes();
 
-    /** Whether further bytes must wait until {@link #responded}. */
+    /**
+     * Whether a response is outstanding, so that further input must not be decoded until {@link #responded} is called.
+     */
     protected abstract boolean awaitsResponse();
 
-    /** Takes over the channel, which has not been read yet. */
+    /** Installs this decoder in the channel's pipeline. Call it before anything has been read. */
     final void attach(Runnable observer) {
         onChange = observer;
         channel.config()
@@ -93,12 +101,12 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
         return channel;
     }
 
-    /** Whether a request has begun, and is not complete. */
+    /** Whether a request has been received only in part. */
     protected final boolean isInRequest() {
         return inRequest;
     }
 
-    /** Of the present request, so far. */
+    /** The number of bytes of the current request that have been decoded so far. */
     protected final long requestBytes() {
         return requestBytes;
     }
@@ -107,18 +115,24 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
         return requestHeaders;
     }
 
-    /** The bytes of responses that the client has not read, beyond the buffers of the kernel. */
+    /**
+     * The number of response bytes that are queued because the client has not read them, excluding the kernel's
+     * buffers.
+     */
     protected final long unreadBytes() {
         ChannelOutboundBuffer written = channel.unsafe().outboundBuffer();
         return written == null ? 0 : written.totalPendingWriteBytes();
     }
 
-    /** The nanoseconds since its present step began: a request, the wait for the response, or the time after that. */
+    /**
+     * Returns the nanoseconds since the current phase began. The phases are receiving a request, waiting for its
+     * response, and the time after the response.
+     */
     public final long age(long now) {
         return now - stepStart;
     }
 
-    /** Restarts the request timeout. */
+    /** Starts a new phase, which restarts the request timeout. */
     protected final void beginStep() {
         stepStart = System.nanoTime();
         unfinishedChecks = 0;
@@ -128,12 +142,12 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
         onChange.run();
     }
 
-    /** Closes the connection after the response to the present request, and drops all further requests. */
+    /** Discards all further requests, and closes the connection after the response to the current one. */
     public final void takeNoMore() {
         takesRequests = false;
     }
 
-    /** Call it when a response has been written. */
+    /** Resets the timeouts and resumes decoding. Call it when a response has been written. */
     protected final void responded() {
         assert Context.isOnEventLoopThread();
         idleChecks = 0;
@@ -141,7 +155,7 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
             beginStep();
         }
         if (!takesRequests) {
-            http.close(); // After the response has been sent.
+            http.close(); // Vert.x sends the queued response first.
         }
         resumeSoon();
         if (!inRead) {
@@ -150,9 +164,9 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
     }
 
     /**
-     * Closes the connection at once, even if the client reads nothing.
+     * Closes the connection immediately, even if the client is not reading.
      *
-     * @param refusal responds to a request that has no response yet
+     * @param refusal writes an error response if a request is still pending
      */
     protected final void close(Runnable refusal) {
         assert Context.isOnEventLoopThread();
@@ -166,7 +180,10 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
         NettyChannels.closeNow(http);
     }
 
-    /** Frees an unfinished request now. Netty keeps a closed connection until it has read from all others. */
+    /**
+     * Marks the connection as closed, and frees any incomplete request immediately. Netty would retain a closed
+     * connection until it has read from all others.
+     */
     private void drop() {
         isDropped = true;
         takesRequests = false;
@@ -181,7 +198,7 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
     @Override
     protected final void decode(ChannelHandlerContext context, ByteBuf bytes, List<Object> messages) throws Exception {
         inRead = true;
-        // Some clients send an empty line after a body. It begins no request.
+        // Skip the empty line that some clients send after a body. It does not start a request.
         while (!inRequest && bytes.isReadable() && isLineEnd(bytes.getByte(bytes.readerIndex()))) {
             bytes.skipBytes(1);
         }
@@ -191,7 +208,7 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
             decodeRequest(context, bytes, messages);
         } else if (decoderLimits.pipelining()) {
             holdsBack = true;
-            // Reads on at first, because only a read shows that the client has disconnected.
+            // Keep reading until one buffer is full, because only a read reveals that the client has disconnected.
             channel.config().setAutoRead(bytes.readableBytes() < decoderLimits.readSize());
         } else {
             takesRequests = false;
@@ -226,7 +243,7 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
         if (!inRequest) {
             beginStep();
             if (requestBytes > decoderLimits.readSize()) {
-                parser = null; // It would keep a buffer as long as the longest line.
+                parser = null; // The parser would retain a buffer as large as the longest line.
             }
         }
     }
@@ -237,7 +254,7 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
         if (channel.config().isAutoRead()) {
             super.channelReadComplete(context);
         } else {
-            context.fireChannelReadComplete(); // Netty's decoder would ask for more bytes.
+            context.fireChannelReadComplete(); // Bypass the superclass, which would request another read.
         }
         changed();
     }
@@ -250,7 +267,10 @@ public abstract class LimitedConnection extends ByteToMessageDecoder {
         }
     }
 
-    /** In a task of its own, because the decoder may be running now. */
+    /**
+     * Resumes decoding if input was held back. This runs as a separate task, because the decoder may currently be on
+     * the call stack.
+     */
     private void resumeSoon() {
         if (holdsBack) {
             holdsBack = false;

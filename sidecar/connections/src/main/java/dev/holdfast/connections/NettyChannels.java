@@ -5,7 +5,10 @@ import io.netty.channel.ChannelHandlerContext;
 import io.vertx.core.http.HttpConnection;
 import io.vertx.core.http.impl.HttpServerConnection;
 
-/** Finds the Netty channel of a connection. Vert.x has no API for that, so only this class uses its internals. */
+/**
+ * Gives access to the Netty channel of a Vert.x connection. Vert.x has no public API for that, so the use of its
+ * internals is confined to this class.
+ */
 public final class NettyChannels {
 
     private NettyChannels() {}
@@ -14,7 +17,7 @@ public final class NettyChannels {
         return context(connection).channel();
     }
 
-    /** Vert.x itself would close the connection only after the caller has read all queued data. */
+    /** Closes the connection immediately. Vert.x's own close would wait until the client has read all queued data. */
     public static void closeNow(HttpConnection connection) {
         context(connection).close();
     }

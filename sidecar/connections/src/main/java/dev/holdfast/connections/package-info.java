@@ -1,7 +1,7 @@
 /**
- * Limits the number, the memory and the time of HTTP connections, which Vert.x cannot do. Operator and sidecar each extend
- * {@code ConnectionLimiter} with their choice of the connection to close, and {@code LimitedConnection} with their
- * requests. This is no API for other programs.
+ * Limits the number, memory use and duration of HTTP connections, which Vert.x cannot do. The operator and the sidecar
+ * each extend {@code ConnectionLimiter} with their eviction policy, and {@code LimitedConnection} with their request
+ * state. This is not an API for other programs.
  */
 @NullMarked
 package dev.holdfast.connections;
