@@ -14,7 +14,7 @@ import org.slf4j.helpers.MessageFormatter;
 import org.slf4j.spi.LoggingEventAware;
 import org.slf4j.spi.MDCAdapter;
 
-/** Writes each event that has at least the logger's level. Thread-safe. */
+/** An SLF4J logger that writes every event at or above its minimum level. Thread-safe. */
 final class EventLogger extends LegacyAbstractLogger implements LoggingEventAware {
 
     private final int least;
@@ -59,7 +59,7 @@ final class EventLogger extends LegacyAbstractLogger implements LoggingEventAwar
         return level.toInt() >= least;
     }
 
-    /** Takes the events of SLF4J's fluent API. Only those have keys and values. */
+    /** Handles events from SLF4J's fluent API, which are the only ones with key-value pairs. */
     @Override
     public void log(LoggingEvent event) {
         write(

@@ -16,9 +16,9 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.event.Level;
 
 /**
- * One event of the log, which can be written as JSON or as text.
+ * One log event, which can be formatted as JSON or as text.
  *
- * @param fields the event's keys and values in the order of the code, and then those of the MDC
+ * @param fields the event's key-value pairs in the order in which they were added, followed by those of the MDC
  */
 record LogEvent(
         Instant time,
@@ -31,13 +31,13 @@ record LogEvent(
     private static final Set<String> OURS = Set.of("time", "level", "logger", "message", "exception");
     private static final JsonFactory JSON = new JsonFactory();
 
-    /** RFC 3339, in UTC, to the millisecond. */
+    /** Formats timestamps as RFC 3339, in UTC, with millisecond precision. */
     private static final DateTimeFormatter TIME =
             new DateTimeFormatterBuilder().appendInstant(3).toFormatter();
 
     /**
-     * One JSON object: {@code time}, {@code level}, {@code logger}, {@code message}, the event's own fields, {@code
-     * exception}.
+     * Formats the event as one JSON object with {@code time}, {@code level}, {@code logger}, {@code message}, the
+     * event's own fields, and {@code exception}, in that order.
      */
     String json() {
         StringWriter text = new StringWriter(256);
@@ -48,7 +48,7 @@ record LogEvent(
             to.writeStringField("logger", logger);
             to.writeStringField("message", message);
             for (Map.Entry<String, @Nullable Object> field : fields.entrySet()) {
-                // An object must not have the same key twice.
+                // Append an underscore to a reserved name, to avoid duplicate JSON keys.
                 to.writeFieldName(OURS.contains(field.getKey()) ? field.getKey() + "_" : field.getKey());
                 write(to, field.getValue());
             }
@@ -82,8 +82,8 @@ record LogEvent(
     }
 
     /**
-     * A line for people, such as {@code 2026-11-24T01:02:03.004Z INFO election: leading lock=payments}. An exception
-     * follows on lines of its own.
+     * Formats the event as a human-readable line, such as
+     * {@code 2026-11-24T01:02:03.004Z INFO election: leading lock=payments}. A stack trace follows on separate lines.
      */
     String text() {
         StringBuilder text = new StringBuilder(TIME.format(time))
@@ -100,7 +100,7 @@ record LogEvent(
         return text.toString();
     }
 
-    /** The stack trace, with all causes. */
+    /** Returns the exception's stack trace, including all causes. */
     private static String stack(Throwable exception) {
         StringWriter text = new StringWriter();
         exception.printStackTrace(new PrintWriter(text, true));

@@ -24,7 +24,7 @@ public final class LogProvider implements SLF4JServiceProvider {
     private final MDCAdapter context = new BasicMDCAdapter();
     private @Nullable ILoggerFactory loggers;
 
-    /** For the service loader. */
+    /** Creates the provider. SLF4J calls this constructor through {@link java.util.ServiceLoader}. */
     public LogProvider() {}
 
     @Override
@@ -37,7 +37,7 @@ public final class LogProvider implements SLF4JServiceProvider {
         loggers = made;
     }
 
-    /** Makes one logger per name. */
+    /** Returns a factory that creates and caches one logger per name. */
     static ILoggerFactory loggers(LogSettings settings, Output output, Clock clock, MDCAdapter context) {
         Map<String, Logger> loggers = new ConcurrentHashMap<>();
         return name -> loggers.computeIfAbsent(

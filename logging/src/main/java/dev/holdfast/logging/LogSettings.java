@@ -9,11 +9,12 @@ import java.util.TreeMap;
 import org.slf4j.event.Level;
 
 /**
- * The log's settings. {@code HOLDFAST_LOG_FORMAT} is json (default) or text. {@code HOLDFAST_LOG_LEVEL} is a level for
- * all loggers (default INFO). Single loggers can have other levels, as in {@code INFO,io.javaoperatorsdk=DEBUG}.
+ * The logging settings from the environment. {@code HOLDFAST_LOG_FORMAT} is json (default) or text.
+ * {@code HOLDFAST_LOG_LEVEL} sets the level of all loggers (default INFO), and can override it for single loggers, as
+ * in {@code INFO,io.javaoperatorsdk=DEBUG}.
  *
- * @param levels by logger; the empty name is for all others
- * @param mistakes one message for each invalid setting
+ * @param levels the levels by logger name; the empty name has the default level
+ * @param mistakes one warning message for each invalid setting
  */
 record LogSettings(boolean isText, Map<String, Level> levels, List<String> mistakes) {
 
@@ -47,8 +48,8 @@ record LogSettings(boolean isText, Map<String, Level> levels, List<String> mista
     }
 
     /**
-     * The lowest level that a logger writes. It comes from the longest prefix of the logger's name that has a level. A
-     * prefix consists of whole parts between dots.
+     * Returns the minimum level of a logger, from the longest prefix of its name that has a configured level. A prefix
+     * must end at a dot, or be the whole name.
      */
     Level levelOf(String logger) {
         for (int end = logger.length(); end > 0; end = logger.lastIndexOf('.', end - 1)) {

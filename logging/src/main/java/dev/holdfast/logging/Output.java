@@ -15,10 +15,10 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.event.Level;
 
 /**
- * Writes events to a stream, each in one write, and always in UTF-8. Thread-safe.
+ * Writes log events to a stream in UTF-8, with one write per event. Thread-safe.
  *
- * <p>It writes on its own thread. If nothing reads the log, it drops events and counts them, because the threads that
- * renew leases must not wait.
+ * <p>A background thread does the writing. If nothing reads the log and the queue fills up, events are dropped and
+ * counted, because the threads that renew leases must not block.
  */
 final class Output {
 
@@ -45,8 +45,8 @@ final class Output {
     }
 
     /**
-     * Writes an event. Waits until it is written, because the process may end right after it. The wait ends after the
-     * timeout. While the reader is behind, there is no wait.
+     * Queues an event, and waits until it has been written, because the process may exit right afterwards. If that wait
+     * times out, later calls do not wait until the queue has drained.
      */
     void write(LogEvent line) {
         Entry entry = new Entry(line, new CountDownLatch(1));
@@ -89,7 +89,7 @@ final class Output {
             stream.write((text + "\n").getBytes(StandardCharsets.UTF_8));
             stream.flush();
         } catch (IOException _) {
-            // The log cannot be written, so this cannot be logged.
+            // Ignored, because a failure to write the log cannot be logged.
         }
     }
 }

@@ -1,6 +1,6 @@
 /**
- * The SLF4J provider of sidecar and operator. It writes one line per event to standard error, as JSON or as text. SLF4J
- * finds it by itself, so no other package uses it.
+ * The SLF4J provider of the sidecar and the operator. It writes one line per event to standard error, as JSON or as
+ * text. SLF4J discovers it through the service loader, so no other package refers to it.
  */
 @NullMarked
 package dev.holdfast.logging;
