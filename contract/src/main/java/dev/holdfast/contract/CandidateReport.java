@@ -9,10 +9,11 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a sidecar writes into its pod's condition while it does not hold the lock. The reasons of released versions must stay, and one of them
- * has several causes. So the report begins with a code. It is the last part of a {@link ConditionMessage}.
+ * The report that a sidecar writes into its pod condition while it does not hold the lock. It is the last part of a
+ * {@link ConditionMessage}. Released condition reasons cannot change, and one of them covers several causes, so the
+ * report begins with a code that identifies the cause.
  *
- * @param message for people
+ * @param message the human-readable explanation
  */
 public record CandidateReport(Cause cause, String message) {
 
@@ -24,8 +25,14 @@ public record CandidateReport(Cause cause, String message) {
         NO_QUORUM(ConditionReasons.NO_QUORUM, "", ""),
         STOPPING(ConditionReasons.NOT_HELD, "stopping", ""),
         UNHEALTHY(ConditionReasons.NOT_HELD, "unhealthy", "not healthy"),
+
+        /** The pod must first acquire another of its locks, which comes earlier in alphabetical order. */
         LACKS_EARLIER_LOCK(ConditionReasons.NOT_HELD, "earlier-lock", "an earlier lock"),
+
+        /** The application does not poll for shards, polls too rarely, or has resigned. */
         NOT_ASKING(ConditionReasons.NOT_HELD, "not-polling", "not ask"),
+
+        /** Another pod still uses a different shard count. */
         OTHER_SHARD_COUNT(ConditionReasons.NOT_HELD, "other-shard-count", "shards and this pod has");
 
         private static final Pattern CODE = Pattern.compile("(?:^|[,;] )([a-z-]+)(?::|$)");
@@ -35,9 +42,11 @@ public record CandidateReport(Cause cause, String message) {
         private final String releasedWords;
 
         /**
-         * @param code empty if the reason says it all
-         * @param releasedWords what sidecars up to 0.0.4 write in place of the code. Their operators and plugins look for these words, so
-         *     messages keep them
+         * Defines how a cause is written in a pod condition.
+         *
+         * @param code the machine-readable prefix of the message; empty if the reason alone identifies the cause
+         * @param releasedWords the phrase that sidecars up to 0.0.4 write instead of the code. Operators and plugins of
+         *     those versions search for it, so messages must still contain it
          */
         Cause(String reason, String code, String releasedWords) {
             this.reason = reason;
@@ -45,10 +54,11 @@ public record CandidateReport(Cause cause, String message) {
             this.releasedWords = releasedWords;
         }
 
-        /** See {@link ConditionMessage#cause}. */
+        /** Parses the cause from a condition's reason and report text. See {@link ConditionMessage#cause}. */
         static Optional<Cause> of(@Nullable String reason, String text) {
             Matcher found = CODE.matcher(text);
-            // The message counts whatever the reason is, because sidecars of format 0 write only NotHeld.
+            // The message takes precedence over the reason, because sidecars of compatibility format 0 always write the
+            // reason NotHeld.
             Optional<Cause> byMessage = found.find()
                     ? first(cause -> cause.code.equals(found.group(1)))
                     : first(cause -> !cause.releasedWords.isEmpty() && text.contains(cause.releasedWords));
@@ -60,22 +70,26 @@ public record CandidateReport(Cause cause, String message) {
         }
     }
 
-    /** One of {@link ConditionReasons}. */
+    /** Returns the condition's reason, which is one of {@link ConditionReasons}. */
     public String reason() {
         return cause.reason;
     }
 
-    /** The message with its code. Those of a sidecar that starts or stops begin with their codes anyway. */
+    /**
+     * Returns the message, prefixed with the cause's code unless it already begins with it, as the messages for
+     * starting and stopping do.
+     */
     public String conditionMessage() {
         return message.startsWith(cause.code) ? message : cause.code + ": " + message;
     }
 
-    /** A pod that waits for the lock, with the name of the pod that holds it. */
+    /** Creates the report of a standby that is waiting for the lock, naming the current holder if there is one. */
     public static CandidateReport campaigning(Optional<String> holder) {
         return new CandidateReport(
                 Cause.CAMPAIGNING, holder.map(pod -> "follows pod " + pod).orElse("no pod holds it"));
     }
 
+    /** Creates the report of a pod that has joined a Shards lock, but owns none of its shards. */
     public static CandidateReport withoutShard(int shards) {
         return new CandidateReport(Cause.CAMPAIGNING, "takes part, and has none of " + shards + " shards");
     }
@@ -97,23 +111,33 @@ public record CandidateReport(Cause cause, String message) {
         return new CandidateReport(Cause.STOPPING, "stopping");
     }
 
-    /** Complete it with {@link #handingOver} or {@link #watching}. */
+    /**
+     * Creates the report of a pod whose application is unhealthy or not running. Complete it with {@link #handingOver}
+     * or {@link #watching}.
+     */
     public static CandidateReport unhealthy() {
         return new CandidateReport(Cause.UNHEALTHY, "its application is not healthy or does not run");
     }
 
-    /** Complete it with {@link #handingOver} or {@link #watching}. */
+    /**
+     * Creates the report of a pod that lacks a lock that it must acquire first. Complete it with {@link #handingOver}
+     * or {@link #watching}.
+     */
     public static CandidateReport lacksEarlierLock() {
         return new CandidateReport(Cause.LACKS_EARLIER_LOCK, "it does not hold an earlier lock in alphabetical order");
     }
 
+    /** Creates the report of a pod whose application does not poll for shards, or has resigned. */
     public static CandidateReport notAsking(String lock) {
         return new CandidateReport(
                 Cause.NOT_ASKING,
                 "its application does not ask for shards, or has resigned; it takes part after GET /v1/locks/" + lock);
     }
 
-    /** Counts as {@link #notAsking}. */
+    /**
+     * Creates the report of a pod whose application polls for shards too rarely. It has the same cause as
+     * {@link #notAsking}.
+     */
     public static CandidateReport askingTooSeldom(Duration timeout) {
         return new CandidateReport(
                 Cause.NOT_ASKING,
@@ -128,12 +152,12 @@ public record CandidateReport(Cause cause, String message) {
                         + ", so it takes none until all pods with " + its + " have ended");
     }
 
-    /** The same cause, of a pod that still waits until its last validity has ended. */
+    /** Returns this report for a pod that is still handing over, and waits for its last granted validity to expire. */
     public CandidateReport handingOver() {
         return new CandidateReport(cause, "hands over: " + message);
     }
 
-    /** The same cause, of a pod that only watches the holder. */
+    /** Returns this report for a pod that does not campaign, and only watches the current holder. */
     public CandidateReport watching(Optional<String> holder) {
         return new CandidateReport(cause, message + ", so it does not campaign; " + campaigning(holder).message);
     }

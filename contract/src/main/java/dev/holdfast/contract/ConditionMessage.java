@@ -15,36 +15,40 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The message of a pod's condition for a lock, such as {@code with holdfast-run, short of CPU, follows pod web-1}. Its
- * parts stand in the order of the components. The data is in the message because the admission policies of older
- * versions refuse new annotations, and because released operators recognize a holder only by its reason.
+ * The structured message of a pod's condition for a lock, such as
+ * {@code with holdfast-run, short of CPU, follows pod web-1}. Its parts appear in the order of the record components.
+ * The data is encoded in the message because the admission policies of older versions reject new annotations, and
+ * because released operators recognize a holder only by the condition's reason.
  *
- * @param nextShards confirms that the sidecar has read {@link LockFile#nextShards}; else 0
+ * @param nextShards the new shard count from {@link LockFile#nextShards} that the sidecar confirms; 0 for none
  * @param report the text of a {@link HoldReport}, a {@link ShardReport} or a {@link CandidateReport}
  */
 public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
 
-    /** Operators read no more characters of a message. */
+    /** The maximum message length in characters. Operators ignore anything beyond it. */
     public static final int LONGEST = 160;
 
     private static final Pattern NEXT_SHARDS = Pattern.compile("ready for ([1-9]\\d{0,8}) shards; ");
 
     /**
-     * The states of a pod that its reason does not show, in the order in which they are written. Add a new flag at the
-     * end, because a reader stops at the first flag that it does not know.
+     * Facts about a pod that the condition's reason does not show, in the order in which they are written. Add new
+     * flags at the end, because a parser stops at the first flag that it does not know.
      */
     public enum Flag {
-        /** The pod's program runs under holdfast-run. Released operators look for this flag at the start of the message. */
+        /** The application runs under holdfast-run. Released operators expect this flag at the start of the message. */
         SUPERVISED("with holdfast-run, "),
-        /** All workers of the pod have ended or fallen silent. */
+        /** All workers of the pod have exited or stopped polling. */
         WITHOUT_WORKER("without a worker, "),
-        /** The sidecar lacks CPU. Only the plugin reads this flag. */
+        /** The sidecar is starved of CPU. Only the kubectl plugin reads this flag. */
         SHORT_OF_CPU("short of CPU, "),
-        /** The pod has the priority {@code failing}, because its containers do not run. */
+        /** The pod has the priority {@code failing}, because its containers are not running. */
         FAILING("failing, "),
-        /** The application has never asked for this Leader lock. A {@code WhenHeld} pod does not say so. */
+        /** The application has never requested this Leader lock. A {@code WhenHeld} pod never sets this flag. */
         NEVER_ASKED("never asked, "),
-        /** The pod has a worker for this Leader lock, or keeps asking for it. An idle holder hands over to such a pod. */
+        /**
+         * The application actively wants this Leader lock: it has a worker for it, or keeps polling. An idle holder
+         * hands over to such a pod.
+         */
         ASKING("asking, "),
         /** The sidecar applies a {@link LockFile#handOverTimeout}. */
         HAND_OVER_TIMEOUT("with handOverTimeout, ");
@@ -55,7 +59,10 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
             this.text = text;
         }
 
-        /** Released operators recognize a sidecar that starts or stops by the first word of its message. */
+        /**
+         * Whether this flag is written for a pod that does not hold the lock for this cause. No flag is written while a
+         * sidecar starts or stops, because released operators recognize those states by the message's first word.
+         */
         private boolean isShownWith(Cause cause) {
             return switch (this) {
                 case SUPERVISED, WITHOUT_WORKER, FAILING, NEVER_ASKED, ASKING, HAND_OVER_TIMEOUT ->
@@ -69,7 +76,10 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
         flags = Set.copyOf(flags);
     }
 
-    /** The message of a holder. It leaves out flags if operators would otherwise not read the token at the end. */
+    /**
+     * Creates the message of a holder. Flags are dropped as needed to stay within {@link #LONGEST}, so that operators
+     * can read the fencing token at the end.
+     */
     public static ConditionMessage of(String lock, HoldReport hold, Set<Flag> flags) {
         ConditionMessage message = new ConditionMessage(0, flags, hold.message(lock));
         for (Flag spare :
@@ -79,12 +89,12 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
         return message;
     }
 
-    /** The message of a pod that holds shards. */
+    /** Creates the message of a pod that owns shards. */
     public static ConditionMessage of(String lock, ShardReport shards, Set<Flag> flags) {
         return new ConditionMessage(0, flags, shards.message(lock));
     }
 
-    /** The message of a pod that holds nothing. It leaves out the flags that do not go with the cause. */
+    /** Creates the message of a pod that holds nothing. Flags that do not apply to the cause are omitted. */
     public static ConditionMessage of(CandidateReport candidate, Set<Flag> flags) {
         return new ConditionMessage(0, flags, candidate.conditionMessage())
                 .only(flag -> flag.isShownWith(candidate.cause()));
@@ -94,19 +104,22 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
         return new ConditionMessage(nextShards, flags.stream().filter(isKept).collect(toSet()), report);
     }
 
-    /** The same message, of a sidecar that can change to this number of shards; 0 confirms nothing. */
+    /** Returns a copy that confirms that the sidecar is ready for this new shard count; 0 confirms nothing. */
     public ConditionMessage readyFor(int shards) {
         return new ConditionMessage(shards, flags, report);
     }
 
-    /** What the sidecar writes into the condition. */
+    /** Returns the text that the sidecar writes into the condition. */
     public String text() {
         return (nextShards == 0 ? "" : "ready for " + nextShards + " shards; ")
                 + flags.stream().sorted().map(flag -> flag.text).collect(joining())
                 + report;
     }
 
-    /** Reads the message of a sidecar of any version. It accepts any text, because users can write into a pod's status too. */
+    /**
+     * Parses a message from a sidecar of any version. It accepts any text, because users can write to a pod's status
+     * too.
+     */
     public static ConditionMessage parse(@Nullable String text) {
         String rest = Objects.requireNonNullElse(text, "");
         int nextShards = 0;
@@ -129,21 +142,21 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
         return flags.contains(flag);
     }
 
-    /** The token and the slot; empty unless the pod says that it holds a Leader lock. */
+    /** Returns the holder's fencing token and slot; empty unless the message says that the pod holds a Leader lock. */
     public Optional<HoldReport> hold() {
         return HoldReport.inMessage(report);
     }
 
     /**
-     * Why the pod does not hold the lock. Empty for a holder, and for a report that this version does not know.
+     * Returns why the pod does not hold the lock. Empty for a holder, and for a report that this version does not know.
      *
-     * @param reason of the same condition
+     * @param reason the reason of the condition that has this message
      */
     public Optional<Cause> cause(@Nullable String reason) {
         return Cause.of(reason, report);
     }
 
-    /** Why a sidecar without a quorum cannot reach the Redis nodes. Empty for sidecars up to 0.0.5. */
+    /** Returns why a sidecar without a quorum cannot reach the Redis nodes. Always empty for sidecars up to 0.0.5. */
     public Optional<ConnectionFailure> connectionFailure() {
         return ConnectionFailure.in(report);
     }

@@ -1,18 +1,18 @@
 package dev.holdfast.contract;
 
-/** The reasons of a pod's {@linkplain PodContract#conditionType condition for a lock}. */
+/** The values of the {@code reason} field in a pod's {@linkplain PodContract#conditionType condition for a lock}. */
 public final class ConditionReasons {
 
-    /** The only reason with the status {@code True}. */
+    /** The pod holds the lock. This is the only reason that goes with the status {@code True}. */
     public static final String HELD = "Held";
 
-    /** The pod would acquire the lock if it were free. */
+    /** The pod is a standby, and would acquire the lock if it were free. */
     public static final String CAMPAIGNING = "Campaigning";
 
-    /** Too few Redis nodes vote. */
+    /** Too few Redis nodes can vote to form a quorum. */
     public static final String NO_QUORUM = "NoQuorum";
 
-    /** The pod neither holds nor campaigns. */
+    /** The pod neither holds the lock nor campaigns for it. */
     public static final String NOT_HELD = "NotHeld";
 
     /** The pod does not campaign, because the lock has {@code spec.suspend}. */

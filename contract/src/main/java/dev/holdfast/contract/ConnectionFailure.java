@@ -6,7 +6,10 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** What a sidecar without a quorum has seen of the Redis nodes. It ends the message of its {@link CandidateReport} with that. */
+/**
+ * The reason why a sidecar without a quorum cannot connect to the Redis nodes. It is appended to the message of the
+ * sidecar's {@link CandidateReport}.
+ */
 public enum ConnectionFailure {
     NO_DNS_RESPONSE("no DNS response"),
     NO_SUCH_NAME("no such name"),
@@ -21,17 +24,20 @@ public enum ConnectionFailure {
         this.suffix = " (" + text + ")";
     }
 
-    /** The same report, with this failure. */
+    /** Returns a copy of the report with this failure appended to its message. */
     public CandidateReport addTo(CandidateReport report) {
         return new CandidateReport(report.cause(), report.message() + suffix);
     }
 
-    /** See {@link ConditionMessage#connectionFailure}. */
+    /** Parses the failure at the end of a message. See {@link ConditionMessage#connectionFailure}. */
     static Optional<ConnectionFailure> in(String message) {
         return Stream.of(values()).filter(it -> message.endsWith(it.suffix)).findFirst();
     }
 
-    /** Of those that are equally common, the one that is declared first, because it says more. */
+    /**
+     * Returns the most frequent failure in the list. A tie goes to the constant that is declared first, because it is
+     * more specific.
+     */
     public static Optional<ConnectionFailure> mostCommon(List<ConnectionFailure> seen) {
         return Stream.of(values())
                 .filter(seen::contains)

@@ -9,26 +9,34 @@ import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Durations as Go and Kubernetes write them, such as {@code 250ms}, {@code 1.5s} or {@code 1h0m30s}. */
+/**
+ * Parses and formats durations in the notation of Go and Kubernetes, such as {@code 250ms}, {@code 1.5s} or
+ * {@code 1h0m30s}.
+ */
 public final class DurationText {
 
-    /** The texts that {@link #ofResource} reads, for the rules of the API server. */
+    /**
+     * The regular expression for the durations that {@link #ofResource} accepts, for use in the API server's validation
+     * rules.
+     */
     public static final String RESOURCE_PATTERN = "^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µs|ms|s|m|h))+)$";
 
-    /** A number with at least one digit, and the letters after it. */
+    /** Matches one component of a duration: a number with at least one digit, followed by its unit. */
     private static final Pattern PART = Pattern.compile("(?=\\.?\\d)((\\d*)(?:\\.\\d*)?)(\\p{L}*)");
 
     private static final Pattern SPACE = Pattern.compile("[\\s\\p{Z}\\p{Cf}]");
 
-    /** Before a number's point. The time to read a number grows with the square of its length. */
+    /**
+     * The maximum number of digits before a decimal point. It is limited because parsing a number takes quadratic time.
+     */
     private static final int MOST_DIGITS = 12;
 
-    /** In characters. */
+    /** The maximum length of a duration in a custom resource. */
     private static final int LONGEST_OF_RESOURCE = 64;
 
     private static final BigInteger NANOS_OF_A_SECOND = BigInteger.valueOf(1_000_000_000);
 
-    /** Go prints the micro sign, and also reads this letter, which looks the same. */
+    /** The Greek letter mu. Go prints the micro sign, but also parses this lookalike. */
     private static final String GREEK_MU = "\u03bc";
 
     private static final Map<String, Duration> UNITS = Map.of(
@@ -44,10 +52,10 @@ public final class DurationText {
     private DurationText() {}
 
     /**
-     * Parses a duration of a request or a file. ISO 8601 is valid too, such as {@code PT10S}. It drops what is shorter
-     * than a nanosecond.
+     * Parses a duration from an HTTP request or a lock file. ISO 8601 is accepted too, such as {@code PT10S}. Fractions
+     * of a nanosecond are truncated.
      *
-     * @throws IllegalArgumentException if the text is no duration. The message says why, and shows valid ones
+     * @throws IllegalArgumentException if the text is not a duration. The message says why, and gives valid examples
      */
     public static Duration parse(String text) {
         if (text.startsWith("P") || text.startsWith("p")) {
@@ -61,10 +69,10 @@ public final class DurationText {
     }
 
     /**
-     * Parses a duration of a resource, as strictly as the API server. The result has whole milliseconds, because the
-     * files of locks have.
+     * Parses a duration from a custom resource, as strictly as the API server does. The result is truncated to
+     * milliseconds, which is the precision of lock files.
      *
-     * @return empty if the text is not a duration, has a sign, or means more than Go's 292 years
+     * @return empty if the text is not a duration, has a sign, or exceeds Go's maximum of 292 years
      */
     public static Optional<Duration> ofResource(String text) {
         if (text.length() > LONGEST_OF_RESOURCE || text.startsWith("+") || text.contains(GREEK_MU)) {
@@ -78,7 +86,7 @@ public final class DurationText {
         }
     }
 
-    /** Adds up numbers with units. */
+    /** Parses a sequence of numbers with units, and returns their sum in nanoseconds. */
     private static BigInteger nanos(String text, int mostDigits) {
         if (text.equals("0")) {
             return BigInteger.ZERO;
@@ -120,7 +128,11 @@ public final class DurationText {
         }
     }
 
-    /** @param otherwise the cause, unless the text has a more obvious one */
+    /**
+     * Creates the exception for an invalid duration.
+     *
+     * @param otherwise the cause to report, unless the text has a more obvious one
+     */
     private static IllegalArgumentException mistake(String text, String otherwise) {
         String cause;
         if (text.isEmpty()) {
@@ -136,7 +148,10 @@ public final class DurationText {
                 + "; write for example 250ms, 1.5s, 10s or 1m30s");
     }
 
-    /** Writes whole numbers with units from large to small, which sidecars and operators of every version read. */
+    /**
+     * Formats a duration as integers with units in descending order, such as {@code 1m30s}. Sidecars and operators of
+     * every version can parse that form.
+     */
     public static String format(Duration duration) {
         if (duration.isZero()) {
             return "0s";

@@ -5,11 +5,12 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * What a holder's sidecar writes into its pod, in an annotation and in the message of its condition. Sidecars of format 0
- * write no annotation, and others may not, if an older policy refuses it.
+ * The fencing token and slot that a holder's sidecar reports, both in a pod annotation and in its condition's message.
+ * The annotation may be missing: sidecars of compatibility format 0 do not write it, and an older admission policy may
+ * deny it.
  *
  * @param token the fencing token
- * @param slot which of several holders the pod is, from 0 on
+ * @param slot the pod's zero-based index among the lock's holders
  */
 public record HoldReport(long token, int slot) {
 
@@ -17,12 +18,12 @@ public record HoldReport(long token, int slot) {
     private static final Pattern MESSAGE =
             Pattern.compile("(?: in slot (?<slot>\\d{1,3}))? with fencing token (?<token>\\d{1,16})$");
 
-    /** Empty for any other text than {@link #annotation} writes. */
+    /** Parses an annotation value. Returns empty unless it has the format of {@link #annotation}. */
     public static Optional<HoldReport> inAnnotation(String text) {
         return of(ANNOTATION.matcher(text));
     }
 
-    /** Empty if the text does not end as {@link #message} does. */
+    /** Parses a condition message. Returns empty unless it ends in the format of {@link #message}. */
     static Optional<HoldReport> inMessage(String text) {
         return of(MESSAGE.matcher(text));
     }
@@ -36,12 +37,12 @@ public record HoldReport(long token, int slot) {
                 new HoldReport(Long.parseLong(found.group("token")), slot == null ? 0 : Integer.parseInt(slot)));
     }
 
-    /** The value of {@link PodContract#fencingTokenAnnotation}. */
+    /** Formats this report as the value of {@link PodContract#fencingTokenAnnotation}. */
     public String annotation() {
         return slot == 0 ? Long.toString(token) : token + " " + slot;
     }
 
-    /** The last part of the {@link ConditionMessage}. */
+    /** Formats this report as the last part of the {@link ConditionMessage}. */
     public String message(String lock) {
         return "holds " + lock + (slot == 0 ? "" : " in slot " + slot) + " with fencing token " + token;
     }

@@ -7,7 +7,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** Reads the fields of a parsed JSON object. A wrong field causes an {@link IllegalArgumentException} with its name. */
+/**
+ * Typed access to the fields of a parsed JSON object. An invalid field causes an {@link IllegalArgumentException} that
+ * names it.
+ */
 record JsonMap(Map<?, ?> fields) {
 
     boolean has(String name) {
@@ -37,18 +40,18 @@ record JsonMap(Map<?, ?> fields) {
         return value(name, Number.class, "a number").map(Number::intValue).orElse(otherwise);
     }
 
-    /** False if it is absent. */
+    /** Returns a boolean field, or false if it is absent. */
     boolean flag(String name) {
         return value(name, Boolean.class, "true or false").orElse(false);
     }
 
-    /** Empty if it is absent. */
+    /** Returns a list field as strings, or an empty list if it is absent. */
     List<String> texts(String name) {
         List<?> values = value(name, List.class, "a list").orElse(List.of());
         return values.stream().map(String::valueOf).toList();
     }
 
-    /** Empty if it is absent. */
+    /** Returns an object field as a map of strings, or an empty map if it is absent. */
     Map<String, String> textsByName(String name) {
         Map<?, ?> values = value(name, Map.class, "an object").orElse(Map.of());
         return values.entrySet().stream()
@@ -56,7 +59,10 @@ record JsonMap(Map<?, ?> fields) {
                         entry -> entry.getKey().toString(), entry -> String.valueOf(entry.getValue())));
     }
 
-    /** A list of objects whose values are texts. Empty if it is absent. */
+    /**
+     * Returns a field that is a list of label sets, which are objects with string values. The list is empty if the
+     * field is absent.
+     */
     List<Map<String, String>> labels(String name) {
         List<?> values = value(name, List.class, "a list").orElse(List.of());
         return values.stream().map(entry -> labels(name, entry)).toList();

@@ -12,20 +12,21 @@ import java.util.stream.Stream;
 /**
  * The settings of a lock, which the operator writes as JSON and a sidecar reads from a mounted file.
  *
- * <p>To add a setting, add a component, and a line each to {@link #toJson} and {@link #ofJson}. It needs a default,
- * because older operators do not write it. Older sidecars ignore it.
+ * <p>To add a setting, add a record component, and a line each to {@link #toJson} and {@link #ofJson}. It needs a
+ * default, because older operators do not write it. Older sidecars ignore it.
  *
- * @param namespace only for people who read the file; empty if it has none
- * @param maxHold absent for no limit
+ * @param namespace the lock's namespace, only as information for people who read the file; empty if the file has none
+ * @param maxHold how long one holder may keep the lock; empty for no limit
  * @param appHealth the health check that must succeed while a pod leads
- * @param suspend whether sidecars do not campaign
- * @param shards how many the lock has; 0 unless its mode is {@code Shards}
- * @param prefer see {@link Preference}; empty for none
- * @param nextShards the number that the lock is about to get, which sidecars {@linkplain ConditionMessage#readyFor confirm}; else 0
- * @param leaseLimit that of a Mutex lock; absent if only the node set limits its leases
- * @param idleUntil absent if no pod counts as idle, as in the files of older operators
- * @param handOverTimeout how long a hand-over waits for a worker; absent for the sidecar's default. In mode Shards,
- *     it comes from {@code spec.shardHandOverTimeout}
+ * @param suspend whether the lock is paused, so that sidecars do not campaign
+ * @param shards the shard count; 0 unless the mode is {@code Shards}
+ * @param prefer the label sets of preferred pods, see {@link Preference}; empty for no preference
+ * @param nextShards the upcoming shard count, which sidecars {@linkplain ConditionMessage#readyFor confirm}; 0 if no
+ *     change is pending
+ * @param leaseLimit the maximum lease duration of a Mutex lock; empty if only the node set limits its leases
+ * @param idleUntil the event until which a pod counts as idle; empty if no pod does, as in the files of older operators
+ * @param handOverTimeout how long a hand-over waits for a worker; empty for the sidecar's default. In mode Shards, it
+ *     comes from {@code spec.shardHandOverTimeout}
  */
 public record LockFile(
         String lock,
@@ -45,17 +46,20 @@ public record LockFile(
         Optional<IdleUntil> idleUntil,
         Optional<Duration> handOverTimeout) {
 
-    /** The most shards of a lock. */
+    /** The maximum number of shards of a lock. */
     public static final int MOST_SHARDS = 64;
 
-    /** The end of the name of each such file. */
+    /** The file name extension of lock files. */
     public static final String SUFFIX = ".json";
 
-    /** An older sidecar quotes this in its error, because it is no address. */
+    /**
+     * A placeholder for the Redis addresses, which makes an older sidecar reject the file. It is not a valid address,
+     * so that sidecar quotes it in its error message.
+     */
     private static final String NEEDS_NEWER_SIDECAR =
             "none, because this lock's maxLeaseDuration needs a newer sidecar";
 
-    /** The settings of a lock whose pods never count as idle. */
+    /** Creates the settings of a lock without {@link #idleUntil} and {@link #handOverTimeout}. */
     public LockFile(
             String lock,
             String namespace,
@@ -90,7 +94,7 @@ public record LockFile(
                 Optional.empty());
     }
 
-    /** The settings of a lock without a {@link LeaseLimit}. */
+    /** Creates the settings of a lock without a {@link LeaseLimit}. */
     public LockFile(
             String lock,
             String namespace,
@@ -122,7 +126,7 @@ public record LockFile(
                 Optional.empty());
     }
 
-    /** The settings of a lock whose number of shards stays. */
+    /** Creates the settings of a lock with no pending change of its shard count. */
     public LockFile(
             String lock,
             String namespace,
@@ -152,12 +156,12 @@ public record LockFile(
                 0);
     }
 
-    /** The name of a lock's file, and its key in the lock's Secret. */
+    /** Returns the name of a lock's file, which is also its key in the lock's Secret. */
     public static String name(String lock) {
         return lock + SUFFIX;
     }
 
-    /** The same settings, with {@code suspend}. */
+    /** Returns a copy with {@code suspend} set. */
     public LockFile suspended() {
         return new LockFile(
                 lock,
@@ -178,12 +182,12 @@ public record LockFile(
                 handOverTimeout);
     }
 
-    /** The same settings, with another number of shards. */
+    /** Returns a copy with this shard count, and no pending change of it. */
     public LockFile withShards(int number) {
         return withShards(number, 0);
     }
 
-    /** The same, and with {@link #nextShards}. */
+    /** Returns a copy with this shard count and this {@link #nextShards}. */
     public LockFile withShards(int number, int next) {
         return new LockFile(
                 lock,
@@ -204,7 +208,7 @@ public record LockFile(
                 handOverTimeout);
     }
 
-    /** The same settings, with another {@link #leaseLimit}. */
+    /** Returns a copy with this {@link #leaseLimit}. */
     public LockFile withLeaseLimit(Optional<LeaseLimit> limit) {
         return new LockFile(
                 lock,
@@ -225,7 +229,7 @@ public record LockFile(
                 handOverTimeout);
     }
 
-    /** The same settings, with another {@link #idleUntil}. */
+    /** Returns a copy with this {@link #idleUntil}. */
     public LockFile withIdleUntil(Optional<IdleUntil> until) {
         return new LockFile(
                 lock,
@@ -246,7 +250,7 @@ public record LockFile(
                 handOverTimeout);
     }
 
-    /** The longest lease that today's sidecar gives to a caller of a Mutex lock. */
+    /** Returns the maximum lease duration that a sidecar of the current version grants for a key of a Mutex lock. */
     public Duration longestKeyLease() {
         Duration most = nodeSet.maxLeaseDuration;
         return leaseLimit
@@ -256,8 +260,8 @@ public record LockFile(
     }
 
     /**
-     * How long a node that has lost its memory must not vote, so that it outlasts whatever a sidecar of any version does
-     * with this file. A roster entry of shards lasts for two leases.
+     * Returns how long a Redis node that has lost its data must not vote. That outlasts every lease that a sidecar of
+     * any version can take with this file. For shards it covers two leases, which is the lifetime of a roster entry.
      */
     public Duration quarantine() {
         Duration lease = switch (mode) {
@@ -268,12 +272,12 @@ public record LockFile(
         return Collections.min(List.of(lease.plus(lockDelay), nodeSet.maxLeaseDuration));
     }
 
-    /** See {@link LeaseLimit#isRequired}. */
+    /** Whether the lock has a lease limit that sidecars must enforce. See {@link LeaseLimit#isRequired}. */
     public boolean isLeaseLimitRequired() {
         return leaseLimit.filter(LeaseLimit::isRequired).isPresent();
     }
 
-    /** The fields in their order, as maps, lists, texts, numbers and booleans. */
+    /** Converts the settings to an ordered JSON tree of maps, lists, strings, numbers and booleans. */
     public Map<String, Object> toJson() {
         Map<String, Object> json = new LinkedHashMap<>();
         json.put("lock", lock);
@@ -304,9 +308,9 @@ public record LockFile(
     }
 
     /**
-     * Reads a file of any version, and ignores unknown fields.
+     * Parses a lock file of any version, ignoring unknown fields.
      *
-     * @throws IllegalArgumentException with the name of a field that is missing or wrong
+     * @throws IllegalArgumentException if a field is missing or invalid; the message names it
      */
     public static LockFile ofJson(Map<?, ?> fields) {
         JsonMap json = new JsonMap(fields);
@@ -345,24 +349,24 @@ public record LockFile(
         }
     }
 
-    /** The uid of the node set, also in a file that this version cannot read as a whole. */
+    /** Extracts the node set's uid, even from a file that this version cannot fully parse. */
     public static Optional<String> uidIn(Map<?, ?> fields) {
         return ofNodeSet(fields, "uid");
     }
 
-    /** The longest lease on the nodes, also in a file that this version cannot read as a whole. */
+    /** Extracts the node set's maximum lease duration, even from a file that this version cannot fully parse. */
     public static Optional<Duration> maxLeaseIn(Map<?, ?> fields) {
         return ofNodeSet(fields, "maxLeaseDuration").flatMap(DurationText::ofResource);
     }
 
-    /** The number of shards, also in a file that this version cannot read as a whole. */
+    /** Extracts the shard count, even from a file that this version cannot fully parse. */
     public static Optional<Integer> shardsIn(Map<?, ?> fields) {
         return fields.get("shards") instanceof Integer shards && shards >= 2 && shards <= MOST_SHARDS
                 ? Optional.of(shards)
                 : Optional.empty();
     }
 
-    /** The lock's lease, also in a file that this version cannot read as a whole. */
+    /** Extracts the lock's lease duration, even from a file that this version cannot fully parse. */
     public static Optional<Duration> leaseIn(Map<?, ?> fields) {
         return fields.get("leaseDuration") instanceof String lease ? DurationText.ofResource(lease) : Optional.empty();
     }
@@ -371,46 +375,55 @@ public record LockFile(
         return fields.get("nodeSet") instanceof Map<?, ?> set ? new JsonMap(set).textIfAny(name) : Optional.empty();
     }
 
-    /** {@link #isLeaseLimitRequired} of a file that may be damaged. */
+    /** Like {@link #isLeaseLimitRequired}, but reads the raw fields of a file that may be corrupt. */
     public static boolean requiresLeaseLimit(Map<?, ?> fields) {
         return fields.get("nodeSet") instanceof Map<?, ?> set && set.containsKey("limitedNodes");
     }
 
-    /** What a pod must have done once, before it counts as able to do the work of a Leader lock. */
+    /**
+     * The event until which a pod counts as idle. After it has happened once, the pod counts as able to do the work of
+     * a Leader lock.
+     */
     public enum IdleUntil {
-        /** Its application has asked for the lock. */
+        /** The pod is idle until its application has requested the lock. */
         Asked,
-        /** Its containers have been ready. Behind a Service or a readiness gate, an application works without asking. */
+        /**
+         * The pod is idle until its containers have been ready. Behind a Service or a readiness gate, an application
+         * works without ever requesting the lock.
+         */
         Ready;
 
-        /** Empty for a value of a later version. */
+        /** Parses a constant's name. Returns empty for an unknown value, such as one from a later version. */
         private static Optional<IdleUntil> named(String name) {
             return Stream.of(values()).filter(each -> each.name().equals(name)).findAny();
         }
     }
 
     /**
-     * The longest lease that the callers of a Mutex lock get.
+     * The limit on the lease duration that callers of a Mutex lock can get.
      *
-     * @param isRequired whether the file is one that sidecars of format 3 or older refuse. They would ignore the limit
+     * @param longest the maximum lease duration
+     * @param isRequired whether the file is written so that sidecars of compatibility format 3 or older reject it,
+     *     because they would ignore the limit
      */
     public record LeaseLimit(Duration longest, boolean isRequired) {}
 
     /**
-     * The health check of the application.
+     * The HTTP health check of the application.
      *
-     * @param path of the request to 127.0.0.1; a status from 200 to 399 is healthy
-     * @param period from one request to the next. A written file has only its whole seconds
-     * @param failureThreshold how many failures in a row make the application unhealthy; one success makes it healthy
-     *     again
-     * @param startupTimeout how long a program of holdfast-run may take until its first success in a term
+     * @param path the path that is requested on 127.0.0.1; a status from 200 to 399 means healthy
+     * @param period the interval between requests. It is truncated to seconds when the file is written
+     * @param failureThreshold how many consecutive failures make the application unhealthy; one success makes it
+     *     healthy again
+     * @param startupTimeout how long a child process of holdfast-run may take until its first successful check in a
+     *     term
      */
     public record AppHealth(String path, int port, Duration period, int failureThreshold, Duration startupTimeout) {
 
-        /** Older sidecars use this time, whatever the file says. */
+        /** The default of {@link #startupTimeout}. Older sidecars always use it, regardless of the file. */
         public static final Duration DEFAULT_STARTUP_TIMEOUT = Duration.ofMinutes(1);
 
-        /** A health check with the {@link #DEFAULT_STARTUP_TIMEOUT}. */
+        /** Creates a health check with the {@link #DEFAULT_STARTUP_TIMEOUT}. */
         public AppHealth(String path, int port, Duration period, int failureThreshold) {
             this(path, port, period, failureThreshold, DEFAULT_STARTUP_TIMEOUT);
         }
@@ -427,7 +440,10 @@ public record LockFile(
             return json;
         }
 
-        /** Only the reader checks the ranges, because the operator must not fail on a stored lock. */
+        /**
+         * Parses and validates a health check. The ranges are checked here rather than in the constructor, because the
+         * operator must not fail on a lock that is already stored.
+         */
         private static AppHealth ofJson(JsonMap json) {
             AppHealth read = new AppHealth(
                     json.text("path"),
@@ -449,17 +465,20 @@ public record LockFile(
     }
 
     /**
-     * The Redis nodes that vote on a lock.
+     * The node set of a lock: the Redis nodes that vote on it.
      *
-     * @param name of the node set, by which a sidecar finds its {@linkplain SidecarFiles#credentials credentials}
-     * @param uid which no other set ever has; for a shared set, the same in all its clusters
-     * @param durable whether the nodes keep everything through a restart
-     * @param functions whether sidecars call functions on the nodes, because they may not send scripts
-     * @param addresses host:port, in order
-     * @param external whether people run the nodes, so that an address may lead to another server, or to several
-     * @param sharing absent unless several clusters share the set
-     * @param clusterIps by the host of a node, the IP address of its {@linkplain PodContract#clusterIpService second Service}.
-     *     Unlike the other components, these may change while a sidecar runs
+     * @param name the name of the node set, by which a sidecar finds its
+     *     {@linkplain SidecarFiles#credentials credentials}
+     * @param uid the unique id of the node set; for a shared set, it is the same in all its clusters
+     * @param durable whether the Redis nodes keep all data across a restart
+     * @param functions whether sidecars call Redis functions, because they are not allowed to send scripts
+     * @param addresses the {@code host:port} of each Redis node, in order
+     * @param external whether users run the Redis nodes, so that an address may lead to a different server, or to
+     *     several
+     * @param sharing the clusters that share the set; empty if it is not shared
+     * @param clusterIps the IP address of each Redis node's
+     *     {@linkplain PodContract#clusterIpService ClusterIP Service}, by the node's host name. Unlike the other
+     *     components, these may change while a sidecar runs
      */
     public record Nodes(
             String name,
@@ -473,7 +492,7 @@ public record LockFile(
             Optional<Sharing> sharing,
             Map<String, String> clusterIps) {
 
-        /** Nodes without {@link #clusterIps}. */
+        /** Creates a node set without {@link #clusterIps}. */
         public Nodes(
                 String name,
                 String uid,
@@ -487,7 +506,7 @@ public record LockFile(
             this(name, uid, maxLeaseDuration, durable, tls, functions, addresses, external, sharing, Map.of());
         }
 
-        /** The same nodes, with other {@link #clusterIps}. */
+        /** Returns a copy with these {@link #clusterIps}. */
         public Nodes withClusterIps(Map<String, String> ips) {
             return new Nodes(name, uid, maxLeaseDuration, durable, tls, functions, addresses, external, sharing, ips);
         }
@@ -503,7 +522,8 @@ public record LockFile(
             if (external) {
                 json.put("external", true);
             }
-            // An older sidecar must find no nodes. It would take the namesake of its pod in another cluster for itself.
+            // A shared set uses a different key, so that an older sidecar finds no Redis nodes. It would mistake a pod
+            // of the same name in another cluster for itself.
             json.put(sharing.isPresent() ? "sharedNodes" : "nodes", addresses);
             if (isLimited) {
                 json.put("nodes", List.of(NEEDS_NEWER_SIDECAR));

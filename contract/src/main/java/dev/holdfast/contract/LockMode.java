@@ -1,11 +1,14 @@
 package dev.holdfast.contract;
 
-/** How a lock is acquired, as its resource and its file spell it. */
+/**
+ * The mode of a lock, which determines how it is acquired. The constants are spelled as in the custom resource and the
+ * lock file.
+ */
 public enum LockMode {
-    /** Every sidecar campaigns for the lock. */
+    /** Leader election: every sidecar campaigns for the lock. */
     Leader,
-    /** Applications acquire keys of the lock. */
+    /** Mutual exclusion per key: applications acquire individual keys of the lock. */
     Mutex,
-    /** The pods whose applications ask divide the shards of the lock among them. */
+    /** Sharding: the lock's shards are divided among the pods whose applications poll for them. */
     Shards
 }

@@ -3,17 +3,20 @@ package dev.holdfast.contract;
 import java.util.List;
 import java.util.Map;
 
-/** The rule of a lock's {@code prefer}, on which sidecars and the operator must agree. */
+/** Ranks pods by a lock's {@code prefer} list. Sidecars and the operator must compute the same rank. */
 public final class Preference {
 
-    /** Each further entry would make a take-over by the last pods longer. */
+    /**
+     * The maximum number of entries in {@code prefer}. Each additional entry would delay a takeover by the least
+     * preferred pods.
+     */
     public static final int MOST_ENTRIES = 4;
 
     private Preference() {}
 
     /**
-     * A pod's rank, from 0 for the best: the first entry whose labels it has all. Pods that match none come last, so
-     * without entries all pods have rank 0.
+     * Returns a pod's rank, where 0 is best: the index of the first entry whose labels the pod all has. Pods that match
+     * no entry come last, so with an empty list all pods have rank 0.
      */
     public static int rank(List<Map<String, String>> prefer, Map<String, String> labels) {
         int rank = 0;

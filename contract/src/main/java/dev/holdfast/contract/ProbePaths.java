@@ -1,18 +1,18 @@
 package dev.holdfast.contract;
 
-/** What the kubelet calls on a sidecar's health port. */
+/** The HTTP paths that the kubelet requests on a sidecar's health port. */
 public final class ProbePaths {
 
-    /** The sidecar's startup probe. The application's containers start when it passes. */
+    /** The path of the sidecar's startup probe. The application's containers start when it passes. */
     public static final String STARTUP = "/startupz";
 
-    /** The sidecar's liveness probe. */
+    /** The path of the sidecar's liveness probe. */
     public static final String LIVE = "/livez";
 
-    /** The sidecar's hook {@code preStop}, from which it learns that its pod ends. */
+    /** The path of the sidecar's {@code preStop} hook, from which it learns that its pod is terminating. */
     public static final String ENDING = "/ending";
 
-    /** The liveness probe of the application's containers, if they must end when the pod loses a lock. */
+    /** The path of the liveness probe for application containers that must stop when the pod loses a lock. */
     public static final String HELD = "/heldz";
 
     private ProbePaths() {}

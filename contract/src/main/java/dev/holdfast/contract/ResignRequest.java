@@ -5,17 +5,18 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A request to hand over a lock once, in the holder's {@link PodContract#resignAnnotation}.
+ * A request for a one-time hand-over of a lock, stored in the holder's {@link PodContract#resignAnnotation}.
  *
- * @param token the fencing token of the lease to hand over. The request has no effect if the pod leads with another one
- * @param successor the pod that should acquire the lock next. With {@link Sharing}, also {@code <pod>.<cluster>}, or
- *     {@code .<cluster>} for any pod there
+ * @param token the fencing token of the term to hand over. The request has no effect if the pod leads with a different
+ *     token
+ * @param successor the pod that should acquire the lock next. With {@link Sharing}, it may also be
+ *     {@code <pod>.<cluster>}, or {@code .<cluster>} for any pod of that cluster
  */
 public record ResignRequest(long token, String successor) {
 
     private static final Pattern TEXT = Pattern.compile("(\\d{1,16}) (\\.?[a-z0-9]([-.a-z0-9]*[a-z0-9])?)");
 
-    /** Empty for any other text than {@link #text} writes. */
+    /** Parses an annotation value. Returns empty unless it has the format of {@link #text}. */
     public static Optional<ResignRequest> parse(String text) {
         Matcher found = TEXT.matcher(text);
         return found.matches()
@@ -23,7 +24,7 @@ public record ResignRequest(long token, String successor) {
                 : Optional.empty();
     }
 
-    /** The value of the annotation. */
+    /** Formats this request as the annotation's value. */
     public String text() {
         return token + " " + successor;
     }

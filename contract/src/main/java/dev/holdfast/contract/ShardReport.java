@@ -9,24 +9,25 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * What a sidecar writes into its pod's {@link PodContract#shardsAnnotation}, such as {@code 16
- * 3:1798013795033411:1798013795}: the number of shards, then for each of its own the number, the fencing token, and since
- * when it has it, in seconds since 1970.
+ * The shards that a pod owns, as its sidecar reports them in {@link PodContract#shardsAnnotation}. An example is
+ * {@code 16 3:1798013795033411:1798013795}: the total shard count, and then for each owned shard its number, its
+ * fencing token, and its acquisition time in Unix seconds.
  *
- * @param of how many shards the lock has for this pod
+ * @param of the lock's total shard count, as this pod knows it
  */
 public record ShardReport(int of, List<OwnedShard> shards) {
 
     private static final Pattern TEXT = Pattern.compile("\\d{1,3}( \\d{1,3}:\\d{1,16}:\\d{1,11}){0,256}");
 
     /**
-     * One shard of the pod.
+     * One shard that the pod owns.
      *
-     * @param since by the clock of the pod's machine. The annotation has only whole seconds
+     * @param since the acquisition time, by the clock of the pod's Kubernetes node. The annotation stores whole seconds
+     *     only
      */
     public record OwnedShard(int shard, long token, Instant since) {}
 
-    /** Empty for any other text than {@link #annotation} writes. */
+    /** Parses an annotation value. Returns empty unless it has the format of {@link #annotation}. */
     public static Optional<ShardReport> inAnnotation(String text) {
         if (!TEXT.matcher(text).matches()) {
             return Optional.empty();
@@ -45,7 +46,7 @@ public record ShardReport(int of, List<OwnedShard> shards) {
                 : Optional.empty();
     }
 
-    /** The value of the annotation. */
+    /** Formats this report as the annotation's value. */
     public String annotation() {
         return of
                 + shards.stream()
@@ -53,7 +54,7 @@ public record ShardReport(int of, List<OwnedShard> shards) {
                         .collect(joining());
     }
 
-    /** The last part of the {@link ConditionMessage}. */
+    /** Formats this report as the last part of the {@link ConditionMessage}. */
     public String message(String lock) {
         return "holds " + shards.size() + " of " + of + " shards of " + lock;
     }

@@ -1,37 +1,40 @@
 package dev.holdfast.contract;
 
-/** The files that the webhook mounts into a sidecar. All paths but the first are relative to {@link #DIRECTORY}. */
+/** The paths of the files that the webhook mounts into a sidecar. All others are relative to {@link #DIRECTORY}. */
 public final class SidecarFiles {
 
-    /** The default of {@link SidecarVariables#CONFIG}. */
+    /** The directory of the mounted files, unless {@link SidecarVariables#CONFIG} overrides it. */
     public static final String DIRECTORY = "/etc/holdfast";
 
-    /** The token of the pod's service account. The kubelet replaces it while the sidecar runs. */
+    /** The file with the pod's service account token. The kubelet rotates it while the sidecar runs. */
     public static final String API_TOKEN = "kubernetes/token";
 
-    /** The API server's CA, as PEM. */
+    /** The file with the API server's CA certificate, in PEM format. */
     public static final String API_AUTHORITY = "kubernetes/ca.crt";
 
-    /** A key of a Secret with credentials, and its file in {@link #credentials}. */
+    /** The key of the Redis user name in a credentials Secret, and its file name in {@link #credentials}. */
     public static final String USERNAME = "username";
 
-    /** As {@link #USERNAME}. Without the file, the sidecar does not log in. */
+    /** The key and file name of the Redis password. If the file is missing, the sidecar does not authenticate. */
     public static final String PASSWORD = "password";
 
-    /** As {@link #USERNAME}: the nodes' CAs, as PEM. */
+    /** The key and file name of the CA certificates for the Redis nodes, in PEM format. */
     public static final String NODE_AUTHORITY = "ca.crt";
 
-    /** The pod's labels, as the downward API writes them: a line {@code key="value"} for each. Older pods have none. */
+    /**
+     * The file with the pod's labels from the downward API, with one {@code key="value"} line each. Older pods do not
+     * have it.
+     */
     public static final String LABELS = "labels";
 
     private SidecarFiles() {}
 
-    /** The folder with the credentials for the nodes of a set. */
+    /** Returns the directory with the Redis credentials of a node set. */
     public static String credentials(String nodeSet) {
         return "credentials/" + nodeSet;
     }
 
-    /** The file with the pod's {@link PodContract#resignAnnotation}. */
+    /** Returns the path of the file that contains the value of the pod's {@link PodContract#resignAnnotation}. */
     public static String resignRequest(String lock) {
         return "resign/" + lock;
     }

@@ -1,57 +1,72 @@
 package dev.holdfast.contract;
 
-/** The environment of a sidecar, which the webhook or {@code ./holdfast local} sets. */
+/** The names of the sidecar's environment variables, which the webhook or {@code ./holdfast local} sets. */
 public final class SidecarVariables {
 
-    /** The pod's name, which other pods see as the holder. */
+    /** The variable with the pod's name, which other pods see as the holder's name. */
     public static final String POD = "HOLDFAST_POD";
 
-    /** The pod's namespace. */
+    /** The variable with the pod's namespace. */
     public static final String NAMESPACE = "HOLDFAST_NAMESPACE";
 
-    /** The machine on which the pod runs. Only a sidecar with a lock of mode Shards needs it. */
+    /** The variable with the name of the pod's Kubernetes node. Only a sidecar with a Shards lock needs it. */
     public static final String MACHINE = "HOLDFAST_MACHINE";
 
-    /** Distinguishes the pod from another one with the same name. */
+    /** The variable with the pod's uid, which distinguishes it from another pod with the same name. */
     public static final String POD_UID = "HOLDFAST_POD_UID";
 
-    /** The value of {@link PodContract#INJECT_LABEL}. Older webhooks do not set the variable. */
+    /** The variable with the value of {@link PodContract#INJECT_LABEL}. Older webhooks do not set it. */
     public static final String INJECT_LABEL = "HOLDFAST_INJECT_LABEL";
 
-    /** The port of the API, on 127.0.0.1. */
+    /** The variable with the port of the sidecar's API on 127.0.0.1. */
     public static final String PORT = "HOLDFAST_PORT";
 
-    /** The default of {@link #PORT}. */
+    /** The default port of the sidecar's API, if {@link #PORT} is not set. */
     public static final int USUAL_PORT = 4040;
 
-    /** The port of probes and metrics. The default is the one after the API's. */
+    /** The variable with the port for probes and metrics. The default is the API port plus one. */
     public static final String HEALTH_PORT = "HOLDFAST_HEALTH_PORT";
 
-    /** The address of probes and metrics. The default is every address. */
+    /** The variable with the bind address for probes and metrics. The default is all addresses. */
     public static final String HEALTH_ADDRESS = "HOLDFAST_HEALTH_ADDRESS";
 
-    /** A second address of the API, for containers on a developer's machine. A sidecar in a pod refuses it. */
+    /**
+     * The variable with an additional bind address for the API, for containers on a developer's machine. A sidecar in a
+     * pod rejects it.
+     */
     public static final String LOCAL_ADDRESS = "HOLDFAST_LOCAL_ADDRESS";
 
-    /** The directory of the {@link SidecarFiles}. */
+    /** The variable with the directory that contains the {@link SidecarFiles}. */
     public static final String CONFIG = "HOLDFAST_CONFIG";
 
-    /** The directory with a {@link LockFile} for each lock. */
+    /** The variable with the directory that contains one {@link LockFile} for each lock. */
     public static final String LOCKS = "HOLDFAST_LOCKS";
 
-    /** A directory of the sidecar alone, in which leases outlive its process. Only older webhooks set it. */
+    /**
+     * The variable with a directory private to the sidecar, in which it saves leases across restarts. Only older
+     * webhooks set it.
+     */
     public static final String STATE = "HOLDFAST_STATE";
 
-    /** As {@link #STATE}, but a directory that the application uses too. It counts only without that variable. */
+    /**
+     * The variable with a directory for saved leases that the application also uses. It applies only if {@link #STATE}
+     * is not set.
+     */
     public static final String SHARED_MEMORY = "HOLDFAST_SHARED_MEMORY";
 
-    /** A {@link Start}. */
+    /** The variable that sets when the application's containers start. Its value is a {@link Start}. */
     public static final String START = "HOLDFAST_START";
 
-    /** The value of {@link PodContract#MAY_START_ANNOTATION} when the kubelet created the container. */
+    /**
+     * The variable with the value that {@link PodContract#MAY_START_ANNOTATION} had when the kubelet created the
+     * container.
+     */
     public static final String MAY_START = "HOLDFAST_MAY_START";
 
-    /** From the last successful liveness probe until the kubelet has ended the containers, such as {@code 15s}. */
+    /**
+     * The variable with the maximum time from the last successful liveness probe until the kubelet has killed the
+     * containers, such as {@code 15s}.
+     */
     public static final String STOP_WITHIN = "HOLDFAST_STOP_WITHIN";
 
     private SidecarVariables() {}

@@ -3,21 +3,25 @@ package dev.holdfast.contract;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** When the application's containers start, as in the pod's annotation and in the sidecar's environment. */
+/**
+ * The start policy, which sets when the application's containers start. The constants are spelled as in the pod's
+ * annotation and in the sidecar's environment.
+ */
 public enum Start {
-    /** When the sidecar answers, whether the pod holds its locks or not. This is the default. */
+    /** Start once the sidecar serves requests, whether or not the pod holds its locks. This is the default. */
     Always,
-    /** Another name for {@link #Always}. */
+    /** An alias of {@link #Always}. */
     WhenServing,
-    /** When the pod holds all its locks. The sidecar's startup probe does not pass before that. */
+    /** Start once the pod holds all its locks. The sidecar's startup probe does not pass until then. */
     WhenHeld,
     /**
-     * When the sidecar's process runs, so a first call may be refused. {@code kubectl holdfast upgrade} relies on it that
-     * a sidecar which accepts this value also knows {@link SidecarVariables#SHARED_MEMORY}.
+     * Start as soon as the sidecar's process is running, so an early request may be refused.
+     * {@code kubectl holdfast upgrade} assumes that a sidecar that accepts this value also supports
+     * {@link SidecarVariables#SHARED_MEMORY}.
      */
     Immediately;
 
-    /** Empty unless the text is exactly the name of a value. */
+    /** Parses a constant's exact name. Returns empty for any other text. */
     public static Optional<Start> parse(String text) {
         return Stream.of(values()).filter(start -> start.name().equals(text)).findAny();
     }

@@ -1,16 +1,19 @@
 /**
- * What operator and sidecar agree on. Several versions of both run side by side, so everything here may only be extended.
+ * The names and formats that the operator and the sidecar share. Different versions of both run side by side, so
+ * everything here may only be extended, never changed.
  *
  * <ul>
- *   <li>The operator tells a sidecar about its locks in a {@link dev.holdfast.contract.LockFile}.
- *   <li>The webhook sets {@link dev.holdfast.contract.SidecarVariables}, mounts {@link
- *       dev.holdfast.contract.SidecarFiles}, and lets the kubelet call {@link dev.holdfast.contract.ProbePaths}.
- *   <li>A sidecar tells the operator that it holds in a {@link dev.holdfast.contract.HoldReport}, and its whole state in a
- *       {@link dev.holdfast.contract.ConditionMessage}.
- *   <li>The operator asks a sidecar to hand over in a {@link dev.holdfast.contract.ResignRequest}.
+ *   <li>The operator configures each lock of a sidecar with a {@link dev.holdfast.contract.LockFile}.
+ *   <li>The webhook sets {@link dev.holdfast.contract.SidecarVariables}, mounts
+ *       {@link dev.holdfast.contract.SidecarFiles}, and points the kubelet's probes at
+ *       {@link dev.holdfast.contract.ProbePaths}.
+ *   <li>A sidecar reports a held lock to the operator in a {@link dev.holdfast.contract.HoldReport}, and its full state
+ *       in a {@link dev.holdfast.contract.ConditionMessage}.
+ *   <li>The operator requests a hand-over from a sidecar with a {@link dev.holdfast.contract.ResignRequest}.
  * </ul>
  *
- * <p>All types are immutable. They use only {@code java.base}, because each library costs every pod memory.
+ * <p>All types are immutable. They depend only on {@code java.base}, because every library would add to the memory use
+ * of every pod.
  */
 @NullMarked
 package dev.holdfast.contract;
