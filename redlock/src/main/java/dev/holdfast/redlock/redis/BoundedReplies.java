@@ -40,15 +40,8 @@ final class BoundedReplies extends FilterInputStream {
     /** The number of bytes of the current string that have not been read yet, including its final CRLF. */
     private int contents;
 
-    private long complete;
-
     BoundedReplies(InputStream in) {
         super(in);
-    }
-
-    /** The number of replies that have been read completely. */
-    long complete() {
-        return complete;
     }
 
     @Override
@@ -148,7 +141,6 @@ final class BoundedReplies extends FilterInputStream {
             levels--;
         }
         room = MOST;
-        complete++;
     }
 
     private void spend(int bytes) throws IOException {

@@ -2,14 +2,28 @@ package dev.holdfast.redlock.redis;
 
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
+import java.io.FilterInputStream;
 import java.io.IOException;
+import java.io.InputStream;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Proxy;
 import java.net.Socket;
 import java.net.UnknownHostException;
 import java.security.GeneralSecurityException;
 import java.security.KeyStore;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateFactory;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import javax.net.ssl.SSLSocket;
 import redis.clients.jedis.ClientSetInfoConfig;
 import redis.clients.jedis.CommandArguments;
@@ -42,14 +56,35 @@ final class NodeConnection extends Connection {
      */
     private static final String TRUST_STORE = "JKS";
 
-    private final Socket socket;
+    /** The size of the send buffer. It exceeds what is ever in flight, so a write to a working node does not block. */
+    private static final int SEND_BUFFER_BYTES = 256 * 1024;
+
+    /**
+     * Runs each check for a blocked write after a delay, on the JDK's scheduler thread. The engine's timer thread
+     * cannot do that, because it may be the blocked writer.
+     */
+    private static final Executor WRITE_WATCHDOG =
+            CompletableFuture.delayedExecutor(500, TimeUnit.MILLISECONDS, Runnable::run);
+
+    /** The TCP socket, beneath TLS if that is used. Unlike closing a TLS socket, closing this one never blocks. */
+    private final Socket tcpSocket;
+
     private final RedisInputStream replies;
+
+    /** Incremented before and after each write of {@link #send}, so it is odd during one. */
+    private final AtomicLong writeSequence = new AtomicLong();
+
+    private final AtomicBoolean isWriteCheckScheduled = new AtomicBoolean();
+
+    /** Whether the reader thread has received bytes, and has not yet returned to the socket for more. */
+    private volatile boolean isDispatching;
+
     private boolean opened;
 
-    private NodeConnection(Socket socket) throws IOException {
-        super(() -> socket);
-        this.socket = socket;
-        this.replies = new RedisInputStream(new BoundedReplies(socket.getInputStream()));
+    private NodeConnection(Socket tcpSocket, Socket plaintextSocket) throws IOException {
+        super(() -> plaintextSocket);
+        this.tcpSocket = tcpSocket;
+        this.replies = new RedisInputStream(new BoundedReplies(new DispatchTracker(plaintextSocket.getInputStream())));
     }
 
     /** Connects and authenticates, using the system's DNS resolver. */
@@ -57,39 +92,23 @@ final class NodeConnection extends Connection {
         return open(endpoint, security, Optional.empty());
     }
 
-    static NodeConnection open(NodeSet.Endpoint endpoint, NodeSet.Security security, Optional<NodeResolver> resolver) {
-        return open(endpoint, security, resolver, (_, _, connection) -> connection);
-    }
-
-    /** Builds the result of opening a connection, from the authenticated connection and its sockets. */
-    interface Opened<T> {
-        /**
-         * Wraps a newly opened connection.
-         *
-         * @param socket the TCP socket
-         * @param plain the socket that carries plain text: {@code socket} itself, or the TLS socket on top of it
-         */
-        T take(PolledSocket socket, Socket plain, NodeConnection connection);
-    }
-
     /**
      * Connects and authenticates. If the node has a fallback host, that is tried after any failure except a rejected
      * login or certificate, because a service mesh's proxy accepts connections even to a stale address. The two hosts
      * share the connect timeout, so that a node that is down costs no extra time.
      */
-    static <T> T open(
-            NodeSet.Endpoint node, NodeSet.Security security, Optional<NodeResolver> resolver, Opened<T> opened) {
+    static NodeConnection open(NodeSet.Endpoint node, NodeSet.Security security, Optional<NodeResolver> resolver) {
         if (node.fallbackHost().isEmpty()) {
-            return open(node, node.host(), CONNECT_MILLIS, security, resolver, opened);
+            return open(node, node.host(), CONNECT_MILLIS, security, resolver);
         }
         try {
-            return open(node, node.host(), CONNECT_MILLIS / 2, security, resolver, opened);
+            return open(node, node.host(), CONNECT_MILLIS / 2, security, resolver);
         } catch (JedisException first) {
             if (Failures.isRefusal(first)) {
                 throw first;
             }
             try {
-                return open(node, node.fallbackHost().get(), CONNECT_MILLIS / 2, security, resolver, opened);
+                return open(node, node.fallbackHost().get(), CONNECT_MILLIS / 2, security, resolver);
             } catch (JedisException second) {
                 // The fallback host need not exist, so prefer the first failure to a failed DNS lookup of the fallback.
                 throw second.getCause() instanceof UnknownHostException ? first : second;
@@ -97,26 +116,50 @@ final class NodeConnection extends Connection {
         }
     }
 
-    private static <T> T open(
+    private static NodeConnection open(
             NodeSet.Endpoint node,
             String host,
             int connectMillis,
             NodeSet.Security security,
-            Optional<NodeResolver> resolver,
-            Opened<T> opened) {
+            Optional<NodeResolver> resolver) {
         JedisClientConfig config = config(security);
         try {
-            PolledSocket socket =
-                    PolledSocket.open(node, resolver, host, connectMillis, config.getSocketTimeoutMillis());
+            Socket socket = connectToAny(
+                    resolver.isPresent() ? resolver.get().resolve(node, host) : List.of(InetAddress.getAllByName(host)),
+                    node.port(),
+                    connectMillis);
             try {
-                Socket plain = config.getSslOptions() == null ? socket : secure(socket, node, config.getSslOptions());
-                return opened.take(socket, plain, logIn(plain, config));
+                SslOptions tls = config.getSslOptions();
+                return logIn(socket, tls == null ? socket : secure(socket, node, tls), config);
             } catch (IOException | GeneralSecurityException | RuntimeException | Error e) {
                 socket.close();
                 throw e;
             }
         } catch (IOException | GeneralSecurityException e) {
             throw new JedisConnectionException(e);
+        }
+    }
+
+    /** Connects to one of the addresses, trying them in random order as Jedis does. */
+    private static Socket connectToAny(List<InetAddress> addresses, int port, int connectMillis) throws IOException {
+        List<InetAddress> untried = new ArrayList<>(addresses);
+        Collections.shuffle(untried);
+        while (true) {
+            Socket socket = new Socket(Proxy.NO_PROXY);
+            try {
+                socket.setKeepAlive(true);
+                socket.setTcpNoDelay(true);
+                socket.setSoLinger(true, 0); // Discard unsent requests on close.
+                socket.setSendBufferSize(SEND_BUFFER_BYTES);
+                socket.setSoTimeout(HANDSHAKE_MILLIS);
+                socket.connect(new InetSocketAddress(untried.removeLast(), port), connectMillis);
+                return socket;
+            } catch (IOException e) {
+                socket.close();
+                if (untried.isEmpty()) {
+                    throw e;
+                }
+            }
         }
     }
 
@@ -129,8 +172,9 @@ final class NodeConnection extends Connection {
         return secured;
     }
 
-    private static NodeConnection logIn(Socket socket, JedisClientConfig config) throws IOException {
-        NodeConnection connection = new NodeConnection(socket);
+    private static NodeConnection logIn(Socket tcpSocket, Socket plaintextSocket, JedisClientConfig config)
+            throws IOException {
+        NodeConnection connection = new NodeConnection(tcpSocket, plaintextSocket);
         connection.initializeFromClientConfig(config);
         connection.opened = true;
         return connection;
@@ -202,11 +246,92 @@ final class NodeConnection extends Connection {
         }
     }
 
-    /** Whether Jedis or TLS has received bytes that no call has read. */
-    boolean hasUnread() throws IOException {
-        return replies.available() > 0;
+    /**
+     * Ends the handshake, and starts a thread that reads until the connection fails or is closed. That thread calls the
+     * consumers. Afterwards, only {@link #send} may be used to send commands.
+     *
+     * @param onReply receives each reply to a command. An error reply arrives as {@link JedisDataException}
+     * @param onPush receives each RESP3 push message
+     * @param onFailure receives the reason for which the connection has failed, which can be any exception
+     */
+    void listen(
+            Thread.Builder reader, Consumer<Object> onReply, Consumer<List<?>> onPush, Consumer<Throwable> onFailure) {
+        try {
+            if (replies.available() > 0) {
+                throw new IllegalStateException(Failures.UNREQUESTED);
+            }
+            tcpSocket.setSoTimeout(0);
+        } catch (IOException e) {
+            throw new JedisConnectionException(e);
+        }
+        reader.start(() -> {
+            try {
+                while (true) {
+                    dispatchNext(onReply, onPush);
+                }
+            } catch (RuntimeException | Error e) {
+                onFailure.accept(e); // Report first, or a write might fail with a less useful reason.
+                abort();
+            }
+        });
     }
 
+    @SuppressWarnings("deprecation") // Jedis 6 and 7 lack the replacement of Protocol.read.
+    private void dispatchNext(Consumer<Object> onReply, Consumer<List<?>> onPush) {
+        boolean isPush = replies.peek(Protocol.GREATER_THAN_BYTE);
+        Object reply;
+        try {
+            reply = Protocol.read(replies);
+        } catch (JedisDataException error) {
+            reply = error;
+        }
+        if (isPush) {
+            onPush.accept((List<?>) reply);
+        } else {
+            onReply.accept(reply);
+        }
+    }
+
+    /** Whether bytes have arrived that the reader thread has not dispatched yet. Any thread may call this. */
+    boolean hasUnread() {
+        try {
+            return tcpSocket.getInputStream().available() > 0 || isDispatching;
+        } catch (IOException _) {
+            return false;
+        }
+    }
+
+    /**
+     * Writes and flushes a command. A socket has no write timeout, so a watchdog closes the connection if the write
+     * blocks, which happens if a faulty node replies without reading its requests.
+     */
+    void send(CommandArguments command) {
+        long sequence = writeSequence.incrementAndGet();
+        try {
+            scheduleWriteCheck(sequence);
+            sendCommand(command);
+            flush();
+        } finally {
+            writeSequence.incrementAndGet();
+        }
+    }
+
+    /** Closes the connection if this write is still in progress at the next check. Only one check is ever pending. */
+    private void scheduleWriteCheck(long sequence) {
+        if (!isWriteCheckScheduled.getAndSet(true)) {
+            WRITE_WATCHDOG.execute(() -> {
+                isWriteCheckScheduled.set(false);
+                long current = writeSequence.get();
+                if (current == sequence) {
+                    abort();
+                } else if (current % 2 == 1) {
+                    scheduleWriteCheck(current);
+                }
+            });
+        }
+    }
+
+    /** Buffers a command until the next flush or read. */
     void write(CommandArguments command) {
         sendCommand(command);
     }
@@ -241,7 +366,7 @@ final class NodeConnection extends Connection {
     void abort() {
         setBroken();
         try {
-            socket.close();
+            tcpSocket.close();
         } catch (IOException _) {
             // The connection is unusable in any case.
         }
@@ -281,6 +406,21 @@ final class NodeConnection extends Connection {
             return out.toByteArray();
         } catch (IOException | GeneralSecurityException e) {
             throw new IllegalStateException("ca.crt is not PEM of certificates: " + e.getMessage(), e);
+        }
+    }
+
+    /** Clears {@link #isDispatching} while a read waits for the socket, and sets it when the read returns. */
+    private final class DispatchTracker extends FilterInputStream {
+        DispatchTracker(InputStream in) {
+            super(in);
+        }
+
+        @Override
+        public int read(byte[] bytes, int offset, int length) throws IOException {
+            isDispatching = false;
+            int count = super.read(bytes, offset, length);
+            isDispatching = true;
+            return count;
         }
     }
 }

@@ -189,11 +189,10 @@ public record NodeSet(
     }
 
     private List<LockNode> connect(Optional<NodeResolver> resolver, Environment environment) {
-        ReplyReader reader = new ReplyReader();
         return IntStream.range(0, nodes.size())
                 .<LockNode>mapToObj(node -> external
-                        ? new RedisExternalNode(this, resolver, node, environment, reader)
-                        : new RedisLockNode(this, resolver, node, environment, reader))
+                        ? new RedisExternalNode(this, resolver, node, environment)
+                        : new RedisLockNode(this, resolver, node, environment))
                 .toList();
     }
 

@@ -19,9 +19,8 @@ final class RedisExternalNode implements ExternalNode {
     private final RedisLockNode locks;
     private final Lookout lookout;
 
-    RedisExternalNode(
-            NodeSet set, Optional<NodeResolver> resolver, int node, Environment environment, ReplyReader reader) {
-        this.locks = new RedisLockNode(set, resolver, node, environment, reader);
+    RedisExternalNode(NodeSet set, Optional<NodeResolver> resolver, int node, Environment environment) {
+        this.locks = new RedisLockNode(set, resolver, node, environment);
         this.lookout = new Lookout(set, resolver, node, environment);
     }
 

@@ -46,7 +46,7 @@ final class RedisLockNode implements LockNode {
 
     /**
      * The maximum number of requests in one call, and of calls in flight. This many requests, of up to 1.2 KB each, fit
-     * into the connection's send buffer, so a write does not fail.
+     * into the connection's send buffer, so a write does not block.
      */
     private static final int MOST = 64;
 
@@ -63,7 +63,6 @@ final class RedisLockNode implements LockNode {
     private final int node;
     private final Environment environment;
     private final Scripts scripts;
-    private final ReplyReader reader;
     private final Serial tasks;
     /** Runs the callbacks for replies and notifications, in the order in which the Redis node sent them. */
     private final Serial deliveries;
@@ -75,7 +74,7 @@ final class RedisLockNode implements LockNode {
      * The most recently opened connection, even during its handshake, so that {@link #close} can abort it from any
      * thread.
      */
-    private volatile @Nullable PolledConnection opened;
+    private volatile @Nullable NodeConnection opened;
 
     private volatile boolean closed;
     private volatile @Nullable Tick sentAt;
@@ -91,7 +90,7 @@ final class RedisLockNode implements LockNode {
 
     private final ArrayDeque<NodeCall> inFlight = new ArrayDeque<>();
     private final Subscriptions subscriptions = new Subscriptions(this::subscribe, this::deliver);
-    private @Nullable PolledConnection connection;
+    private @Nullable NodeConnection connection;
     /** The handshake of the current connection, or of the last one while there is none. */
     private Handshake handshake;
 
@@ -112,18 +111,17 @@ final class RedisLockNode implements LockNode {
     private final Timeouts timeouts;
     private boolean checkIsDue;
 
-    RedisLockNode(NodeSet set, int node, Environment environment, ReplyReader reader) {
-        this(set, Optional.empty(), node, environment, reader);
+    RedisLockNode(NodeSet set, int node, Environment environment) {
+        this(set, Optional.empty(), node, environment);
     }
 
-    RedisLockNode(NodeSet set, Optional<NodeResolver> resolver, int node, Environment environment, ReplyReader reader) {
+    RedisLockNode(NodeSet set, Optional<NodeResolver> resolver, int node, Environment environment) {
         this.set = set;
         this.resolver = resolver;
         this.node = node;
         this.environment = environment;
         this.handshake = new Handshake(set, node);
         this.scripts = new Scripts(set, node);
-        this.reader = reader;
         this.tasks = new Serial(environment);
         this.deliveries = new Serial(environment);
         this.timeouts = new Timeouts(environment.now());
@@ -200,7 +198,7 @@ final class RedisLockNode implements LockNode {
     }
 
     private void abortOpened() {
-        PolledConnection now = opened;
+        NodeConnection now = opened;
         if (now != null) {
             now.abort();
         }
@@ -211,16 +209,16 @@ final class RedisLockNode implements LockNode {
      * handshake block. A node can send anything, so any exception means that it is unreachable.
      */
     private void open() {
-        PolledConnection fresh = null;
+        NodeConnection fresh = null;
         try {
-            PolledConnection connected = PolledConnection.open(set.nodes().get(node), set.security(), resolver, reader);
+            NodeConnection connected = NodeConnection.open(set.nodes().get(node), set.security(), resolver);
             opened = connected;
             fresh = connected;
             Handshake checked = new Handshake(set, node);
-            Optional<Marker> admitted = checked.perform(connected.commands());
+            Optional<Marker> admitted = checked.perform(connected);
             tasks.run(() -> begin(connected, checked, admitted));
         } catch (RuntimeException | Error e) {
-            Optional.ofNullable(fresh).ifPresent(PolledConnection::abort);
+            Optional.ofNullable(fresh).ifPresent(NodeConnection::abort);
             tasks.run(() -> onConnectFailure(e));
         }
     }
@@ -237,7 +235,7 @@ final class RedisLockNode implements LockNode {
         }
     }
 
-    private void begin(PolledConnection fresh, Handshake checked, Optional<Marker> admitted) {
+    private void begin(NodeConnection fresh, Handshake checked, Optional<Marker> admitted) {
         isConnecting = false;
         if (closed || (connection != null && (!isSilent(environment.now()) || hasResponded(connection)))) {
             fresh.abort();
@@ -249,6 +247,7 @@ final class RedisLockNode implements LockNode {
         connection = fresh;
         try {
             fresh.listen(
+                    Thread.ofPlatform().daemon().name("holdfast-replies-" + node),
                     answer -> {
                         unhandledAnswers.incrementAndGet();
                         tasks.run(() -> {
@@ -292,7 +291,7 @@ final class RedisLockNode implements LockNode {
      * stay queued.
      */
     private void endConnection(Failure failure) {
-        PolledConnection ended = connection;
+        NodeConnection ended = connection;
         connection = null;
         marker = null;
         for (ArrayDeque<NodeCall> calls : List.of(urgent, inFlight)) {
@@ -382,7 +381,7 @@ final class RedisLockNode implements LockNode {
                         || (!nextQueue().isEmpty() && inFlight.size() < FEW))) {
             NodeCall call = urgent.isEmpty() ? nextCall() : urgent.remove();
             if (call != null) {
-                write(connection.commands(), call);
+                write(connection, call);
             }
         }
     }
@@ -397,8 +396,7 @@ final class RedisLockNode implements LockNode {
         try {
             CommandArguments command = call.command(scripts);
             inFlight.add(call);
-            to.write(command);
-            to.flush();
+            to.send(command);
         } catch (RuntimeException | Error e) {
             // Take the call out of flight, because a partly sent call must not be matched to the next reply.
             inFlight.remove(call);
@@ -455,7 +453,7 @@ final class RedisLockNode implements LockNode {
      * Handles an event from a connection, unless that connection has been replaced. An exception counts as a failure of
      * the Redis node.
      */
-    private void take(PolledConnection from, Runnable received) {
+    private void take(NodeConnection from, Runnable received) {
         if (from != connection) {
             return; // The event is from a connection that has been closed.
         }
@@ -595,7 +593,7 @@ final class RedisLockNode implements LockNode {
      * Whether a response has arrived but has not been handled yet. It checks the stages in the order in which a
      * response passes them, so that it cannot miss one that is moving on.
      */
-    private boolean hasResponded(PolledConnection open) {
+    private boolean hasResponded(NodeConnection open) {
         return open.hasUnread() || unhandledAnswers.get() > 0;
     }
 

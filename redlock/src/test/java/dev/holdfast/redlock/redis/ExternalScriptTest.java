@@ -43,8 +43,7 @@ class ExternalScriptTest {
                     false,
                     login,
                     true);
-            try (RedisExternalNode node =
-                    new RedisExternalNode(set, Optional.empty(), 1, new SystemEnvironment(), new ReplyReader())) {
+            try (RedisExternalNode node = new RedisExternalNode(set, Optional.empty(), 1, new SystemEnvironment())) {
                 int changes = new ExternalFuzz(1, node, () -> wipe(server)).run(600);
 
                 assertThat(changes).isGreaterThan(100);

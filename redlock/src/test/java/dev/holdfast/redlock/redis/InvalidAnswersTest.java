@@ -101,7 +101,6 @@ class InvalidAnswersTest {
         assertThat(acquired(waiting).fencingToken()).isGreaterThan(lease.fencingToken());
     }
 
-    /** One thread reads all nodes, so it must not wait for the rest. */
     @Test
     void unfinishedAnswerDoesNotDelayTheOtherNodes() throws Exception {
         Redlock client = cluster.client(set, "a");
@@ -164,7 +163,7 @@ class InvalidAnswersTest {
         Thread.UncaughtExceptionHandler before = Thread.getDefaultUncaughtExceptionHandler();
         Thread.setDefaultUncaughtExceptionHandler((_, bug) -> uncaught.complete(bug));
         IllegalStateException bug = new IllegalStateException("a bug");
-        try (RedisLockNode node = new RedisLockNode(set, 0, new SystemEnvironment(), new ReplyReader())) {
+        try (RedisLockNode node = new RedisLockNode(set, 0, new SystemEnvironment())) {
             node.send(new Request.Status("nonce"), _ -> {
                 throw bug;
             });

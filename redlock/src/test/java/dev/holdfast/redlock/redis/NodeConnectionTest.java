@@ -28,6 +28,19 @@ class NodeConnectionTest {
         }
     }
 
+    @Test
+    void blockedWriteClosesTheConnection() throws Exception {
+        try (RedisProcess server = RedisProcess.any();
+                NodeConnection connection = NodeConnection.open(server.endpoint(), NodeSet.Security.none())) {
+            CommandArguments largerThanTheBuffers = new CommandArguments(Command.ECHO).add(new byte[16 << 20]);
+            server.freeze();
+
+            assertThatThrownBy(() -> connection.send(largerThanTheBuffers))
+                    .isInstanceOf(JedisConnectionException.class);
+            assertThat(connection.isConnected()).isFalse();
+        }
+    }
+
     /** Otherwise the answer to that command would be matched to a command of the old connection. */
     @Test
     void commandDoesNotReopenAnEndedConnection() throws Exception {

@@ -80,7 +80,7 @@ class NodeFaultsTest {
                 "test", cluster.set().uid(), List.of(slow.endpoint()), LEASE, false, NodeSet.Security.none());
         AtomicInteger connections = new AtomicInteger();
         BlockingQueue<Reply> replies = new LinkedBlockingQueue<>();
-        try (RedisLockNode node = new RedisLockNode(set, 0, new SystemEnvironment(), new ReplyReader())) {
+        try (RedisLockNode node = new RedisLockNode(set, 0, new SystemEnvironment())) {
             node.observe(connections::incrementAndGet);
             node.send(new Request.Status("first"), replies::add);
             node.flush();

@@ -78,7 +78,7 @@ class NotificationsTest {
     void unconfirmedSubscriptionMovesToANewConnection() {
         AtomicInteger first = new AtomicInteger();
         AtomicInteger second = new AtomicInteger();
-        try (RedisLockNode node = new RedisLockNode(set, 0, new SystemEnvironment(), new ReplyReader())) {
+        try (RedisLockNode node = new RedisLockNode(set, 0, new SystemEnvironment())) {
             node.subscribe("a", first::incrementAndGet, _ -> {});
             node.flush();
             await().atMost(PATIENCE).until(() -> first.get() == 1);
@@ -97,7 +97,7 @@ class NotificationsTest {
         AtomicInteger polls = new AtomicInteger();
         BlockingQueue<Reply.Observed> changes = new LinkedBlockingQueue<>();
         RedisProcess server = cluster.server(0);
-        try (RedisLockNode node = new RedisLockNode(cluster.set(), 0, new SystemEnvironment(), new ReplyReader());
+        try (RedisLockNode node = new RedisLockNode(cluster.set(), 0, new SystemEnvironment());
                 Socket publisher =
                         new Socket(server.endpoint().host(), server.endpoint().port())) {
             LockNode.Subscription earlier = node.subscribe("a", polls::incrementAndGet, _ -> {});
@@ -128,7 +128,7 @@ class NotificationsTest {
     void unreadableMessageMakesObserversPoll(String message) throws Exception {
         AtomicInteger pollRequests = new AtomicInteger();
         BlockingQueue<Reply.Observed> changes = new LinkedBlockingQueue<>();
-        try (RedisLockNode node = new RedisLockNode(set, 0, new SystemEnvironment(), new ReplyReader())) {
+        try (RedisLockNode node = new RedisLockNode(set, 0, new SystemEnvironment())) {
             node.subscribe("a", pollRequests::incrementAndGet, changes::add);
             node.flush();
             await().atMost(PATIENCE).until(() -> pollRequests.get() == 1);

@@ -37,7 +37,7 @@ class OverloadTest {
                 redis.set().maxLease(),
                 false,
                 NodeSet.Security.none());
-        node = new RedisLockNode(set, 0, clock, new ReplyReader());
+        node = new RedisLockNode(set, 0, clock);
         node.observe(changes::incrementAndGet);
         awaitConnection();
     }

@@ -106,7 +106,6 @@ class SecureNodesTest {
         }
     }
 
-    /** The reader does not wait for the rest of a record, so TLS must keep its beginning. */
     private static void recordsArriveInHalves(NodeSet set, byte[] authority) throws Exception {
         try (CutProxy proxy = new CutProxy(set.nodes().getFirst())) {
             proxy.split();
@@ -114,11 +113,11 @@ class SecureNodesTest {
         }
     }
 
-    /** Asks on a connection for locks, whose TLS is set up apart from that of {@link NodeSetAdmin}. */
+    /** Requests the status on a connection for locks, which a reader thread reads. */
     private static Reply status(NodeSet of, Endpoint at, byte[] authority) throws Exception {
         Security security = new Security(of.security().credentials(), Optional.of(() -> authority));
         NodeSet set = NodeSet.managed(of.name(), of.uid(), List.of(at), LEASE, false, security);
-        try (RedisLockNode node = new RedisLockNode(set, 0, new SystemEnvironment(), new ReplyReader())) {
+        try (RedisLockNode node = new RedisLockNode(set, 0, new SystemEnvironment())) {
             while (true) {
                 CompletableFuture<Reply> reply = new CompletableFuture<>();
                 node.send(new Request.Status("nonce"), reply::complete);
