@@ -17,7 +17,7 @@ final class BenchmarkCluster implements AutoCloseable {
 
     final Path home;
     private String kubeconfig = System.getenv().getOrDefault("HOLDFAST_E2E_KUBECONFIG", "");
-    private boolean isOwn;
+    private boolean ownsCluster;
 
     BenchmarkCluster(Path home) {
         this.home = home.toAbsolutePath().normalize();
@@ -26,7 +26,7 @@ final class BenchmarkCluster implements AutoCloseable {
     Kubectl kubectl(String namespace) {
         if (kubeconfig.isEmpty()) {
             kubeconfig = CommandLine.bash(home, "./cluster").output().strip();
-            isOwn = true;
+            ownsCluster = true;
         }
         // The commands that wait have their own timeouts, of which one command may need several.
         return new Kubectl(Path.of("kubectl"), Path.of(kubeconfig), namespace, CommandLine.NO_TIMEOUT);
@@ -64,7 +64,7 @@ final class BenchmarkCluster implements AutoCloseable {
 
     @Override
     public void close() throws IOException {
-        if (isOwn) {
+        if (ownsCluster) {
             new ProcessBuilder(home.resolve("../e2e/cluster/stop").toString())
                     .inheritIO()
                     .start()

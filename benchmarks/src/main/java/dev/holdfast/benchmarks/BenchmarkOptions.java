@@ -17,7 +17,7 @@ record BenchmarkOptions(
         Optional<Path> report,
         Path home) {
     /** These rows look at one part in detail, and have reports of their own, with these titles. */
-    private static final Map<String, String> ON_REQUEST = Map.of(
+    private static final Map<String, String> OPT_IN_ROW_TITLES = Map.of(
             "busy", "The engine on a busy machine",
             "clients", "The clients and their rivals",
             "cpu", "The CPU that many locks need",
@@ -67,21 +67,21 @@ record BenchmarkOptions(
             throw new IllegalArgumentException(USAGE);
         }
         return all.stream()
-                .filter(row -> rows.isEmpty() ? !ON_REQUEST.containsKey(row.name()) : rows.contains(row.name()))
+                .filter(row -> rows.isEmpty() ? !OPT_IN_ROW_TITLES.containsKey(row.name()) : rows.contains(row.name()))
                 .toList();
     }
 
     String title() {
         var titles = rows.stream()
-                .filter(ON_REQUEST::containsKey)
-                .map(ON_REQUEST::get)
+                .filter(OPT_IN_ROW_TITLES::containsKey)
+                .map(OPT_IN_ROW_TITLES::get)
                 .distinct()
                 .sorted()
                 .toList();
         return titles.isEmpty() ? "The engine and its rivals" : String.join("; ", titles);
     }
 
-    boolean wants(Contestant contestant) {
+    boolean includesContestant(Contestant contestant) {
         return contestants.isEmpty() || contestants.stream().anyMatch(contestant.name()::startsWith);
     }
 }

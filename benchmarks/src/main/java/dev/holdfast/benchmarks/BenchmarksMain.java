@@ -66,7 +66,7 @@ final class BenchmarksMain {
             return run(row);
         } catch (Exception e) {
             System.err.println("the row " + row.name() + " has failed: " + e);
-            report.absent("the row `" + row.name() + "`", "it has failed");
+            report.addSkipped("the row `" + row.name() + "`", "it has failed");
             return false;
         }
     }
@@ -74,7 +74,7 @@ final class BenchmarksMain {
     private boolean run(Row row) throws Exception {
         var present = new ArrayList<Contestant>();
         for (var contestant : row.contestants()) {
-            if (options.wants(contestant) && isPresent(contestant)) {
+            if (options.includesContestant(contestant) && isPresent(contestant)) {
                 present.add(contestant);
             }
         }
@@ -93,10 +93,10 @@ final class BenchmarksMain {
     }
 
     private boolean isPresent(Contestant contestant) throws Exception {
-        var reason = contestant.missing();
+        var reason = contestant.unavailableReason();
         if (reason.isPresent()) {
             if (absent.add(contestant)) {
-                report.absent(contestant.name(), reason.get());
+                report.addSkipped(contestant.name(), reason.get());
             }
             return false;
         }

@@ -8,7 +8,7 @@ interface Contestant {
     String name();
 
     /** Why it cannot run on this machine; empty when it can. */
-    default Optional<String> missing() {
+    default Optional<String> unavailableReason() {
         return Optional.empty();
     }
 
@@ -21,7 +21,7 @@ interface Contestant {
     }
 
     /** A loop of acquire and release. A contestant that is not a Java library runs this loop in its own process. */
-    default PairLoop pairs(Testbed testbed) throws Exception {
-        return new InProcessPairs(client(testbed, Duration.ofSeconds(30)), name().replace(' ', '-'));
+    default PairLoop openPairLoop(Testbed testbed) throws Exception {
+        return new InProcessPairLoop(client(testbed, Duration.ofSeconds(30)), name().replace(' ', '-'));
     }
 }

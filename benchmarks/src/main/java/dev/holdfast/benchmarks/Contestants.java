@@ -5,14 +5,14 @@ import java.util.List;
 
 /** Registry of all lock implementations under comparison, and of all benchmarks. */
 final class Contestants {
-    final Contestant rawDelete = new RawSockets(RawSockets.ReleaseBy.DEL);
-    final Contestant rawCompare = new RawSockets(RawSockets.ReleaseBy.COMPARE_AND_DELETE);
+    final Contestant rawDelete = new RawSockets(RawSockets.ReleaseCommand.DEL);
+    final Contestant rawCompare = new RawSockets(RawSockets.ReleaseCommand.COMPARE_AND_DELETE);
     final Contestant sequentialJedis = new SequentialJedis();
     final Contestant redissonLock = new Redisson(Redisson.Kind.RLOCK_ON_ONE_NODE);
     final Contestant redissonRedLock = new Redisson(Redisson.Kind.RED_LOCK);
     final Contestant etcd = new Etcd();
     final Contestant holdfast = new HoldfastLibrary();
-    final Contestant overHttp = new OverHttp();
+    final Contestant overHttp = new SidecarHttpContestant();
     final SidecarImage image;
     final BenchmarkCluster cluster;
     final Contestant redsync;
@@ -28,35 +28,35 @@ final class Contestants {
         image = SidecarImage.builtBeside(home);
         var sources = home.resolve("node-redlock");
         var installation = home.resolve("target/node-redlock");
-        nodeRedlock = new NodeRedlock(sources, installation, NodeRedlock.Writes.EACH);
-        nodeRedlockPipelining = new NodeRedlock(sources, installation, NodeRedlock.Writes.AUTO_PIPELINED);
+        nodeRedlock = new NodeRedlock(sources, installation, NodeRedlock.WriteMode.EACH);
+        nodeRedlockPipelining = new NodeRedlock(sources, installation, NodeRedlock.WriteMode.AUTO_PIPELINED);
     }
 
     /** The rows on a cluster come last. */
     List<Row> rows() {
         return List.of(
-                new ManyLocks(this, home),
-                new Pair(this),
-                new Callers(this),
-                Http.withPeers(this),
-                Http.withReleases(this, home),
-                new ClientPairs(this, home),
-                new Busy(this),
-                new HandoverTimes(this),
-                new Waiters(this),
-                new Renewals(this),
-                new TakeOver(this),
-                new ApplicationDies(this),
-                new Footprint(this, image),
-                new Tuning(this, image),
-                new CpuLimits(this, home),
-                new Overload(this, home),
-                new PodCost(this),
-                new ManyElections(cluster));
+                new OperatorScaleBenchmark(this, home),
+                new LatencyBenchmark(this),
+                new ThroughputBenchmark(this),
+                HttpApiBenchmark.withPeers(this),
+                HttpApiBenchmark.withReleases(this, home),
+                new ClientOverheadBenchmark(this, home),
+                new CpuContentionBenchmark(this),
+                new HandoverLatencyBenchmark(this),
+                new WaiterScalingBenchmark(this),
+                new RenewalCostBenchmark(this),
+                new FailoverBenchmark(this),
+                new ApplicationCrashBenchmark(this),
+                new SidecarFootprintBenchmark(this, image),
+                new JvmTuningBenchmark(this, image),
+                new CpuLimitBenchmark(this, home),
+                new OverloadBenchmark(this, home),
+                new PodOverheadBenchmark(this),
+                new ElectionScaleBenchmark(cluster));
     }
 
     /** The contestant with this name, for {@link HolderMain}. */
-    Contestant holder(String name) {
+    Contestant holderContestant(String name) {
         return List.of(redissonLock, redissonRedLock, etcd, holdfast).stream()
                 .filter(contestant -> contestant.name().equals(name))
                 .findFirst()

@@ -27,7 +27,7 @@ record Elector(String name, String namespace, String flag) implements Contestant
     }
 
     @Override
-    public Optional<String> missing() {
+    public Optional<String> unavailableReason() {
         return Executables.missing("go");
     }
 }

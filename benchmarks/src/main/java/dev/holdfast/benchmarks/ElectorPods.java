@@ -12,7 +12,7 @@ import java.util.stream.Collectors;
  * Kubernetes nodes 2 and 3.
  */
 record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster) {
-    private static final String LOCK = """
+    private static final String LOCK_MANIFEST = """
             ---
             {apiVersion: holdfast.dev/v1alpha1, kind: DistributedLock, metadata: {name: NAME}, spec: {}}
             """;
@@ -40,7 +40,7 @@ record ElectorPods(Elector elector, Kubectl kubectl, BenchmarkCluster cluster) {
         var hasSidecar = elector.hasSidecar();
         if (hasSidecar) {
             kubectl.create(elections.stream()
-                    .map(election -> LOCK.replace("NAME", election))
+                    .map(election -> LOCK_MANIFEST.replace("NAME", election))
                     .collect(Collectors.joining()));
         }
         var options = "-step=24h -elector=" + elector.flag();

@@ -19,7 +19,7 @@ final class Etcd implements Contestant {
     }
 
     @Override
-    public Optional<String> missing() {
+    public Optional<String> unavailableReason() {
         return Executables.missing("etcd");
     }
 
@@ -36,12 +36,12 @@ final class Etcd implements Contestant {
 
     private record Connected(Client client, long leaseId, CloseableClient keepAlive) implements LockClient {
         @Override
-        public Hold take(String key) throws Exception {
-            return await(key);
+        public HeldLock acquireFreeLock(String key) throws Exception {
+            return acquireBlocking(key);
         }
 
         @Override
-        public Hold await(String key) throws Exception {
+        public HeldLock acquireBlocking(String key) throws Exception {
             var locks = client.getLockClient();
             var owned = locks.lock(ByteSequence.from(key, UTF_8), leaseId).get().getKey();
             return () -> locks.unlock(owned).get();

@@ -27,7 +27,7 @@ record FakeApiServer(HttpsServer server, KeyStore keys, AtomicInteger patches) i
     private static final String PASSWORD = "changeit";
 
     /** A sidecar polls its pod until the containers have run for a while, and is not idle before. */
-    private static final byte[] POD = """
+    private static final byte[] POD_JSON = """
     {"kind": "Pod", "metadata": {"uid": "uid"}, "status": {"containerStatuses": [{"name": "app", "state": {"running": {"startedAt": "2026-01-01T00:00:00Z"}}}]}}
     """.getBytes(UTF_8);
 
@@ -44,8 +44,8 @@ record FakeApiServer(HttpsServer server, KeyStore keys, AtomicInteger patches) i
         server.createContext("/", call -> {
             call.getRequestBody().readAllBytes();
             call.getResponseHeaders().add("Content-Type", "application/json");
-            call.sendResponseHeaders(200, POD.length);
-            call.getResponseBody().write(POD);
+            call.sendResponseHeaders(200, POD_JSON.length);
+            call.getResponseBody().write(POD_JSON);
             call.close();
             patches.incrementAndGet();
         });
@@ -67,7 +67,7 @@ record FakeApiServer(HttpsServer server, KeyStore keys, AtomicInteger patches) i
     }
 
     /** Writes the certificate authority and a token, as a pod finds them in its mounted folder. */
-    void describe(Path folder) throws IOException, GeneralSecurityException {
+    void writeCredentials(Path folder) throws IOException, GeneralSecurityException {
         Files.createDirectories(folder);
         var certificate = Base64.getMimeEncoder(64, "\n".getBytes(US_ASCII))
                 .encodeToString(keys.getCertificate("api").getEncoded());

@@ -15,7 +15,7 @@ import java.time.Duration;
  * automatic renewals.
  */
 final class HoldfastLibrary implements Contestant {
-    private static final Duration LONGEST_LEASE = Duration.ofSeconds(60);
+    private static final Duration MAX_LEASE_DURATION = Duration.ofSeconds(60);
     private static final Duration FOREVER = Duration.ofHours(1);
 
     @Override
@@ -27,7 +27,7 @@ final class HoldfastLibrary implements Contestant {
         var nodes = testbed.redisPorts().stream()
                 .map(port -> new Endpoint("127.0.0.1", port))
                 .toList();
-        return NodeSet.managed("benchmarks", testbed.setUid(), nodes, LONGEST_LEASE, false, Security.none());
+        return NodeSet.managed("benchmarks", testbed.setUid(), nodes, MAX_LEASE_DURATION, false, Security.none());
     }
 
     @Override
@@ -50,13 +50,13 @@ final class HoldfastLibrary implements Contestant {
 
         /** Acquires the lock like a key of a Mutex lock. */
         @Override
-        public Hold take(String key) {
+        public HeldLock acquireFreeLock(String key) {
             return acquire(Lock.key(key, lease), Duration.ZERO)::close;
         }
 
         /** Acquires the lock like a Leader lock. */
         @Override
-        public Hold await(String key) {
+        public HeldLock acquireBlocking(String key) {
             return acquire(Lock.named(key, lease), FOREVER)::close;
         }
 

@@ -10,14 +10,14 @@ import java.util.stream.IntStream;
 
 /** Concurrent HTTP callers that all request the same key from one sidecar, and release it as soon as they get it. */
 record HttpWaiters(MeasuredSidecar sidecar, HttpClient client) implements AutoCloseable {
-    private static final String LEASE_ID = "\"leaseId\":\"";
+    private static final String LEASE_ID_PREFIX = "\"leaseId\":\"";
 
     HttpWaiters(MeasuredSidecar sidecar) {
         this(sidecar, HttpCalls.newClient());
     }
 
     /** Returns when each of so many callers has had the key. */
-    void serve(int callers) {
+    void runCallers(int callers) {
         var acquire = HttpRequest.newBuilder(sidecar.uri("keys/waiters/acquire"))
                 .POST(HttpRequest.BodyPublishers.ofString("{\"wait\":\"5m\"}"))
                 .build();
@@ -28,7 +28,7 @@ record HttpWaiters(MeasuredSidecar sidecar, HttpClient client) implements AutoCl
     }
 
     private CompletableFuture<String> release(String lease) {
-        var id = lease.indexOf(LEASE_ID) + LEASE_ID.length();
+        var id = lease.indexOf(LEASE_ID_PREFIX) + LEASE_ID_PREFIX.length();
         var uri = sidecar.uri("").resolve("/v1/leases/" + lease.substring(id, lease.indexOf('"', id)));
         return send(HttpRequest.newBuilder(uri).DELETE().build(), 204);
     }

@@ -16,7 +16,7 @@ final class JavaClients {
 
     record Client(Holdfast holdfast) implements LockClient {
         @Override
-        public Hold take(String key) throws InterruptedException {
+        public HeldLock acquireFreeLock(String key) throws InterruptedException {
             return holdfast.acquire(MeasuredSidecar.LOCK, key, Duration.ZERO).orElseThrow()::close;
         }
 
@@ -32,7 +32,7 @@ final class JavaClients {
         }
 
         @Override
-        public Hold take(String key) throws IOException, InterruptedException {
+        public HeldLock acquireFreeLock(String key) throws IOException, InterruptedException {
             var acquire = HttpRequest.newBuilder(sidecar.uri("keys/" + key + "/acquire"))
                     .POST(HttpRequest.BodyPublishers.ofString("{}"));
             var lease = http.send(acquire.build(), HttpResponse.BodyHandlers.ofString())

@@ -19,9 +19,9 @@ import java.util.concurrent.TimeoutException;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** The lock service that all callers in {@link Overload} share: either a sidecar with the Java client, or etcd. */
+/** The lock service that all callers in {@link OverloadBenchmark} share: either a sidecar with the Java client, or etcd. */
 sealed interface KeyService extends AutoCloseable {
-    Duration WAIT = Duration.ofSeconds(30);
+    Duration ACQUIRE_TIMEOUT = Duration.ofSeconds(30);
 
     /** Prepares the callers with the numbers from 0 to below this one. */
     default void prepare(int callers) {}
@@ -40,15 +40,15 @@ sealed interface KeyService extends AutoCloseable {
         void run() throws InterruptedException;
     }
 
-    record OfSidecar(MeasuredSidecar sidecar, Holdfast client) implements KeyService {
-        OfSidecar(MeasuredSidecar sidecar) {
+    record SidecarKeyService(MeasuredSidecar sidecar, Holdfast client) implements KeyService {
+        SidecarKeyService(MeasuredSidecar sidecar) {
             this(sidecar, Holdfast.connect(sidecar.uri("")));
         }
 
         @Override
         public boolean withKey(int caller, String key, Work work) throws InterruptedException {
             try {
-                return client.withKey(MeasuredSidecar.LOCK, key, WAIT, _ -> work.run());
+                return client.withKey(MeasuredSidecar.LOCK, key, ACQUIRE_TIMEOUT, _ -> work.run());
             } catch (HoldfastException _) {
                 return false;
             }
@@ -77,11 +77,11 @@ sealed interface KeyService extends AutoCloseable {
     }
 
     /** Callers with the same lease would all get the same key, so each has its own. They need no renewals in one run. */
-    record OfEtcd(Client client, List<Long> leases) implements KeyService {
+    record EtcdKeyService(Client client, List<Long> leases) implements KeyService {
         private static final Duration LEASE = Duration.ofHours(1);
-        private static final int AT_ONCE = 200;
+        private static final int BATCH_SIZE = 200;
 
-        OfEtcd(Testbed testbed) {
+        EtcdKeyService(Testbed testbed) {
             this(
                     Client.builder()
                             .endpoints("http://127.0.0.1:" + testbed.etcdPort())
@@ -93,7 +93,7 @@ sealed interface KeyService extends AutoCloseable {
         public void prepare(int callers) {
             while (leases.size() < callers) {
                 Stream.generate(() -> client.getLeaseClient().grant(LEASE.toSeconds()))
-                        .limit(AT_ONCE)
+                        .limit(BATCH_SIZE)
                         .toList()
                         .forEach(granted -> leases.add(granted.join().getID()));
             }
@@ -115,7 +115,7 @@ sealed interface KeyService extends AutoCloseable {
         private static <T> T await(CompletableFuture<T> call)
                 throws InterruptedException, ExecutionException, TimeoutException {
             try {
-                return call.get(WAIT.toSeconds(), TimeUnit.SECONDS);
+                return call.get(ACQUIRE_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
             } finally {
                 call.cancel(true);
             }

@@ -5,17 +5,17 @@ import java.io.IOException;
 /** A contestant's client, with the two acquire operations that the benchmarks measure. */
 interface LockClient extends AutoCloseable {
     /** Acquires a free lock without waiting. */
-    Hold take(String key) throws Exception;
+    HeldLock acquireFreeLock(String key) throws Exception;
 
     /** Waits until it acquires the lock, and keeps the lock alive until the release. */
-    default Hold await(String key) throws Exception {
+    default HeldLock acquireBlocking(String key) throws Exception {
         throw new UnsupportedOperationException("this client cannot wait for " + key);
     }
 
     @Override
     void close() throws IOException;
 
-    interface Hold {
+    interface HeldLock {
         void release() throws Exception;
     }
 }

@@ -21,7 +21,7 @@ import java.util.stream.Collectors;
  */
 record MeasuredSidecar(Process process, int port, Path directory) implements AutoCloseable {
     static final String LOCK = "benchmark";
-    private static final Duration START_WITHIN = Duration.ofSeconds(15);
+    private static final Duration START_TIMEOUT = Duration.ofSeconds(15);
 
     /** Starts a sidecar, and waits until it serves. */
     static MeasuredSidecar start(Testbed testbed, String pod, Duration lease) throws IOException, InterruptedException {
@@ -70,7 +70,7 @@ record MeasuredSidecar(Process process, int port, Path directory) implements Aut
     private void awaitServing() throws IOException, InterruptedException {
         var request = HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + "/v1/locks"))
                 .build();
-        var end = System.nanoTime() + START_WITHIN.toNanos();
+        var end = System.nanoTime() + START_TIMEOUT.toNanos();
         try (var client = HttpClient.newHttpClient()) {
             while (System.nanoTime() - end < 0) {
                 try {
@@ -85,7 +85,7 @@ record MeasuredSidecar(Process process, int port, Path directory) implements Aut
                 Thread.sleep(50);
             }
         }
-        throw new IOException("the sidecar does not serve after " + START_WITHIN);
+        throw new IOException("the sidecar does not serve after " + START_TIMEOUT);
     }
 
     @Override

@@ -14,32 +14,32 @@ final class NodeRedlock implements Contestant {
      * How ioredis sends commands. By default, it sends each command separately. With auto-pipelining, it sends all
      * commands of one turn of the event loop together.
      */
-    enum Writes {
+    enum WriteMode {
         EACH,
         AUTO_PIPELINED
     }
 
     private final Path sources;
     private final Path installation;
-    private final Writes writes;
+    private final WriteMode writeMode;
 
     /** @param sources the folder with package.json, its lock file and main.mjs */
-    NodeRedlock(Path sources, Path installation, Writes writes) {
+    NodeRedlock(Path sources, Path installation, WriteMode writeMode) {
         this.sources = sources;
         this.installation = installation;
-        this.writes = writes;
+        this.writeMode = writeMode;
     }
 
     @Override
     public String name() {
-        return switch (writes) {
+        return switch (writeMode) {
             case EACH -> "node-redlock";
             case AUTO_PIPELINED -> "node-redlock, auto-pipelining";
         };
     }
 
     @Override
-    public Optional<String> missing() {
+    public Optional<String> unavailableReason() {
         return Executables.missing("node", "npm");
     }
 
@@ -64,8 +64,8 @@ final class NodeRedlock implements Contestant {
     }
 
     @Override
-    public PairLoop pairs(Testbed testbed) throws IOException {
-        return ProcessPairs.start(
-                testbed, CommandLine.of("node", "main.mjs", writes.name()).in(installation));
+    public PairLoop openPairLoop(Testbed testbed) throws IOException {
+        return SubprocessPairLoop.start(
+                testbed, CommandLine.of("node", "main.mjs", writeMode.name()).in(installation));
     }
 }

@@ -24,23 +24,23 @@ final class RawSockets implements Contestant {
      * The command that releases the lock. DEL is the fastest, but it may delete a lock that another caller holds by
      * now.
      */
-    enum ReleaseBy {
+    enum ReleaseCommand {
         DEL,
         COMPARE_AND_DELETE
     }
 
-    private static final String DELETE_OWN =
+    private static final String COMPARE_AND_DELETE_SCRIPT =
             "if redis.call('get',KEYS[1])==ARGV[1] then return redis.call('del',KEYS[1]) else return 0 end";
 
-    private final ReleaseBy releaseBy;
+    private final ReleaseCommand releaseCommand;
 
-    RawSockets(ReleaseBy releaseBy) {
-        this.releaseBy = releaseBy;
+    RawSockets(ReleaseCommand releaseCommand) {
+        this.releaseCommand = releaseCommand;
     }
 
     @Override
     public String name() {
-        return switch (releaseBy) {
+        return switch (releaseCommand) {
             case DEL -> "raw sockets (DEL)";
             case COMPARE_AND_DELETE -> "raw sockets (EVALSHA)";
         };
@@ -62,16 +62,16 @@ final class RawSockets implements Contestant {
         }
 
         @Override
-        public Hold take(String key) throws IOException {
+        public HeldLock acquireFreeLock(String key) throws IOException {
             var borrowed = idle.pollFirst();
             var nodes = borrowed != null ? borrowed : new Nodes(ports);
             var token = Long.toHexString(System.nanoTime());
             nodes.exchange(command("SET", key, token, "NX", "PX", Long.toString(leaseMillis)));
             return () -> {
                 nodes.exchange(
-                        switch (releaseBy) {
+                        switch (releaseCommand) {
                             case DEL -> command("DEL", key);
-                            case COMPARE_AND_DELETE -> command("EVALSHA", nodes.deleteOwn, "1", key, token);
+                            case COMPARE_AND_DELETE -> command("EVALSHA", nodes.releaseScriptSha, "1", key, token);
                         });
                 idle.addFirst(nodes);
             };
@@ -98,7 +98,7 @@ final class RawSockets implements Contestant {
         private final List<Socket> sockets = new ArrayList<>();
         private final List<InputStream> replies = new ArrayList<>();
         private final List<OutputStream> requests = new ArrayList<>();
-        private final String deleteOwn;
+        private final String releaseScriptSha;
 
         Nodes(List<Integer> ports) throws IOException {
             for (var port : ports) {
@@ -108,7 +108,7 @@ final class RawSockets implements Contestant {
                 replies.add(new BufferedInputStream(socket.getInputStream(), 256));
                 requests.add(socket.getOutputStream());
             }
-            deleteOwn = exchange(command("SCRIPT", "LOAD", DELETE_OWN));
+            releaseScriptSha = exchange(command("SCRIPT", "LOAD", COMPARE_AND_DELETE_SCRIPT));
         }
 
         String exchange(byte[] request) throws IOException {

@@ -21,8 +21,8 @@ import redis.embedded.core.ExecutableProvider;
 /** Starts real Redis nodes (memory only) and an etcd member with a fresh data folder, on free loopback ports. */
 final class RedisServers {
     private static final int NODES = 3;
-    private static final int SPARE = 2;
-    private static final Duration START_WITHIN = Duration.ofSeconds(15);
+    private static final int SPARE_NODES = 2;
+    private static final Duration START_TIMEOUT = Duration.ofSeconds(15);
 
     private final Path folder;
     private final Path redisServer;
@@ -42,9 +42,9 @@ final class RedisServers {
     }
 
     Testbed start() throws IOException, InterruptedException, UnusableNodeException {
-        var ports = Stream.generate(FreePorts::pair).limit(NODES + SPARE).toList();
+        var ports = Stream.generate(FreePorts::pair).limit(NODES + SPARE_NODES).toList();
         var redisPorts = ports.subList(0, NODES);
-        var spareRedisPorts = ports.subList(NODES, NODES + SPARE);
+        var spareRedisPorts = ports.subList(NODES, NODES + SPARE_NODES);
         for (var port : ports) {
             var node = Files.createDirectories(folder.resolve("redis-" + port));
             processes.add(RedisLauncher.start(redisServer, port, node, List.of("--appendonly", "no")));
@@ -74,7 +74,7 @@ final class RedisServers {
     }
 
     private static void awaitPort(int port) throws IOException, InterruptedException {
-        var end = System.nanoTime() + START_WITHIN.toNanos();
+        var end = System.nanoTime() + START_TIMEOUT.toNanos();
         while (true) {
             try (var socket = new Socket()) {
                 socket.connect(new InetSocketAddress(InetAddress.getLoopbackAddress(), port), 1000);

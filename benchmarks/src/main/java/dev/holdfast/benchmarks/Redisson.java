@@ -58,7 +58,7 @@ final class Redisson implements Contestant {
         }
 
         @Override
-        public Hold take(String key) throws InterruptedException {
+        public HeldLock acquireFreeLock(String key) throws InterruptedException {
             var lock = lock(key);
             if (!lock.tryLock(0, lease.toMillis(), TimeUnit.MILLISECONDS)) {
                 throw new IllegalStateException("not acquired: " + key);
@@ -67,7 +67,7 @@ final class Redisson implements Contestant {
         }
 
         @Override
-        public Hold await(String key) {
+        public HeldLock acquireBlocking(String key) {
             var lock = lock(key);
             lock.lock();
             return lock::unlock;

@@ -8,7 +8,7 @@ import java.util.Optional;
 
 /** The Go module redsync with go-redis, in a separate process that measures the times. */
 record Redsync(Path home) implements Contestant {
-    static final String BUILD = "go build -C go -o ../target/go-pairs";
+    static final String BUILD_COMMAND = "go build -C go -o ../target/go-pairs";
 
     @Override
     public String name() {
@@ -16,18 +16,18 @@ record Redsync(Path home) implements Contestant {
     }
 
     @Override
-    public Optional<String> missing() {
+    public Optional<String> unavailableReason() {
         return Executables.missing("go");
     }
 
     @Override
     public void prepare(Testbed testbed) throws Exception {
-        CommandLine.bash(home, BUILD).output();
+        CommandLine.bash(home, BUILD_COMMAND).output();
     }
 
     @Override
-    public PairLoop pairs(Testbed testbed) throws IOException {
-        return ProcessPairs.start(
+    public PairLoop openPairLoop(Testbed testbed) throws IOException {
+        return SubprocessPairLoop.start(
                 testbed, CommandLine.of(home.resolve("target/go-pairs").toString(), "LIBRARY"));
     }
 }

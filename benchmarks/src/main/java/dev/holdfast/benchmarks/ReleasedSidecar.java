@@ -36,8 +36,8 @@ record ReleasedSidecar(String commit, Path home) implements Contestant {
     }
 
     @Override
-    public PairLoop pairs(Testbed testbed) throws Exception {
-        return new HttpPairs(start(testbed, LEASE));
+    public PairLoop openPairLoop(Testbed testbed) throws Exception {
+        return new HttpPairLoop(start(testbed, LEASE));
     }
 
     MeasuredSidecar start(Testbed testbed, Duration lease) throws IOException, InterruptedException {

@@ -46,12 +46,12 @@ final class Report {
     }
 
     void add(Section section) {
-        lines.addAll(List.of("", "## " + section.title(), "", section.how(), ""));
+        lines.addAll(List.of("", "## " + section.title(), "", section.methodology(), ""));
         lines.addAll(table(section.columns(), section.lines()));
         verdicts.addAll(section.verdicts());
     }
 
-    void absent(String what, String reason) {
+    void addSkipped(String what, String reason) {
         lines.add("");
         lines.add("Left out: " + what + " (" + reason + ").");
     }

@@ -13,7 +13,7 @@ import java.util.stream.IntStream;
  * alike. The first rounds are an unmeasured warm-up.
  */
 record Rounds(int warmUps, int measured) {
-    interface Opening<S> {
+    interface SessionFactory<S> {
         S open(Contestant contestant) throws Exception;
     }
 
@@ -53,17 +53,17 @@ record Rounds(int warmUps, int measured) {
     }
 
     /** A ratio as a cell of the report. */
-    static String times(Optional<Double> ratio) {
+    static String formatRatio(Optional<Double> ratio) {
         return ratio.map(known -> String.format(Locale.ROOT, "%.2f ×", known)).orElse("");
     }
 
     <S extends AutoCloseable, R> List<Result<R>> alternate(
-            List<Contestant> contestants, Opening<S> opening, Round<S, R> round) throws Exception {
+            List<Contestant> contestants, SessionFactory<S> sessionFactory, Round<S, R> round) throws Exception {
         var sessions = new ArrayList<S>();
         var results = new ArrayList<Result<R>>();
         try {
             for (var contestant : contestants) {
-                sessions.add(opening.open(contestant));
+                sessions.add(sessionFactory.open(contestant));
                 results.add(new Result<>(contestant, new ArrayList<>()));
             }
             for (var turn = -warmUps; turn < measured; turn++) {

@@ -12,7 +12,7 @@ import redis.clients.jedis.params.SetParams;
  * checks for a majority.
  */
 final class SequentialJedis implements Contestant {
-    private static final String DELETE_OWN =
+    private static final String COMPARE_AND_DELETE_SCRIPT =
             "if redis.call('get',KEYS[1])==ARGV[1] then return redis.call('del',KEYS[1]) else return 0 end";
 
     @Override
@@ -36,7 +36,7 @@ final class SequentialJedis implements Contestant {
         }
 
         @Override
-        public Hold take(String key) {
+        public HeldLock acquireFreeLock(String key) {
             var borrowed = idle.pollFirst();
             var nodes = borrowed != null ? borrowed : connect();
             var token = UUID.randomUUID().toString();
@@ -49,7 +49,7 @@ final class SequentialJedis implements Contestant {
             }
             return () -> {
                 for (var node : nodes.connections()) {
-                    node.evalsha(nodes.deleteOwn(), 1, key, token);
+                    node.evalsha(nodes.releaseScriptSha(), 1, key, token);
                 }
                 idle.addFirst(nodes);
             };
@@ -58,11 +58,11 @@ final class SequentialJedis implements Contestant {
         private Nodes connect() {
             var connections =
                     ports.stream().map(port -> new Jedis("127.0.0.1", port)).toList();
-            var deleteOwn = "";
+            var releaseScriptSha = "";
             for (var node : connections) {
-                deleteOwn = node.scriptLoad(DELETE_OWN);
+                releaseScriptSha = node.scriptLoad(COMPARE_AND_DELETE_SCRIPT);
             }
-            return new Nodes(connections, deleteOwn);
+            return new Nodes(connections, releaseScriptSha);
         }
 
         @Override
@@ -72,5 +72,5 @@ final class SequentialJedis implements Contestant {
     }
 
     /** One caller's connections, and the name of the release script on them. */
-    private record Nodes(List<Jedis> connections, String deleteOwn) {}
+    private record Nodes(List<Jedis> connections, String releaseScriptSha) {}
 }

@@ -12,10 +12,10 @@ import java.util.stream.Stream;
  * The parts of the sidecar's image in the output of the build. Benchmarks start the sidecar from there, like a
  * container.
  *
- * @param parts the folder of the build's output
+ * @param buildOutput the folder of the build's output
  */
-record SidecarImage(Path parts) {
-    private static final String BUILD = "mvn -q -Pimages -DskipTests -Djib.skip=true -pl sidecar -am package";
+record SidecarImage(Path buildOutput) {
+    private static final String BUILD_COMMAND = "mvn -q -Pimages -DskipTests -Djib.skip=true -pl sidecar -am package";
 
     /** @param home the folder of the benchmarks */
     static SidecarImage builtBeside(Path home) {
@@ -24,18 +24,18 @@ record SidecarImage(Path parts) {
     }
 
     /** Why it cannot be started; empty if it can. */
-    Optional<String> missing() {
-        return Files.isReadable(arguments()) && Files.isExecutable(java())
+    Optional<String> unavailableReason() {
+        return Files.isReadable(javaArgsFile()) && Files.isExecutable(java())
                 ? Optional.empty()
-                : Optional.of("the parts of the image are not built; run: " + BUILD);
+                : Optional.of("the parts of the image are not built; run: " + BUILD_COMMAND);
     }
 
     private Path java() {
-        return parts.resolve("java/bin/java");
+        return buildOutput.resolve("java/bin/java");
     }
 
-    private Path arguments() {
-        return parts.resolve("layer/app/java.args");
+    private Path javaArgsFile() {
+        return buildOutput.resolve("layer/app/java.args");
     }
 
     /**
@@ -44,17 +44,17 @@ record SidecarImage(Path parts) {
      */
     List<String> command(String profile) throws IOException {
         var command = new ArrayList<>(List.of(java().toString()));
-        for (var argument : Files.readAllLines(arguments())) {
-            command.add(argument.replace("/app/", parts.resolve("layer/app") + "/"));
+        for (var argument : Files.readAllLines(javaArgsFile())) {
+            command.add(argument.replace("/app/", buildOutput.resolve("layer/app") + "/"));
         }
-        command.add("@" + parts.resolve("layer/app/profiles/" + profile + "/profile.args"));
+        command.add("@" + buildOutput.resolve("layer/app/profiles/" + profile + "/profile.args"));
         command.add("dev.holdfast.sidecar.SidecarMain");
         return command;
     }
 
     /** The options of each paragraph of {@code java.args} that follows the comment "Tuning". */
-    List<List<String>> tuning() throws IOException {
-        var source = Files.readString(parts.resolve("../../src/image/java.args").normalize());
+    List<List<String>> tuningOptionGroups() throws IOException {
+        var source = Files.readString(buildOutput.resolve("../../src/image/java.args").normalize());
         return Stream.of(source.substring(source.indexOf("# Tuning")).split("\n\n", -1))
                 .map(paragraph ->
                         paragraph.lines().filter(line -> line.startsWith("-")).toList())

@@ -22,23 +22,23 @@ import java.util.stream.Collectors;
 
 /** Starts a sidecar as in a pod, with one Leader lock, and measures its footprint. */
 record SidecarInPod(SidecarImage image, Path folder, NodeSet set, FakeApiServer apiServer) {
-    private static final Duration START_WITHIN = Duration.ofSeconds(60);
-    private static final Duration LONGEST_LEASE = Duration.ofSeconds(60);
+    private static final Duration START_TIMEOUT = Duration.ofSeconds(60);
+    private static final Duration MAX_LEASE_DURATION = Duration.ofSeconds(60);
 
     /** From so many on, the webhook chooses other Java options. */
     private static final int MANY_ELECTIONS = 10;
 
-    static final Duration SETTLE = Duration.ofSeconds(20);
-    private static final Duration IDLE = Duration.ofSeconds(20);
+    static final Duration SETTLE_TIME = Duration.ofSeconds(20);
+    private static final Duration IDLE_MEASUREMENT_TIME = Duration.ofSeconds(20);
 
     /** The measurements of one start. */
-    record Sample(ProcessFigures.Memory memory, double firstAnswerSeconds, double idlePercent) {}
+    record Sample(ProcessStats.Memory memory, double firstResponseSeconds, double idlePercent) {}
 
     /** A sidecar that has given its first response. */
-    record Started(Process process, int port, double firstAnswerSeconds) implements AutoCloseable {
+    record RunningSidecar(Process process, int port, double firstResponseSeconds) implements AutoCloseable {
 
-        ProcessFigures figures() {
-            return new ProcessFigures(process.pid());
+        ProcessStats figures() {
+            return new ProcessStats(process.pid());
         }
 
         @Override
@@ -51,17 +51,17 @@ record SidecarInPod(SidecarImage image, Path folder, NodeSet set, FakeApiServer 
     static NodeSet createSet(List<Integer> ports) throws NodeSetAdmin.UnusableNodeException {
         var nodes = ports.stream().map(port -> new Endpoint("127.0.0.1", port)).toList();
         var set = NodeSet.managed(
-                "benchmarks", UUID.randomUUID().toString(), nodes, LONGEST_LEASE, false, Security.none());
+                "benchmarks", UUID.randomUUID().toString(), nodes, MAX_LEASE_DURATION, false, Security.none());
         NodeSetAdmin.create(set);
         return set;
     }
 
     /** @param without Java options of the image that this sidecar does not get, or their beginnings */
-    Started start(Testbed testbed, List<String> without)
+    RunningSidecar start(Testbed testbed, List<String> without)
             throws IOException, InterruptedException, GeneralSecurityException {
         var port = FreePorts.pair();
         var hasMutex = Files.exists(folder.resolve("locks/" + MeasuredSidecar.LOCK + ".json"));
-        var hasMany = Files.exists(folder.resolve("locks/" + election(MANY_ELECTIONS - 1) + ".json"));
+        var hasMany = Files.exists(folder.resolve("locks/" + electionName(MANY_ELECTIONS - 1) + ".json"));
         var command = image.command(hasMutex ? "keys" : hasMany ? "many-elections" : "elections").stream()
                 .filter(word -> without.stream().noneMatch(word::startsWith))
                 .toList();
@@ -69,31 +69,31 @@ record SidecarInPod(SidecarImage image, Path folder, NodeSet set, FakeApiServer 
         var began = System.nanoTime();
         var process = builder.start(folder.resolve("log"));
         testbed.killAtEnd(process);
-        return new Started(process, port, awaitAnswer(process, port, began) / 1e9);
+        return new RunningSidecar(process, port, awaitFirstResponse(process, port, began) / 1e9);
     }
 
     Sample sample(Testbed testbed) throws IOException, InterruptedException, GeneralSecurityException {
         try (var sidecar = start(testbed, List.of())) {
-            Thread.sleep(SETTLE);
+            Thread.sleep(SETTLE_TIME);
             if (apiServer.patches().get() == 0) {
                 throw new IOException("the pod condition was never patched:\n" + log());
             }
             var figures = sidecar.figures();
             var memory = figures.memory();
-            var before = figures.processorNanos();
-            Thread.sleep(IDLE);
-            var percent = 100.0 * (figures.processorNanos() - before) / IDLE.toNanos();
-            return new Sample(memory, sidecar.firstAnswerSeconds, percent);
+            var before = figures.cpuNanos();
+            Thread.sleep(IDLE_MEASUREMENT_TIME);
+            var percent = 100.0 * (figures.cpuNanos() - before) / IDLE_MEASUREMENT_TIME.toNanos();
+            return new Sample(memory, sidecar.firstResponseSeconds, percent);
         }
     }
 
     /** The name of a Leader lock, counted from 0. Each sidecar has the first one. */
-    static String election(int number) {
+    static String electionName(int number) {
         return number == 0 ? "payments" : "election-" + number;
     }
 
     /** Writes the file of a lock, for the next start. */
-    void declare(String lock, String mode) throws IOException {
+    void writeLockConfig(String lock, String mode) throws IOException {
         var locks = Files.createDirectories(folder.resolve("locks"));
         var nodes = set.nodes().stream().map(node -> "\"" + node + "\"").collect(Collectors.joining(","));
         Files.writeString(locks.resolve(lock + ".json"), """
@@ -104,8 +104,8 @@ record SidecarInPod(SidecarImage image, Path folder, NodeSet set, FakeApiServer 
     }
 
     private Map<String, String> environment(int port) throws IOException, GeneralSecurityException {
-        apiServer.describe(folder.resolve("kubernetes"));
-        declare(election(0), "Leader");
+        apiServer.writeCredentials(folder.resolve("kubernetes"));
+        writeLockConfig(electionName(0), "Leader");
         return Map.of(
                 "HOLDFAST_CONFIG",
                 folder.toString(),
@@ -129,10 +129,10 @@ record SidecarInPod(SidecarImage image, Path folder, NodeSet set, FakeApiServer 
      * Uses plain sockets. An HTTP client has its own threads and classes, and tries again every two milliseconds. So it
      * would take CPU time from the start that it measures.
      */
-    private long awaitAnswer(Process process, int port, long began) throws IOException, InterruptedException {
+    private long awaitFirstResponse(Process process, int port, long began) throws IOException, InterruptedException {
         var request = ("GET /v1/locks HTTP/1.1\r\nHost: 127.0.0.1:" + port + "\r\nConnection: close\r\n\r\n")
                 .getBytes(StandardCharsets.US_ASCII);
-        while (process.isAlive() && System.nanoTime() - began < START_WITHIN.toNanos()) {
+        while (process.isAlive() && System.nanoTime() - began < START_TIMEOUT.toNanos()) {
             try (var socket = new Socket(InetAddress.getLoopbackAddress(), port)) {
                 socket.getOutputStream().write(request);
                 var answer = new String(socket.getInputStream().readAllBytes(), StandardCharsets.US_ASCII);

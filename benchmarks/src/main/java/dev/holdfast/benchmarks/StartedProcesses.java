@@ -5,10 +5,10 @@ import java.util.concurrent.ConcurrentLinkedDeque;
 /** Child processes, which are killed at the end of the run, even if it fails or is interrupted. */
 final class StartedProcesses implements AutoCloseable {
     private final ConcurrentLinkedDeque<Process> running = new ConcurrentLinkedDeque<>();
-    private final Thread atExit = new Thread(this::kill);
+    private final Thread shutdownHook = new Thread(this::kill);
 
     StartedProcesses() {
-        Runtime.getRuntime().addShutdownHook(atExit);
+        Runtime.getRuntime().addShutdownHook(shutdownHook);
     }
 
     void add(Process process) {

@@ -14,19 +14,19 @@ import java.util.stream.Collectors;
 record StepLog(List<Step> steps) {
     private static final Pattern LINE = Pattern.compile("(\\d+) (\\S+) \\d+ (\\S+)\n");
 
-    /** @param at in milliseconds */
-    record Step(long at, String election, String pod) {}
+    /** @param atMillis in milliseconds */
+    record Step(long atMillis, String election, String pod) {}
 
     static StepLog parse(String text) {
         return new StepLog(LINE.matcher(text)
                 .results()
                 .map(line -> new Step(Long.parseLong(line.group(1)) / 1000, line.group(2), line.group(3)))
-                .sorted(Comparator.comparingLong(Step::at))
+                .sorted(Comparator.comparingLong(Step::atMillis))
                 .toList());
     }
 
     long countAfter(long millis) {
-        return steps.stream().filter(step -> step.at > millis).count();
+        return steps.stream().filter(step -> step.atMillis > millis).count();
     }
 
     long elections() {
@@ -39,7 +39,7 @@ record StepLog(List<Step> steps) {
     }
 
     /** In how many elections this pod has taken the last step. */
-    int ledLastBy(String pod) {
+    int countElectionsLedBy(String pod) {
         var leaders = new HashMap<String, String>();
         steps.forEach(step -> leaders.put(step.election, step.pod));
         return Collections.frequency(leaders.values(), pod);

@@ -6,7 +6,7 @@ import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 
 /**
- * Acquires a key with a stream, reports that, and holds the key until it is killed. Started by {@link ApplicationDies}.
+ * Acquires a key with a stream, reports that, and holds the key until it is killed. Started by {@link ApplicationCrashBenchmark}.
  */
 final class StreamHolderMain {
     private StreamHolderMain() {}

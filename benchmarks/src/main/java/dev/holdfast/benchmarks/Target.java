@@ -7,48 +7,48 @@ import java.util.Locale;
 /** The performance targets (bounds and aims) against which the reports evaluate Holdfast. */
 enum Target {
     /** An overload is no failure of a part, so docs/guarantees.md lets it cost no holder its key. */
-    KEYS_LOST_IN_OVERLOAD(Kind.BOUND, "held keys that an overload costs", Side.AT_MOST, 0, "keys"),
+    KEYS_LOST_IN_OVERLOAD(Kind.BOUND, "held keys that an overload costs", Comparison.AT_MOST, 0, "keys"),
     /** This is the chart's default limit, above which the kernel kills the sidecar. */
-    MEMORY_IN_OVERLOAD(Kind.BOUND, "the sidecar in an overload, anonymous memory", Side.AT_MOST, 160, "MiB"),
+    MEMORY_IN_OVERLOAD(Kind.BOUND, "the sidecar in an overload, anonymous memory", Comparison.AT_MOST, 160, "MiB"),
     /**
      * The engine's callers share their calls to the Redis nodes, and those of the rivals do not. So the engine must be
      * ahead on any processor. By how much depends on the processor, and is an aim.
      */
-    AHEAD_OF_NODE_REDLOCK(Kind.BOUND, "64 callers, pairs/s", Side.AT_LEAST, 1, "× node-redlock"),
+    AHEAD_OF_NODE_REDLOCK(Kind.BOUND, "64 callers, pairs/s", Comparison.AT_LEAST, 1, "× node-redlock"),
     /** As {@link #AHEAD_OF_NODE_REDLOCK}. */
-    AHEAD_OF_REDSYNC(Kind.BOUND, "64 callers, pairs/s", Side.AT_LEAST, 1, "× redsync"),
+    AHEAD_OF_REDSYNC(Kind.BOUND, "64 callers, pairs/s", Comparison.AT_LEAST, 1, "× redsync"),
     /** As {@link #AHEAD_OF_NODE_REDLOCK}. Both contestants have the same busy neighbors. */
-    AHEAD_WHEN_BUSY(Kind.BOUND, "busy machine, 64 callers, pairs/s", Side.AT_LEAST, 1, "× node-redlock"),
+    AHEAD_WHEN_BUSY(Kind.BOUND, "busy machine, 64 callers, pairs/s", Comparison.AT_LEAST, 1, "× node-redlock"),
     /**
      * A version must not be slower than the last release, which takes turns with it. The margin is for noise, which
      * moves this ratio by up to a tenth.
      */
-    TIME_AS_RELEASED(Kind.BOUND, "one caller by HTTP, p50", Side.AT_MOST, 1.25, "× the last release"),
+    TIME_AS_RELEASED(Kind.BOUND, "one caller by HTTP, p50", Comparison.AT_MOST, 1.25, "× the last release"),
     /** As {@link #TIME_AS_RELEASED}, with the same margin. */
-    RATE_AS_RELEASED(Kind.BOUND, "64 callers by HTTP, pairs/s", Side.AT_LEAST, 0.8, "× the last release"),
+    RATE_AS_RELEASED(Kind.BOUND, "64 callers by HTTP, pairs/s", Comparison.AT_LEAST, 0.8, "× the last release"),
 
-    OPERATOR_START(Kind.AIM, "the operator with 10,000 locks, start", Side.AT_MOST, 10, "× a tenth"),
-    OPERATOR_HEAP(Kind.AIM, "the operator with 10,000 locks, heap", Side.AT_MOST, 10, "× a tenth"),
-    OPERATOR_DELAY(Kind.AIM, "the operator with 10,000 locks, delay of one change", Side.AT_MOST, 1, "× a tenth"),
-    ONE_CALLER(Kind.AIM, "one caller, p50", Side.AT_MOST, 1.2, "× node-redlock"),
-    MANY_CALLERS(Kind.AIM, "64 callers, pairs/s", Side.AT_LEAST, 3.5, "× node-redlock"),
-    MANY_CALLERS_BY_HTTP(Kind.AIM, "64 callers by HTTP, pairs/s", Side.AT_LEAST, 1, "× node-redlock"),
-    ONE_CALLER_WHEN_BUSY(Kind.AIM, "busy machine, one caller, p50", Side.AT_MOST, 1.2, "× node-redlock"),
-    MANY_CALLERS_WHEN_BUSY(Kind.AIM, "busy machine, 64 callers, pairs/s", Side.AT_LEAST, 3, "× node-redlock"),
+    OPERATOR_START(Kind.AIM, "the operator with 10,000 locks, start", Comparison.AT_MOST, 10, "× a tenth"),
+    OPERATOR_HEAP(Kind.AIM, "the operator with 10,000 locks, heap", Comparison.AT_MOST, 10, "× a tenth"),
+    OPERATOR_DELAY(Kind.AIM, "the operator with 10,000 locks, delay of one change", Comparison.AT_MOST, 1, "× a tenth"),
+    ONE_CALLER(Kind.AIM, "one caller, p50", Comparison.AT_MOST, 1.2, "× node-redlock"),
+    MANY_CALLERS(Kind.AIM, "64 callers, pairs/s", Comparison.AT_LEAST, 3.5, "× node-redlock"),
+    MANY_CALLERS_BY_HTTP(Kind.AIM, "64 callers by HTTP, pairs/s", Comparison.AT_LEAST, 1, "× node-redlock"),
+    ONE_CALLER_WHEN_BUSY(Kind.AIM, "busy machine, one caller, p50", Comparison.AT_MOST, 1.2, "× node-redlock"),
+    MANY_CALLERS_WHEN_BUSY(Kind.AIM, "busy machine, 64 callers, pairs/s", Comparison.AT_LEAST, 3, "× node-redlock"),
     MANY_CALLERS_BY_HTTP_WHEN_BUSY(
-            Kind.AIM, "busy machine, 64 callers by HTTP, pairs/s", Side.AT_LEAST, 1, "× node-redlock"),
+            Kind.AIM, "busy machine, 64 callers by HTTP, pairs/s", Comparison.AT_LEAST, 1, "× node-redlock"),
     CLIENT_OVERHEAD(
-            Kind.AIM, "time of a pair with a client, the highest ratio", Side.AT_MOST, 1.15, "× bare HTTP calls"),
-    WAITING_PODS(Kind.AIM, "100 pods that wait for one key, time", Side.AT_MOST, 12, "× 10 pods"),
-    STANDBYS(Kind.AIM, "5,000 locks with a standby each, CPU of a node", Side.AT_MOST, 1.5, "× without standbys"),
-    RENEWALS(Kind.AIM, "5,000 locks without standbys, CPU of a node", Side.AT_MOST, 2, "× Redisson"),
-    IDLE_LOAD(Kind.AIM, "an idle sidecar, CPU", Side.AT_MOST, 0.37, "× its request"),
-    OVERLOAD_OF_ONE_KEY(Kind.AIM, "10,000 callers of one key, completed calls", Side.AT_LEAST, 0.8, "× the best rate"),
+            Kind.AIM, "time of a pair with a client, the highest ratio", Comparison.AT_MOST, 1.15, "× bare HTTP calls"),
+    WAITING_PODS(Kind.AIM, "100 pods that wait for one key, time", Comparison.AT_MOST, 12, "× 10 pods"),
+    STANDBYS(Kind.AIM, "5,000 locks with a standby each, CPU of a node", Comparison.AT_MOST, 1.5, "× without standbys"),
+    RENEWALS(Kind.AIM, "5,000 locks without standbys, CPU of a node", Comparison.AT_MOST, 2, "× Redisson"),
+    IDLE_LOAD(Kind.AIM, "an idle sidecar, CPU", Comparison.AT_MOST, 0.37, "× its request"),
+    OVERLOAD_OF_ONE_KEY(Kind.AIM, "10,000 callers of one key, completed calls", Comparison.AT_LEAST, 0.8, "× the best rate"),
     OVERLOAD_OF_MANY_KEYS(
-            Kind.AIM, "10,000 callers with a key each, completed calls", Side.AT_LEAST, 0.8, "× the best rate"),
-    AFTER_OVERLOAD(Kind.AIM, "a call two seconds after an overload, median time", Side.AT_MOST, 1.1, "× before"),
-    ELECTIONS_LED(Kind.AIM, "1,000 elections, those with a leader", Side.AT_LEAST, 1, "× client-go"),
-    ELECTIONS_KEPT(Kind.AIM, "1,000 elections, those that keep their first term", Side.AT_LEAST, 1, "× all");
+            Kind.AIM, "10,000 callers with a key each, completed calls", Comparison.AT_LEAST, 0.8, "× the best rate"),
+    AFTER_OVERLOAD(Kind.AIM, "a call two seconds after an overload, median time", Comparison.AT_MOST, 1.1, "× before"),
+    ELECTIONS_LED(Kind.AIM, "1,000 elections, those with a leader", Comparison.AT_LEAST, 1, "× client-go"),
+    ELECTIONS_KEPT(Kind.AIM, "1,000 elections, those that keep their first term", Comparison.AT_LEAST, 1, "× all");
 
     enum Kind {
         /**
@@ -64,33 +64,33 @@ enum Target {
         }
     }
 
-    private enum Side {
+    private enum Comparison {
         AT_MOST,
         AT_LEAST
     }
 
     private final Kind kind;
     private final String figure;
-    private final Side side;
+    private final Comparison comparison;
     private final double limit;
     private final String unit;
 
-    Target(Kind kind, String figure, Side side, double limit, String unit) {
+    Target(Kind kind, String figure, Comparison comparison, double limit, String unit) {
         this.kind = kind;
         this.figure = figure;
-        this.side = side;
+        this.comparison = comparison;
         this.limit = limit;
         this.unit = unit;
     }
 
     /** Compares a figure in the unit of this target with it. */
-    Verdict judge(double measured) {
+    Verdict evaluate(double measured) {
         return new Verdict(
                 kind,
                 figure,
-                (side == Side.AT_MOST ? "≤ " : "≥ ")
+                (comparison == Comparison.AT_MOST ? "≤ " : "≥ ")
                         + BigDecimal.valueOf(limit).stripTrailingZeros().toPlainString() + " " + unit,
                 String.format(Locale.ROOT, "%.2f %s", measured, unit),
-                side == Side.AT_MOST ? measured <= limit : measured >= limit);
+                comparison == Comparison.AT_MOST ? measured <= limit : measured >= limit);
     }
 }

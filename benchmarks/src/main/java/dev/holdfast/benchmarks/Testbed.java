@@ -21,7 +21,7 @@ record Testbed(
     }
 
     /** This test bed as text, for {@link HolderMain} in another process. */
-    String describe() {
+    String serialize() {
         return String.join(
                 ",",
                 setUid,
@@ -29,7 +29,7 @@ record Testbed(
                 String.join(",", redisPorts.stream().map(String::valueOf).toList()));
     }
 
-    static Testbed described(String text) {
+    static Testbed parse(String text) {
         var words = Arrays.asList(text.split(","));
         var ports =
                 words.subList(2, words.size()).stream().map(Integer::valueOf).toList();

@@ -45,9 +45,9 @@ class ContestantsTest {
     @ParameterizedTest
     @MethodSource("contestants")
     void acquiresAndReleasesTheSameKeyRepeatedly(Contestant contestant) throws Exception {
-        assumeTrue(contestant.missing().isEmpty(), () -> contestant.missing().orElse(""));
+        assumeTrue(contestant.unavailableReason().isEmpty(), () -> contestant.unavailableReason().orElse(""));
         contestant.prepare(testbed);
-        try (var pairs = contestant.pairs(testbed)) {
+        try (var pairs = contestant.openPairLoop(testbed)) {
             var nanos = pairs.latencies(Duration.ofMillis(50));
 
             assertThat(nanos).isNotEmpty();

@@ -12,6 +12,6 @@ class StepLogTest {
         assertThat(log.countAfter(10_000)).isEqualTo(2);
         assertThat(log.elections()).isEqualTo(2);
         assertThat(log.electionsWithOneStep()).isEqualTo(1);
-        assertThat(log.ledLastBy("b")).isEqualTo(2);
+        assertThat(log.countElectionsLedBy("b")).isEqualTo(2);
     }
 }

@@ -14,17 +14,17 @@ import org.junit.jupiter.api.Test;
 class TargetTest {
     @Test
     void figureIsJudgedInTheDirectionOfItsTarget() {
-        assertThat(Target.ONE_CALLER.judge(1.2).reached()).isTrue();
-        assertThat(Target.ONE_CALLER.judge(1.21).reached()).isFalse();
-        assertThat(Target.MANY_CALLERS.judge(3.5).reached()).isTrue();
-        assertThat(Target.MANY_CALLERS.judge(3.49).reached()).isFalse();
+        assertThat(Target.ONE_CALLER.evaluate(1.2).reached()).isTrue();
+        assertThat(Target.ONE_CALLER.evaluate(1.21).reached()).isFalse();
+        assertThat(Target.MANY_CALLERS.evaluate(3.5).reached()).isTrue();
+        assertThat(Target.MANY_CALLERS.evaluate(3.49).reached()).isFalse();
     }
 
     @Test
     void onlyAMissedBoundFailsARow() {
-        var missedAim = Target.MANY_CALLERS.judge(0.99);
-        var missedBound = Target.AHEAD_OF_NODE_REDLOCK.judge(0.99);
-        var keptBound = Target.AHEAD_OF_REDSYNC.judge(1);
+        var missedAim = Target.MANY_CALLERS.evaluate(0.99);
+        var missedBound = Target.AHEAD_OF_NODE_REDLOCK.evaluate(0.99);
+        var keptBound = Target.AHEAD_OF_REDSYNC.evaluate(1);
 
         var section = new Row.Section("", "", List.of(), List.of(), List.of(missedAim, missedBound, keptBound));
 
@@ -45,7 +45,7 @@ class TargetTest {
         assertThat(reported)
                 .as("write them again with benchmarks/run --report; see README.md")
                 .containsExactlyInAnyOrderElementsOf(Stream.of(Target.values())
-                        .map(target -> target.judge(0))
+                        .map(target -> target.evaluate(0))
                         .map(verdict -> String.join(
                                 ": ", verdict.figure(), verdict.kind().word(), verdict.target()))
                         .toList());

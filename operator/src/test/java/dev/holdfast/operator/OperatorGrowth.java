@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Measures the row {@code operator} of the benchmarks, whose class {@code ManyLocks} names the columns. */
+/** Measures the row {@code operator} of the benchmarks, whose class {@code OperatorScaleBenchmark} names the columns. */
 @ExtendWith(RealApiServer.class)
 class OperatorGrowth {
     private static final int NAMESPACES = Integer.getInteger("scale.namespaces", 500);

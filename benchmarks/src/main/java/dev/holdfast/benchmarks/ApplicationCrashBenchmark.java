@@ -20,7 +20,7 @@ import java.util.concurrent.ThreadLocalRandom;
  * Benchmark of failover after an application crash. Measures the time from {@code kill -9} of an application that holds
  * a key through an event stream until a waiter on another sidecar acquires the key.
  */
-record ApplicationDies(Contestants all) implements Row {
+record ApplicationCrashBenchmark(Contestants allContestants) implements Row {
     private static final Duration LEASE = Duration.ofSeconds(10);
 
     @Override
@@ -30,24 +30,24 @@ record ApplicationDies(Contestants all) implements Row {
 
     @Override
     public List<Contestant> contestants() {
-        return List.of(all.holdfast);
+        return List.of(allContestants.holdfast);
     }
 
     @Override
     public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
         var kills = quick ? 3 : 60;
         var lines = new ArrayList<List<String>>();
-        if (present.contains(all.holdfast)) {
+        if (present.contains(allContestants.holdfast)) {
             try (var holding = MeasuredSidecar.start(testbed, "pod-a", LEASE);
                     var waiting = MeasuredSidecar.start(testbed, "pod-b", LEASE)) {
                 var nanos = new long[kills];
-                new Kill(holding, waiting, testbed).run(); // Warms up.
+                new CrashMeasurement(holding, waiting, testbed).run(); // Warms up.
                 for (var i = 0; i < kills; i++) {
-                    nanos[i] = new Kill(holding, waiting, testbed).run();
+                    nanos[i] = new CrashMeasurement(holding, waiting, testbed).run();
                 }
                 var statistics = new Statistics(List.of(nanos));
                 lines.add(List.of(
-                        all.holdfast.name() + ", stream-bound hold",
+                        allContestants.holdfast.name() + ", stream-bound hold",
                         millis(statistics.p50()),
                         millis(statistics.p99()),
                         millis(statistics.max()),
@@ -66,7 +66,7 @@ record ApplicationDies(Contestants all) implements Row {
     }
 
     /** One measurement, with an application that is killed and a waiter. */
-    private record Kill(MeasuredSidecar holding, MeasuredSidecar waiting, Testbed testbed) {
+    private record CrashMeasurement(MeasuredSidecar holding, MeasuredSidecar waiting, Testbed testbed) {
         long run() throws Exception {
             var key = "key-" + ThreadLocalRandom.current().nextInt(Integer.MAX_VALUE);
             var application = startApplication(holding.uri("keys/" + key + "/hold"));

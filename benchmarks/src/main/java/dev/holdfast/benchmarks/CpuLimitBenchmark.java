@@ -16,14 +16,14 @@ import java.util.stream.IntStream;
  * Benchmark of how much CPU a sidecar needs for a given number of elections, both at startup and when all of them are
  * handed over.
  */
-record CpuLimits(Contestants all, Path home) implements Row {
+record CpuLimitBenchmark(Contestants allContestants, Path home) implements Row {
     private static final List<Integer> ELECTIONS = List.of(1, 4, 10, 30, 64);
     private static final List<Integer> MILLICORES = List.of(10, 20, 30, 50, 84, 160, 320);
-    private static final Duration SETTLE = Duration.ofSeconds(20);
-    private static final Duration PHASE = Duration.ofSeconds(45);
+    private static final Duration SETTLE_TIME = Duration.ofSeconds(20);
+    private static final Duration PHASE_DURATION = Duration.ofSeconds(45);
 
     /** Two pods that take part in the same elections. */
-    private record PodPair(int elections, int millicores, Path log, List<SidecarInPod.Started> sidecars) {}
+    private record PodPair(int elections, int millicores, Path log, List<SidecarInPod.RunningSidecar> sidecars) {}
 
     @Override
     public String name() {
@@ -38,7 +38,7 @@ record CpuLimits(Contestants all, Path home) implements Row {
     @Override
     public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
         var lines = new ArrayList<List<String>>();
-        var missing = all.image.missing();
+        var missing = allContestants.image.unavailableReason();
         if (missing.isEmpty()) {
             // All at once would need more CPU than two cores have.
             for (var batch : List.of(ELECTIONS.subList(0, 3), ELECTIONS.subList(3, 5))) {
@@ -53,12 +53,12 @@ record CpuLimits(Contestants all, Path home) implements Row {
                         .orElse(
                                 "Each cell has two pods with the same elections. Their sidecars run outside a container, with the Java, options and archive of their image."
                                         + " They start without a limit, and get that of the column "
-                                        + SETTLE.toSeconds()
+                                        + SETTLE_TIME.toSeconds()
                                         + " s later, when the Go applications start. The first figure is the time until the last term began. After "
-                                        + PHASE.toSeconds()
+                                        + PHASE_DURATION.toSeconds()
                                         + " s, the application that leads more elections gets SIGTERM, and the second figure is the same time from then on."
                                         + " A figure in brackets counts terms beyond those that are needed. \"fails\" means that some election had no leader after "
-                                        + PHASE.toSeconds()
+                                        + PHASE_DURATION.toSeconds()
                                         + " s, or that terms still changed in the last third of that time."),
                 columns,
                 lines,
@@ -77,7 +77,7 @@ record CpuLimits(Contestants all, Path home) implements Row {
                     pairs.getLast().sidecars.forEach(opened::addFirst);
                 }
             }
-            Thread.sleep(SETTLE);
+            Thread.sleep(SETTLE_TIME);
             var applications = new ArrayList<List<Process>>();
             var began = System.currentTimeMillis();
             for (var pair : pairs) {
@@ -90,7 +90,7 @@ record CpuLimits(Contestants all, Path home) implements Row {
                     applications.getLast().add(application);
                 }
             }
-            Thread.sleep(PHASE);
+            Thread.sleep(PHASE_DURATION);
             return handOver(pairs, applications, began);
         } finally {
             for (var each : opened) {
@@ -104,11 +104,11 @@ record CpuLimits(Contestants all, Path home) implements Row {
             throws Exception {
         var folder = Files.createDirectory(parent.resolve(elections + "-" + millicores));
         var set = SidecarInPod.createSet(testbed.redisPorts());
-        var sidecars = new ArrayList<SidecarInPod.Started>();
+        var sidecars = new ArrayList<SidecarInPod.RunningSidecar>();
         for (var name : List.of("a", "b")) {
-            var pod = new SidecarInPod(all.image, Files.createDirectory(folder.resolve(name)), set, apiServer);
+            var pod = new SidecarInPod(allContestants.image, Files.createDirectory(folder.resolve(name)), set, apiServer);
             for (var i = 1; i < elections; i++) {
-                pod.declare(SidecarInPod.election(i), "Leader");
+                pod.writeLockConfig(SidecarInPod.electionName(i), "Leader");
             }
             sidecars.add(pod.start(testbed, List.of()));
         }
@@ -116,10 +116,10 @@ record CpuLimits(Contestants all, Path home) implements Row {
     }
 
     /** With such rare steps, each line of the log is a new term. */
-    private static Process startApplication(Path program, PodPair pair, SidecarInPod.Started sidecar) throws Exception {
+    private static Process startApplication(Path program, PodPair pair, SidecarInPod.RunningSidecar sidecar) throws Exception {
         var command =
                 new ArrayList<>(List.of(program.toString(), "-step=24h", "-log=" + pair.log, "-pod=" + sidecar.port()));
-        IntStream.range(0, pair.elections).mapToObj(SidecarInPod::election).forEach(command::add);
+        IntStream.range(0, pair.elections).mapToObj(SidecarInPod::electionName).forEach(command::add);
         return CommandLine.of(command)
                 .errors(ProcessBuilder.Redirect.DISCARD)
                 .env("HOLDFAST_URL", "http://127.0.0.1:" + sidecar.port())
@@ -136,11 +136,11 @@ record CpuLimits(Contestants all, Path home) implements Row {
             var log = StepLog.parse(Files.readString(pair.log));
             starts.add(outcome(log, began, pair.elections));
             var ofFirst =
-                    log.ledLastBy(Integer.toString(pair.sidecars.getFirst().port()));
+                    log.countElectionsLedBy(Integer.toString(pair.sidecars.getFirst().port()));
             moving.add(Math.max(ofFirst, pair.elections - ofFirst));
             applications.get(i).get(2 * ofFirst >= pair.elections ? 0 : 1).destroy();
         }
-        Thread.sleep(PHASE);
+        Thread.sleep(PHASE_DURATION);
         var lines = new ArrayList<List<String>>();
         for (var i = 0; i < pairs.size(); i++) {
             var pair = pairs.get(i);
@@ -157,12 +157,12 @@ record CpuLimits(Contestants all, Path home) implements Row {
     /** @param needed how many elections needed a new term after that time */
     private static String outcome(StepLog all, long since, int needed) {
         var log = new StepLog(
-                all.steps().stream().filter(step -> step.at() >= since).toList());
-        if (log.elections() < needed || log.countAfter(since + PHASE.toMillis() * 2 / 3) > 0) {
+                all.steps().stream().filter(step -> step.atMillis() >= since).toList());
+        if (log.elections() < needed || log.countAfter(since + PHASE_DURATION.toMillis() * 2 / 3) > 0) {
             return "fails";
         }
         var surplus = log.steps().size() - needed;
-        return String.format(Locale.ROOT, "%.1f s", (log.steps().getLast().at() - since) / 1e3)
+        return String.format(Locale.ROOT, "%.1f s", (log.steps().getLast().atMillis() - since) / 1e3)
                 + (surplus > 0 ? " (" + surplus + ")" : "");
     }
 }

@@ -15,9 +15,9 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ThreadLocalRandom;
 
 /** Measures the time from {@code kill -9} of the holder until a waiter has the lock. */
-record TakeOver(Contestants all) implements Row {
+record FailoverBenchmark(Contestants allContestants) implements Row {
     private static final Duration LEASE = Duration.ofSeconds(2);
-    private static final Duration REDISSON_DEFAULT = Duration.ofSeconds(30);
+    private static final Duration REDISSON_DEFAULT_LEASE = Duration.ofSeconds(30);
 
     @Override
     public String name() {
@@ -26,27 +26,27 @@ record TakeOver(Contestants all) implements Row {
 
     @Override
     public List<Contestant> contestants() {
-        return List.of(all.redissonLock, all.redissonRedLock, all.etcd, all.holdfast);
+        return List.of(allContestants.redissonLock, allContestants.redissonRedLock, allContestants.etcd, allContestants.holdfast);
     }
 
     @Override
     public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
         var rounds = quick ? new Rounds(0, 2) : new Rounds(0, 5);
         var results = rounds.alternate(
-                present, contestant -> new Kill(contestant, testbed, LEASE), kill -> new long[] {kill.takeOver()});
+                present, contestant -> new FailoverMeasurement(contestant, testbed, LEASE), failoverMeasurement -> new long[] {failoverMeasurement.takeOver()});
 
         var lines = new ArrayList<List<String>>();
         for (var result : results) {
             var statistics = new Statistics(result.rounds());
-            var ratio = Result.of(all.holdfast, results)
+            var ratio = Result.of(allContestants.holdfast, results)
                     .map(ours -> (double) new Statistics(ours.rounds()).max() / statistics.max());
-            lines.add(line(result.contestant().name(), LEASE, statistics, ratio));
+            lines.add(tableRow(result.contestant().name(), LEASE, statistics, ratio));
         }
-        if (!quick && present.contains(all.redissonLock)) {
-            var once = new Kill(all.redissonLock, testbed, REDISSON_DEFAULT).takeOver();
-            lines.add(line(
-                    all.redissonLock.name() + ", its default watchdog",
-                    REDISSON_DEFAULT,
+        if (!quick && present.contains(allContestants.redissonLock)) {
+            var once = new FailoverMeasurement(allContestants.redissonLock, testbed, REDISSON_DEFAULT_LEASE).takeOver();
+            lines.add(tableRow(
+                    allContestants.redissonLock.name() + ", its default watchdog",
+                    REDISSON_DEFAULT_LEASE,
                     new Statistics(List.of(new long[] {once})),
                     Optional.empty()));
         }
@@ -69,7 +69,7 @@ record TakeOver(Contestants all) implements Row {
                 List.of());
     }
 
-    private static List<String> line(String name, Duration lease, Statistics statistics, Optional<Double> ratio) {
+    private static List<String> tableRow(String name, Duration lease, Statistics statistics, Optional<Double> ratio) {
         return List.of(
                 name,
                 Long.toString(lease.toSeconds()),
@@ -78,23 +78,23 @@ record TakeOver(Contestants all) implements Row {
                 millis(statistics.max()),
                 signed(statistics.max() - lease.toNanos()),
                 Integer.toString(statistics.count()),
-                Rounds.times(ratio));
+                Rounds.formatRatio(ratio));
     }
 
     private static String signed(long nanos) {
         return (nanos < 0 ? "− " : "+ ") + millis(Math.abs(nanos));
     }
 
-    private record Kill(Contestant contestant, Testbed testbed, Duration lease) implements AutoCloseable {
+    private record FailoverMeasurement(Contestant contestant, Testbed testbed, Duration lease) implements AutoCloseable {
         long takeOver() throws Exception {
             var key = "take-over-" + ThreadLocalRandom.current().nextInt(Integer.MAX_VALUE);
             var holder = startHolder(key);
             try (var client = contestant.client(testbed, lease);
                     var waiting = Executors.newSingleThreadExecutor()) {
                 var taken = waiting.submit(() -> {
-                    var hold = client.await(key);
+                    var heldLock = client.acquireBlocking(key);
                     var at = System.nanoTime();
-                    hold.release();
+                    heldLock.release();
                     return at;
                 });
                 Thread.sleep(lease.toMillis()
@@ -120,7 +120,7 @@ record TakeOver(Contestants all) implements Row {
                             Jdk.classPath(),
                             HolderMain.class.getName(),
                             contestant.name(),
-                            testbed.describe(),
+                            testbed.serialize(),
                             Long.toString(lease.toMillis()),
                             key)
                     .errors(ProcessBuilder.Redirect.INHERIT)

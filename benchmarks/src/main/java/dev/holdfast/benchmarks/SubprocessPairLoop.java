@@ -14,31 +14,31 @@ import java.util.Arrays;
  * and responds with a list of JSON. {@code latency KEY MS} returns the nanoseconds of each pair, and
  * {@code throughput KEY CALLERS MS} the number of pairs and the elapsed nanoseconds.
  */
-record ProcessPairs(Process process, Writer requests, BufferedReader answers) implements PairLoop {
+record SubprocessPairLoop(Process process, Writer requests, BufferedReader responses) implements PairLoop {
 
     /** Appends the ports of the Redis nodes to the command. */
     static PairLoop start(Testbed testbed, CommandLine command) throws IOException {
         testbed.redisPorts().forEach(port -> command.with(port.toString()));
         var process = command.errors(ProcessBuilder.Redirect.INHERIT).start();
         testbed.killAtEnd(process);
-        return new ProcessPairs(process, process.outputWriter(UTF_8), process.inputReader(UTF_8));
+        return new SubprocessPairLoop(process, process.outputWriter(UTF_8), process.inputReader(UTF_8));
     }
 
     @Override
     public long[] latencies(Duration time) throws IOException {
-        return ask("latency node " + time.toMillis());
+        return sendRequest("latency node " + time.toMillis());
     }
 
     @Override
     public double throughput(int callers, Duration time) throws IOException {
-        var answer = ask("throughput node " + callers + " " + time.toMillis());
+        var answer = sendRequest("throughput node " + callers + " " + time.toMillis());
         return answer[0] * 1e9 / answer[1];
     }
 
-    private long[] ask(String request) throws IOException {
+    private long[] sendRequest(String request) throws IOException {
         requests.write(request + "\n");
         requests.flush();
-        var answer = answers.readLine();
+        var answer = responses.readLine();
         if (answer == null) {
             throw new IOException("a contestant's process ended");
         }

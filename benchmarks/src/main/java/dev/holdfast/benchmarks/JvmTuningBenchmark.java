@@ -17,11 +17,11 @@ import java.util.stream.Stream;
  * Benchmark of what each group of JVM tuning options in the sidecar's image saves, measured by starting the sidecar
  * without that group.
  */
-record Tuning(Contestants all, SidecarImage image) implements Row {
+record JvmTuningBenchmark(Contestants allContestants, SidecarImage image) implements Row {
 
     private static final int STARTS = 4;
     private static final int CALLERS = 64;
-    private static final Duration IDLE = Duration.ofSeconds(60);
+    private static final Duration IDLE_MEASUREMENT_TIME = Duration.ofSeconds(60);
     private static final int LOAD_SECONDS = 10;
 
     private enum Figure {
@@ -38,7 +38,7 @@ record Tuning(Contestants all, SidecarImage image) implements Row {
         }
     }
 
-    private record Variant(List<String> without, Map<Figure, List<Double>> samples) {
+    private record Variant(List<String> omittedOptions, Map<Figure, List<Double>> samples) {
 
         void add(Figure figure, double value) {
             samples.computeIfAbsent(figure, _ -> new ArrayList<>()).add(value);
@@ -49,7 +49,7 @@ record Tuning(Contestants all, SidecarImage image) implements Row {
         }
     }
 
-    private record Running(Variant variant, SidecarInPod.Started sidecar) {}
+    private record Running(Variant variant, SidecarInPod.RunningSidecar sidecar) {}
 
     @Override
     public String name() {
@@ -58,16 +58,16 @@ record Tuning(Contestants all, SidecarImage image) implements Row {
 
     @Override
     public List<Contestant> contestants() {
-        return List.of(all.holdfast);
+        return List.of(allContestants.holdfast);
     }
 
     @Override
     public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
-        if (image.missing().isPresent() || present.isEmpty()) {
-            return section("Left out: " + image.missing().orElse("it has no contestant"), List.of());
+        if (image.unavailableReason().isPresent() || present.isEmpty()) {
+            return section("Left out: " + image.unavailableReason().orElse("it has no contestant"), List.of());
         }
         var variants = Stream.concat(
-                        Stream.<List<String>>of(List.of(), List.of(), List.of("-XX:AOTCache")), image.tuning().stream())
+                        Stream.<List<String>>of(List.of(), List.of(), List.of("-XX:AOTCache")), image.tuningOptionGroups().stream())
                 .map(without -> new Variant(without, new EnumMap<>(Figure.class)))
                 .toList();
         var rounds = quick ? 1 : 3;
@@ -85,13 +85,13 @@ record Tuning(Contestants all, SidecarImage image) implements Row {
         }
         return section(
                 "Each sidecar runs as in the row `footprint`, with the same archive, and also has a Mutex lock. It is idle for "
-                        + IDLE.toSeconds() + " s, and then " + CALLERS + " callers acquire and release keys for "
+                        + IDLE_MEASUREMENT_TIME.toSeconds() + " s, and then " + CALLERS + " callers acquire and release keys for "
                         + LOAD_SECONDS
                         + " s. Memory is anonymous memory, which the working set of a container follows. Medians of "
                         + rounds
                         + " rounds, with " + STARTS + " starts each. The first two lines differ only by noise.",
                 variants.stream()
-                        .map(variant -> line(variant, variants.getFirst()))
+                        .map(variant -> tableRow(variant, variants.getFirst()))
                         .toList());
     }
 
@@ -106,10 +106,10 @@ record Tuning(Contestants all, SidecarImage image) implements Row {
                         Files.createTempDirectory(folder, "pod"),
                         SidecarInPod.createSet(testbed.redisPorts()),
                         apiServer);
-                pod.declare(MeasuredSidecar.LOCK, "Mutex");
-                var sidecar = pod.start(testbed, variant.without);
+                pod.writeLockConfig(MeasuredSidecar.LOCK, "Mutex");
+                var sidecar = pod.start(testbed, variant.omittedOptions);
                 if (start < STARTS) {
-                    variant.add(Figure.START, sidecar.firstAnswerSeconds());
+                    variant.add(Figure.START, sidecar.firstResponseSeconds());
                     sidecar.close();
                 } else {
                     running.add(new Running(variant, sidecar));
@@ -121,24 +121,24 @@ record Tuning(Contestants all, SidecarImage image) implements Row {
 
     /** Idle sidecars do not compete, so all are measured at once. */
     private static void measureIdle(List<Running> running) throws Exception {
-        Thread.sleep(SidecarInPod.SETTLE);
+        Thread.sleep(SidecarInPod.SETTLE_TIME);
         var before = running.stream()
-                .mapToLong(each -> each.sidecar.figures().processorNanos())
+                .mapToLong(each -> each.sidecar.figures().cpuNanos())
                 .toArray();
-        Thread.sleep(IDLE);
+        Thread.sleep(IDLE_MEASUREMENT_TIME);
         for (var i = 0; i < before.length; i++) {
             var figures = running.get(i).sidecar.figures();
             running.get(i)
                     .variant
-                    .add(Figure.IDLE_CPU, 100.0 * (figures.processorNanos() - before[i]) / IDLE.toNanos());
+                    .add(Figure.IDLE_CPU, 100.0 * (figures.cpuNanos() - before[i]) / IDLE_MEASUREMENT_TIME.toNanos());
             running.get(i).variant.add(Figure.IDLE_MEMORY, figures.memory().dirty() / 1024.0);
         }
     }
 
     private static void measureLoad(Running running, Path folder) throws Exception {
         try (var sidecar = running.sidecar) {
-            var callers = new HttpPairs(new MeasuredSidecar(sidecar.process(), sidecar.port(), folder));
-            var before = sidecar.figures().processorNanos();
+            var callers = new HttpPairLoop(new MeasuredSidecar(sidecar.process(), sidecar.port(), folder));
+            var before = sidecar.figures().cpuNanos();
             double pairs = 0;
             long peak = 0;
             for (var second = 0; second < LOAD_SECONDS; second++) {
@@ -146,12 +146,12 @@ record Tuning(Contestants all, SidecarImage image) implements Row {
                 peak = Math.max(peak, sidecar.figures().memory().dirty());
             }
             running.variant.add(Figure.PEAK_MEMORY, peak / 1024.0);
-            running.variant.add(Figure.BUSY_CPU, (sidecar.figures().processorNanos() - before) / 1e3 / pairs);
+            running.variant.add(Figure.BUSY_CPU, (sidecar.figures().cpuNanos() - before) / 1e3 / pairs);
         }
     }
 
-    private static List<String> line(Variant variant, Variant whole) {
-        var name = variant.without.isEmpty() ? "nothing" : '`' + String.join(" ", variant.without) + '`';
+    private static List<String> tableRow(Variant variant, Variant whole) {
+        var name = variant.omittedOptions.isEmpty() ? "nothing" : '`' + String.join(" ", variant.omittedOptions) + '`';
         var figures = Stream.of(Figure.values())
                 .map(figure -> String.format(
                         Locale.ROOT,

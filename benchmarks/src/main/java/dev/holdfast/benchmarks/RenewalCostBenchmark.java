@@ -20,19 +20,19 @@ import redis.clients.jedis.Jedis;
  * Benchmark of the load that many locks put on a Redis node while they are only being renewed, with and without
  * waiters.
  */
-record Renewals(Contestants all) implements Row {
+record RenewalCostBenchmark(Contestants allContestants) implements Row {
     private static final int LOCKS = 5000;
     private static final Duration LEASE = Duration.ofSeconds(10);
 
     /** Both contestants renew this often. */
-    private static final Duration PERIOD = LEASE.dividedBy(3);
+    private static final Duration RENEWAL_PERIOD = LEASE.dividedBy(3);
 
     private static final int MEASURED_PERIODS = 2;
 
     private record Setup(Contestant contestant, boolean hasWaiters) {}
 
     /** Each for one second. The processor's time is in seconds too. */
-    private record Usage(double calls, double requests, double processor) {}
+    private record Usage(double calls, double requests, double cpuSeconds) {}
 
     @Override
     public String name() {
@@ -41,7 +41,7 @@ record Renewals(Contestants all) implements Row {
 
     @Override
     public List<Contestant> contestants() {
-        return List.of(all.redissonLock, all.holdfast);
+        return List.of(allContestants.redissonLock, allContestants.holdfast);
     }
 
     @Override
@@ -69,30 +69,30 @@ record Renewals(Contestants all) implements Row {
     }
 
     private List<Verdict> verdicts(Map<Setup, List<Usage>> results) {
-        var held = results.get(new Setup(all.holdfast, false));
-        var awaited = results.get(new Setup(all.holdfast, true));
-        var peer = results.get(new Setup(all.redissonLock, false));
+        var held = results.get(new Setup(allContestants.holdfast, false));
+        var awaited = results.get(new Setup(allContestants.holdfast, true));
+        var peer = results.get(new Setup(allContestants.redissonLock, false));
         return held == null || awaited == null || peer == null
                 ? List.of()
-                : List.of(Target.STANDBYS.judge(ratio(awaited, held)), Target.RENEWALS.judge(ratio(held, peer)));
+                : List.of(Target.STANDBYS.evaluate(ratio(awaited, held)), Target.RENEWALS.evaluate(ratio(held, peer)));
     }
 
     private List<List<String>> lines(Map<Setup, List<Usage>> results) {
-        var peer = results.getOrDefault(new Setup(all.redissonLock, false), List.of());
+        var peer = results.getOrDefault(new Setup(allContestants.redissonLock, false), List.of());
         var lines = new ArrayList<List<String>>();
         results.forEach((setup, rounds) -> lines.add(List.of(
                 setup.contestant.name(),
                 setup.hasWaiters ? "held and awaited" : "held",
                 String.format(Locale.ROOT, "%.0f", median(rounds, Usage::calls)),
                 String.format(Locale.ROOT, "%.0f", median(rounds, Usage::requests)),
-                String.format(Locale.ROOT, "%.1f", 100 * median(rounds, Usage::processor)),
+                String.format(Locale.ROOT, "%.1f", 100 * median(rounds, Usage::cpuSeconds)),
                 peer.isEmpty() || setup.hasWaiters ? "" : String.format(Locale.ROOT, "%.1f", ratio(rounds, peer)))));
         return lines;
     }
 
     private static double ratio(List<Usage> own, List<Usage> peer) {
         var ratios = IntStream.range(0, own.size())
-                .mapToObj(round -> own.get(round).processor / peer.get(round).processor)
+                .mapToObj(round -> own.get(round).cpuSeconds / peer.get(round).cpuSeconds)
                 .toList();
         return median(ratios, Double::doubleValue);
     }
@@ -101,19 +101,19 @@ record Renewals(Contestants all) implements Row {
             Testbed testbed, Contestant contestant, String prefix, Jedis node, Map<Setup, List<Usage>> results)
             throws Exception {
         try (var holder = contestant.client(testbed, LEASE)) {
-            var holds = new ArrayList<LockClient.Hold>();
+            var holds = new ArrayList<LockClient.HeldLock>();
             var begin = System.nanoTime();
             for (var i = 0; i < LOCKS; i++) {
-                pace(begin, i);
-                holds.add(holder.await(prefix + i));
+                staggerStart(begin, i);
+                holds.add(holder.acquireBlocking(prefix + i));
             }
             results.computeIfAbsent(new Setup(contestant, false), _ -> new ArrayList<>())
                     .add(usage(node));
-            if (contestant.equals(all.holdfast)) {
+            if (contestant.equals(allContestants.holdfast)) {
                 try (var waiter = HoldfastLibrary.nodeSet(testbed).open("waiter")) {
                     begin = System.nanoTime();
                     for (var i = 0; i < LOCKS; i++) {
-                        pace(begin, i);
+                        staggerStart(begin, i);
                         waiter.contend(Lock.named(prefix + i, LEASE), Contender.FOREVER, _ -> {})
                                 .start();
                     }
@@ -121,33 +121,33 @@ record Renewals(Contestants all) implements Row {
                             .add(usage(node));
                 }
             }
-            for (var hold : holds) {
-                hold.release();
+            for (var heldLock : holds) {
+                heldLock.release();
             }
         }
     }
 
     /** Spreads the locks over one period, because locks that begin together share calls by chance. */
-    private static void pace(long begin, int lock) throws InterruptedException {
-        Thread.sleep(PERIOD.multipliedBy(lock).dividedBy(LOCKS).minusNanos(System.nanoTime() - begin));
+    private static void staggerStart(long begin, int lock) throws InterruptedException {
+        Thread.sleep(RENEWAL_PERIOD.multipliedBy(lock).dividedBy(LOCKS).minusNanos(System.nanoTime() - begin));
     }
 
     /** Lets each lock be renewed once before it measures. */
     private static Usage usage(Jedis node) throws InterruptedException {
-        Thread.sleep(PERIOD);
+        Thread.sleep(RENEWAL_PERIOD);
         var before = info(node);
         var begin = System.nanoTime();
-        Thread.sleep(PERIOD.multipliedBy(MEASURED_PERIODS));
+        Thread.sleep(RENEWAL_PERIOD.multipliedBy(MEASURED_PERIODS));
         var after = info(node);
         var seconds = (System.nanoTime() - begin) / 1e9;
         return new Usage(
-                rise(before, after, "cmdstat_eval", "cmdstat_evalsha", "cmdstat_fcall") / seconds,
+                counterIncrease(before, after, "cmdstat_eval", "cmdstat_evalsha", "cmdstat_fcall") / seconds,
                 // A renewal of Holdfast publishes once. Its poll, and a renewal of Redisson, set one expiry.
-                rise(before, after, "cmdstat_publish", "cmdstat_pexpire") / seconds,
-                rise(before, after, "used_cpu_sys", "used_cpu_user") / seconds);
+                counterIncrease(before, after, "cmdstat_publish", "cmdstat_pexpire") / seconds,
+                counterIncrease(before, after, "used_cpu_sys", "used_cpu_user") / seconds);
     }
 
-    private static double rise(Map<String, Double> before, Map<String, Double> after, String... names) {
+    private static double counterIncrease(Map<String, Double> before, Map<String, Double> after, String... names) {
         return Arrays.stream(names)
                 .mapToDouble(name -> after.getOrDefault(name, 0.0) - before.getOrDefault(name, 0.0))
                 .sum();

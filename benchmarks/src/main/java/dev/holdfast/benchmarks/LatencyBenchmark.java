@@ -8,9 +8,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /** Latency benchmark: a single caller acquires and releases an uncontended lock. */
-record Pair(Contestants all) implements Row {
+record LatencyBenchmark(Contestants allContestants) implements Row {
 
-    private static final Duration ROUND = Duration.ofMillis(300);
+    private static final Duration ROUND_DURATION = Duration.ofMillis(300);
 
     @Override
     public String name() {
@@ -20,21 +20,21 @@ record Pair(Contestants all) implements Row {
     @Override
     public List<Contestant> contestants() {
         return List.of(
-                all.rawDelete,
-                all.rawCompare,
-                all.nodeRedlock,
-                all.redsync,
-                all.sequentialJedis,
-                all.redissonRedLock,
-                all.etcd,
-                all.holdfast);
+                allContestants.rawDelete,
+                allContestants.rawCompare,
+                allContestants.nodeRedlock,
+                allContestants.redsync,
+                allContestants.sequentialJedis,
+                allContestants.redissonRedLock,
+                allContestants.etcd,
+                allContestants.holdfast);
     }
 
     @Override
     public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
         var rounds = quick ? new Rounds(10, 10) : new Rounds(20, 40);
         var results =
-                rounds.alternate(present, contestant -> contestant.pairs(testbed), session -> session.latencies(ROUND));
+                rounds.alternate(present, contestant -> contestant.openPairLoop(testbed), session -> session.latencies(ROUND_DURATION));
 
         var lines = new ArrayList<List<String>>();
         for (var result : results) {
@@ -45,11 +45,11 @@ record Pair(Contestants all) implements Row {
                     millis(statistics.p99()),
                     millis(statistics.lowestMedian()) + "–" + millis(statistics.highestMedian()),
                     Integer.toString(statistics.count()),
-                    Rounds.times(Result.ratio(all.holdfast, result.contestant(), results, Statistics::p50Of))));
+                    Rounds.formatRatio(Result.ratio(allContestants.holdfast, result.contestant(), results, Statistics::p50Of))));
         }
         return new Section(
                 "Acquire + release, 3 local nodes, uncontended, one caller",
-                rounds.measured() + " rounds of " + ROUND.toMillis()
+                rounds.measured() + " rounds of " + ROUND_DURATION.toMillis()
                         + " ms each, in turn, always with the same key. The"
                         + " ratio is the median of each round's ratio of p50.",
                 List.of(
@@ -60,8 +60,8 @@ record Pair(Contestants all) implements Row {
                         "pairs",
                         "Holdfast / this"),
                 lines,
-                Result.ratio(all.holdfast, all.nodeRedlock, results, Statistics::p50Of)
-                        .map(Target.ONE_CALLER::judge)
+                Result.ratio(allContestants.holdfast, allContestants.nodeRedlock, results, Statistics::p50Of)
+                        .map(Target.ONE_CALLER::evaluate)
                         .stream()
                         .toList());
     }

@@ -19,23 +19,23 @@ import java.util.stream.LongStream;
  * Benchmark of overload. Measures the completed work while a growing number of callers in one process request keys, up
  * to ten times a pod's limit.
  */
-record Overload(Contestants all, Path home) implements Row {
+record OverloadBenchmark(Contestants allContestants, Path home) implements Row {
     private static final List<Integer> CALLERS = List.of(10, 100, 1000, 3000, 10_000);
     private static final Duration LEASE = Duration.ofSeconds(10);
     private static final Duration WARM_UP = Duration.ofSeconds(10);
 
     /** Otherwise the first contestant would share the processors with the compiler of this process. */
-    private static final Duration WARM_UP_OF_CLIENT = Duration.ofSeconds(50);
+    private static final Duration CLIENT_WARM_UP = Duration.ofSeconds(50);
 
-    private static final Duration RAMP = Duration.ofSeconds(2);
-    private static final Duration MEASURE = Duration.ofSeconds(4);
-    private static final Duration RECOVERY = Duration.ofSeconds(2);
-    private static final Duration PROBE = Duration.ofMillis(500);
+    private static final Duration RAMP_UP_TIME = Duration.ofSeconds(2);
+    private static final Duration MEASUREMENT_TIME = Duration.ofSeconds(4);
+    private static final Duration RECOVERY_TIME = Duration.ofSeconds(2);
+    private static final Duration PROBE_DURATION = Duration.ofMillis(500);
 
     /** The numbers of the two callers that do not belong to the load. */
-    private static final int HOLDER = 0;
+    private static final int HOLDER_CALLER_INDEX = 0;
 
-    private static final int PROBER = 1;
+    private static final int PROBE_CALLER_INDEX = 1;
 
     private enum KeySpread {
         ONE("one key"),
@@ -48,9 +48,9 @@ record Overload(Contestants all, Path home) implements Row {
         }
     }
 
-    /** @param after the time of a call after the load, as a multiple of that before it */
+    /** @param recoveryLatencyRatio the time of a call after the load, as a multiple of that before it */
     private record Point(
-            KeySpread keys, int callers, double rate, long failed, boolean isKept, double after, Optional<Cost> cost) {}
+            KeySpread keys, int callers, double rate, long failed, boolean holderKeptKey, double recoveryLatencyRatio, Optional<Cost> cost) {}
 
     /** @param requests to one Redis node, for each completed call */
     private record Cost(double requests, long connections, long mebibytes) {}
@@ -62,7 +62,7 @@ record Overload(Contestants all, Path home) implements Row {
 
     @Override
     public List<Contestant> contestants() {
-        return List.of(all.overHttp, ReleasedSidecar.latest(home), all.etcd);
+        return List.of(allContestants.overHttp, ReleasedSidecar.latest(home), allContestants.etcd);
     }
 
     @Override
@@ -71,7 +71,7 @@ record Overload(Contestants all, Path home) implements Row {
         var verdicts = new ArrayList<Verdict>();
         if (!quick) {
             try (var service = open(testbed, present.getFirst())) {
-                measure(service, KeySpread.OWN, 64, WARM_UP_OF_CLIENT);
+                measure(service, KeySpread.OWN, 64, CLIENT_WARM_UP);
             }
         }
         for (var contestant : present) {
@@ -79,26 +79,26 @@ record Overload(Contestants all, Path home) implements Row {
             for (var keys : List.of(KeySpread.OWN, KeySpread.ONE)) {
                 try (var service = open(testbed, contestant)) {
                     measure(service, KeySpread.OWN, 64, WARM_UP);
-                    measure(service, keys, 10, MEASURE);
+                    measure(service, keys, 10, MEASUREMENT_TIME);
                     for (var callers : quick ? List.of(CALLERS.getFirst(), CALLERS.getLast()) : CALLERS) {
-                        points.add(measure(service, keys, callers, MEASURE));
-                        lines.add(line(contestant, points.getLast()));
+                        points.add(measure(service, keys, callers, MEASUREMENT_TIME));
+                        lines.add(tableRow(contestant, points.getLast()));
                         System.err.println(lines.getLast());
                     }
                 }
             }
-            if (contestant.equals(all.overHttp)) {
-                verdicts.addAll(judge(points));
+            if (contestant.equals(allContestants.overHttp)) {
+                verdicts.addAll(evaluateTargets(points));
             }
         }
         return new Section(
                 "Keys under overload",
                 "Each caller is a virtual thread that acquires its key and releases it at once, again and again, with a wait of "
-                        + KeyService.WAIT.toSeconds() + " s. Both sidecars get today's Java client, and run with the"
+                        + KeyService.ACQUIRE_TIMEOUT.toSeconds() + " s. Both sidecars get today's Java client, and run with the"
                         + " options of their image, without its archive. With etcd, each caller has its own lease. Each line is one"
-                        + " measurement of " + MEASURE.toSeconds() + " s, which begins " + RAMP.toSeconds()
+                        + " measurement of " + MEASUREMENT_TIME.toSeconds() + " s, which begins " + RAMP_UP_TIME.toSeconds()
                         + " s after the callers. Meanwhile a further caller holds another key. Then all callers are interrupted."
-                        + " The column \"afterwards\" has the median time of one caller " + RECOVERY.toSeconds()
+                        + " The column \"afterwards\" has the median time of one caller " + RECOVERY_TIME.toSeconds()
                         + " s later, as a multiple of that before the load. The requests are those to one Redis node, for each"
                         + " completed call. The sockets and the anonymous memory are those of the sidecar under the load.",
                 List.of(
@@ -117,10 +117,10 @@ record Overload(Contestants all, Path home) implements Row {
     }
 
     private KeyService open(Testbed testbed, Contestant contestant) throws Exception {
-        if (contestant.equals(all.etcd)) {
-            return new KeyService.OfEtcd(testbed);
+        if (contestant.equals(allContestants.etcd)) {
+            return new KeyService.EtcdKeyService(testbed);
         }
-        return new KeyService.OfSidecar(
+        return new KeyService.SidecarKeyService(
                 contestant instanceof ReleasedSidecar released
                         ? released.start(testbed, LEASE)
                         : MeasuredSidecar.start(testbed, "pod", LEASE));
@@ -137,7 +137,7 @@ record Overload(Contestants all, Path home) implements Row {
         var mayRelease = new CountDownLatch(1);
         try (var holders = Executors.newVirtualThreadPerTaskExecutor();
                 var load = Executors.newVirtualThreadPerTaskExecutor()) {
-            var isKept = holders.submit(() -> service.withKey(HOLDER, prefix + "held", () -> {
+            var isKept = holders.submit(() -> service.withKey(HOLDER_CALLER_INDEX, prefix + "held", () -> {
                 holds.countDown();
                 mayRelease.await();
             }));
@@ -150,9 +150,9 @@ record Overload(Contestants all, Path home) implements Row {
                         }
                         return null;
                     }));
-            Thread.sleep(RAMP);
+            Thread.sleep(RAMP_UP_TIME);
             var sidecar = service.measuredSidecar();
-            var requests = sidecar.map(KeyService.OfSidecar::requests).orElse(0.0);
+            var requests = sidecar.map(KeyService.SidecarKeyService::requests).orElse(0.0);
             completed.reset();
             var begin = System.nanoTime();
             Thread.sleep(time);
@@ -164,7 +164,7 @@ record Overload(Contestants all, Path home) implements Row {
             var failures = failed.sum();
             isOver.set(true);
             load.shutdownNow();
-            Thread.sleep(RECOVERY);
+            Thread.sleep(RECOVERY_TIME);
             var after = probe(service, prefix + "after");
             mayRelease.countDown();
             return new Point(keys, callers, rate, failures, isKept.get(), (double) after / before, cost);
@@ -172,31 +172,31 @@ record Overload(Contestants all, Path home) implements Row {
     }
 
     private static Cost cost(MeasuredSidecar sidecar, double requestsBefore, LongAdder completed) throws IOException {
-        var requests = (KeyService.OfSidecar.requests(sidecar) - requestsBefore) / completed.sum();
-        var figures = new ProcessFigures(sidecar.process().pid());
+        var requests = (KeyService.SidecarKeyService.requests(sidecar) - requestsBefore) / completed.sum();
+        var figures = new ProcessStats(sidecar.process().pid());
         return new Cost(requests, figures.sockets(), figures.memory().dirty() / 1024);
     }
 
     /** Returns the median nanoseconds of one caller. */
     private static long probe(KeyService service, String key) throws InterruptedException {
         var nanos = LongStream.builder();
-        var end = System.nanoTime() + PROBE.toNanos();
+        var end = System.nanoTime() + PROBE_DURATION.toNanos();
         for (var begin = System.nanoTime(); begin - end < 0; begin = System.nanoTime()) {
-            var isDone = service.withKey(PROBER, key, () -> {});
-            nanos.add(isDone ? System.nanoTime() - begin : KeyService.WAIT.toNanos());
+            var isDone = service.withKey(PROBE_CALLER_INDEX, key, () -> {});
+            nanos.add(isDone ? System.nanoTime() - begin : KeyService.ACQUIRE_TIMEOUT.toNanos());
         }
         return Statistics.p50Of(nanos.build().toArray());
     }
 
-    private List<String> line(Contestant contestant, Point point) {
+    private List<String> tableRow(Contestant contestant, Point point) {
         return List.of(
-                contestant.equals(all.overHttp) ? "Holdfast" : contestant.name(),
+                contestant.equals(allContestants.overHttp) ? "Holdfast" : contestant.name(),
                 point.keys.title,
                 Integer.toString(point.callers),
                 String.format(Locale.ROOT, "%.0f", point.rate),
                 Long.toString(point.failed),
-                point.isKept ? "kept" : "**lost**",
-                String.format(Locale.ROOT, "%.1f ×", point.after),
+                point.holderKeptKey ? "kept" : "**lost**",
+                String.format(Locale.ROOT, "%.1f ×", point.recoveryLatencyRatio),
                 point.cost
                         .map(cost -> String.format(Locale.ROOT, "%.1f", cost.requests))
                         .orElse(""),
@@ -204,22 +204,22 @@ record Overload(Contestants all, Path home) implements Row {
                 point.cost.map(cost -> Long.toString(cost.mebibytes)).orElse(""));
     }
 
-    private static List<Verdict> judge(List<Point> points) {
+    private static List<Verdict> evaluateTargets(List<Point> points) {
         return List.of(
-                Target.OVERLOAD_OF_ONE_KEY.judge(shareOfBest(points, KeySpread.ONE)),
-                Target.OVERLOAD_OF_MANY_KEYS.judge(shareOfBest(points, KeySpread.OWN)),
-                Target.KEYS_LOST_IN_OVERLOAD.judge(
-                        (double) points.stream().filter(point -> !point.isKept).count()),
-                Target.MEMORY_IN_OVERLOAD.judge(most(points, point -> point.cost.orElseThrow().mebibytes)),
-                Target.AFTER_OVERLOAD.judge(Statistics.median(points, Point::after)));
+                Target.OVERLOAD_OF_ONE_KEY.evaluate(shareOfBest(points, KeySpread.ONE)),
+                Target.OVERLOAD_OF_MANY_KEYS.evaluate(shareOfBest(points, KeySpread.OWN)),
+                Target.KEYS_LOST_IN_OVERLOAD.evaluate(
+                        (double) points.stream().filter(point -> !point.holderKeptKey).count()),
+                Target.MEMORY_IN_OVERLOAD.evaluate(maxOf(points, point -> point.cost.orElseThrow().mebibytes)),
+                Target.AFTER_OVERLOAD.evaluate(Statistics.median(points, Point::recoveryLatencyRatio)));
     }
 
     private static double shareOfBest(List<Point> points, KeySpread keys) {
         var own = points.stream().filter(point -> point.keys == keys).toList();
-        return own.getLast().rate / most(own, Point::rate);
+        return own.getLast().rate / maxOf(own, Point::rate);
     }
 
-    private static double most(List<Point> points, ToDoubleFunction<Point> figure) {
+    private static double maxOf(List<Point> points, ToDoubleFunction<Point> figure) {
         return points.stream().mapToDouble(figure).max().orElseThrow();
     }
 }

@@ -11,7 +11,7 @@ import java.util.stream.IntStream;
  * Benchmark of how the operator scales: compares a run with many locks to a run with a tenth of them.
  * {@code OperatorGrowth} takes the measurements, because they need the operator's test fixtures.
  */
-record ManyLocks(Contestants all, Path home) implements Row {
+record OperatorScaleBenchmark(Contestants allContestants, Path home) implements Row {
 
     @Override
     public String name() {
@@ -20,7 +20,7 @@ record ManyLocks(Contestants all, Path home) implements Row {
 
     @Override
     public List<Contestant> contestants() {
-        return List.of(all.holdfast);
+        return List.of(allContestants.holdfast);
     }
 
     @Override
@@ -46,13 +46,13 @@ record ManyLocks(Contestants all, Path home) implements Row {
                 List.of(
                         lines.getFirst(),
                         lines.getLast(),
-                        ratios.stream().map(Optional::of).map(Rounds::times).toList()),
+                        ratios.stream().map(Optional::of).map(Rounds::formatRatio).toList()),
                 quick
                         ? List.of()
                         : List.of(
-                                Target.OPERATOR_START.judge(ratios.get(columns.indexOf("start s"))),
-                                Target.OPERATOR_HEAP.judge(ratios.get(columns.indexOf("heap MiB"))),
-                                Target.OPERATOR_DELAY.judge(ratios.get(columns.indexOf("delay ms, p50")))));
+                                Target.OPERATOR_START.evaluate(ratios.get(columns.indexOf("start s"))),
+                                Target.OPERATOR_HEAP.evaluate(ratios.get(columns.indexOf("heap MiB"))),
+                                Target.OPERATOR_DELAY.evaluate(ratios.get(columns.indexOf("delay ms, p50")))));
     }
 
     private static List<Double> ratios(List<String> few, List<String> many) {

@@ -11,7 +11,7 @@ import java.util.function.ToDoubleFunction;
 import java.util.stream.Stream;
 
 /** Benchmark of a sidecar's memory, its time to the first response, and its idle CPU usage. */
-record Footprint(Contestants all, SidecarImage image) implements Row {
+record SidecarFootprintBenchmark(Contestants allContestants, SidecarImage image) implements Row {
 
     @Override
     public String name() {
@@ -20,12 +20,12 @@ record Footprint(Contestants all, SidecarImage image) implements Row {
 
     @Override
     public List<Contestant> contestants() {
-        return List.of(all.holdfast);
+        return List.of(allContestants.holdfast);
     }
 
     @Override
     public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
-        var missing = image.missing();
+        var missing = image.unavailableReason();
         var how = missing.map(reason -> "Left out: " + reason)
                 .orElse(
                         "The sidecar leads one lock with a lease of 10 s, and patches its pod condition over TLS. Its pod runs, and the application makes no calls."
@@ -33,7 +33,7 @@ record Footprint(Contestants all, SidecarImage image) implements Row {
                                 + " after 20 s, then idle load over 20 s. The target counts the worse line. The sidecar requests 1 % of a core.");
         var lines = new ArrayList<List<String>>();
         var sets = new ArrayList<List<SidecarInPod.Sample>>();
-        if (missing.isEmpty() && present.contains(all.holdfast)) {
+        if (missing.isEmpty() && present.contains(allContestants.holdfast)) {
             var five = Stream.concat(testbed.redisPorts().stream(), testbed.spareRedisPorts().stream())
                     .toList();
             for (var ports : List.of(testbed.redisPorts(), five)) {
@@ -41,7 +41,7 @@ record Footprint(Contestants all, SidecarImage image) implements Row {
                 for (var i = 0; i < (quick ? 1 : 3); i++) {
                     samples.add(sample(testbed, ports));
                 }
-                lines.add(line(ports.size(), samples));
+                lines.add(tableRow(ports.size(), samples));
                 sets.add(samples);
             }
         }
@@ -63,18 +63,18 @@ record Footprint(Contestants all, SidecarImage image) implements Row {
         }
     }
 
-    private static List<String> line(int nodes, List<SidecarInPod.Sample> samples) {
+    private static List<String> tableRow(int nodes, List<SidecarInPod.Sample> samples) {
         return List.of(
                 Integer.toString(nodes),
                 number("%.1f", median(samples, sample -> sample.memory().resident() / 1024.0)),
                 number("%.1f", median(samples, sample -> sample.memory().dirty() / 1024.0)),
-                number("%.2f", median(samples, SidecarInPod.Sample::firstAnswerSeconds)),
+                number("%.2f", median(samples, SidecarInPod.Sample::firstResponseSeconds)),
                 number("%.2f", median(samples, SidecarInPod.Sample::idlePercent)),
                 Integer.toString(samples.size()));
     }
 
     private static List<Verdict> verdicts(List<List<SidecarInPod.Sample>> sets) {
-        return List.of(Target.IDLE_LOAD.judge(worst(sets, SidecarInPod.Sample::idlePercent)));
+        return List.of(Target.IDLE_LOAD.evaluate(worst(sets, SidecarInPod.Sample::idlePercent)));
     }
 
     private static double worst(List<List<SidecarInPod.Sample>> sets, ToDoubleFunction<SidecarInPod.Sample> of) {

@@ -9,7 +9,7 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /** Throughput benchmark: many concurrent callers acquire and release, each with its own key. */
-record Callers(Contestants all) implements Row {
+record ThroughputBenchmark(Contestants allContestants) implements Row {
     private static final int CALLERS = 64;
 
     @Override
@@ -20,14 +20,14 @@ record Callers(Contestants all) implements Row {
     @Override
     public List<Contestant> contestants() {
         return List.of(
-                all.rawCompare,
-                all.nodeRedlock,
-                all.nodeRedlockPipelining,
-                all.redsync,
-                all.sequentialJedis,
-                all.redissonRedLock,
-                all.etcd,
-                all.holdfast);
+                allContestants.rawCompare,
+                allContestants.nodeRedlock,
+                allContestants.nodeRedlockPipelining,
+                allContestants.redsync,
+                allContestants.sequentialJedis,
+                allContestants.redissonRedLock,
+                allContestants.etcd,
+                allContestants.holdfast);
     }
 
     @Override
@@ -35,18 +35,18 @@ record Callers(Contestants all) implements Row {
         var time = Duration.ofSeconds(1);
         var rounds = quick ? new Rounds(2, 4) : new Rounds(12, 10);
         var results = rounds.alternate(
-                present, contestant -> contestant.pairs(testbed), session -> session.throughput(CALLERS, time));
+                present, contestant -> contestant.openPairLoop(testbed), session -> session.throughput(CALLERS, time));
 
         var lines = new ArrayList<List<String>>();
         for (var result : results) {
             var sorted = result.rounds().stream().sorted().toList();
             lines.add(List.of(
                     result.contestant().name(),
-                    rate(sorted.get(sorted.size() / 2)),
-                    rate(sorted.getFirst()) + "–" + rate(sorted.getLast()),
-                    Rounds.times(Result.ratio(all.holdfast, result.contestant(), results, Double::doubleValue))));
+                    formatRate(sorted.get(sorted.size() / 2)),
+                    formatRate(sorted.getFirst()) + "–" + formatRate(sorted.getLast()),
+                    Rounds.formatRatio(Result.ratio(allContestants.holdfast, result.contestant(), results, Double::doubleValue))));
         }
-        var toNodeRedlock = Result.ratio(all.holdfast, all.nodeRedlock, results, Double::doubleValue);
+        var toNodeRedlock = Result.ratio(allContestants.holdfast, allContestants.nodeRedlock, results, Double::doubleValue);
         return new Section(
                 "Acquire + release, 3 local nodes, " + CALLERS + " callers on distinct keys",
                 rounds.measured() + " rounds of " + time.toSeconds() + " s each, in turn. Pairs per second in the"
@@ -55,15 +55,15 @@ record Callers(Contestants all) implements Row {
                 List.of("contestant", "pairs/s", "of the rounds", "Holdfast / this"),
                 lines,
                 Stream.of(
-                                toNodeRedlock.map(Target.AHEAD_OF_NODE_REDLOCK::judge),
-                                toNodeRedlock.map(Target.MANY_CALLERS::judge),
-                                Result.ratio(all.holdfast, all.redsync, results, Double::doubleValue)
-                                        .map(Target.AHEAD_OF_REDSYNC::judge))
+                                toNodeRedlock.map(Target.AHEAD_OF_NODE_REDLOCK::evaluate),
+                                toNodeRedlock.map(Target.MANY_CALLERS::evaluate),
+                                Result.ratio(allContestants.holdfast, allContestants.redsync, results, Double::doubleValue)
+                                        .map(Target.AHEAD_OF_REDSYNC::evaluate))
                         .flatMap(Optional::stream)
                         .toList());
     }
 
-    private static String rate(double rate) {
+    private static String formatRate(double rate) {
         return String.format(Locale.ROOT, "%,.0f", rate);
     }
 }

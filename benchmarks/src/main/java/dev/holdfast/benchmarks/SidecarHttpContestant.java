@@ -3,7 +3,7 @@ package dev.holdfast.benchmarks;
 import java.time.Duration;
 
 /** The contestant that calls a sidecar over HTTP on localhost, as applications do. */
-final class OverHttp implements Contestant {
+final class SidecarHttpContestant implements Contestant {
     private static final Duration LEASE = Duration.ofSeconds(30);
 
     @Override
@@ -12,7 +12,7 @@ final class OverHttp implements Contestant {
     }
 
     @Override
-    public PairLoop pairs(Testbed testbed) throws Exception {
-        return new HttpPairs(MeasuredSidecar.start(testbed, "pod", LEASE));
+    public PairLoop openPairLoop(Testbed testbed) throws Exception {
+        return new HttpPairLoop(MeasuredSidecar.start(testbed, "pod", LEASE));
     }
 }

@@ -5,7 +5,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /** The memory and the CPU time of a process, as Linux reports them. */
-record ProcessFigures(long pid) {
+record ProcessStats(long pid) {
     /**
      * The memory of the process, in KiB.
      *
@@ -29,7 +29,7 @@ record ProcessFigures(long pid) {
 
     long sockets() throws IOException {
         try (var descriptors = Files.list(Path.of("/proc/" + pid + "/fd"))) {
-            return descriptors.filter(ProcessFigures::isSocket).count();
+            return descriptors.filter(ProcessStats::isSocket).count();
         }
     }
 
@@ -42,7 +42,7 @@ record ProcessFigures(long pid) {
     }
 
     /** The CPU time of the process so far. Linux counts it in steps of 10 ms. */
-    long processorNanos() {
+    long cpuNanos() {
         return ProcessHandle.of(pid)
                 .orElseThrow()
                 .info()

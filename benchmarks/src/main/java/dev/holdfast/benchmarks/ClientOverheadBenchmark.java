@@ -16,13 +16,13 @@ import java.util.stream.Stream;
  * Benchmark of client overhead. Compares the Holdfast client of each language with bare HTTP calls in that language,
  * and with that language's usual lock library.
  */
-record ClientPairs(Contestants all, Path home) implements Row {
+record ClientOverheadBenchmark(Contestants allContestants, Path home) implements Row {
     private static final int CALLERS = 64;
-    private static final Duration ROUND = Duration.ofMillis(250);
-    private static final String PIP =
+    private static final Duration ROUND_DURATION = Duration.ofMillis(250);
+    private static final String PIP_INSTALL_COMMAND =
             "python3 -m venv target/python && target/python/bin/pip install -q -r python/requirements.txt ../clients/python";
 
-    private enum Way {
+    private enum AccessMethod {
         CLIENT,
         BARE_HTTP,
         LIBRARY
@@ -30,20 +30,20 @@ record ClientPairs(Contestants all, Path home) implements Row {
 
     /** The commands run in the folder of the benchmarks. */
     private enum Language {
-        GO("Go", "net/http", "redsync", "go", Redsync.BUILD, "target/go-pairs"),
+        GO("Go", "net/http", "redsync", "go", Redsync.BUILD_COMMAND, "target/go-pairs"),
         THREADS(
                 "Python, threads",
                 "http.client",
                 "redis-py",
                 "python3",
-                PIP,
+                PIP_INSTALL_COMMAND,
                 "target/python/bin/python python/with_threads.py"),
         ASYNCIO(
                 "Python, asyncio",
                 "aiohttp",
                 "redis-py",
                 "python3",
-                PIP,
+                PIP_INSTALL_COMMAND,
                 "target/python/bin/python python/with_asyncio.py"),
         NODE(
                 "Node",
@@ -71,11 +71,11 @@ record ClientPairs(Contestants all, Path home) implements Row {
         }
     }
 
-    private record Entrant(Language language, Way way) implements Contestant {
+    private record LanguageContestant(Language language, AccessMethod accessMethod) implements Contestant {
         @Override
         public String name() {
             return language.title + ": "
-                    + switch (way) {
+                    + switch (accessMethod) {
                         case CLIENT -> "Holdfast's client";
                         case BARE_HTTP -> "bare calls with " + language.http;
                         case LIBRARY -> language.library;
@@ -83,7 +83,7 @@ record ClientPairs(Contestants all, Path home) implements Row {
         }
 
         @Override
-        public Optional<String> missing() {
+        public Optional<String> unavailableReason() {
             return Executables.missing(language.program);
         }
     }
@@ -98,11 +98,11 @@ record ClientPairs(Contestants all, Path home) implements Row {
 
     @Override
     public List<Contestant> contestants() {
-        return Stream.of(Language.values()).flatMap(ClientPairs::entrants).toList();
+        return Stream.of(Language.values()).flatMap(ClientOverheadBenchmark::contestantsFor).toList();
     }
 
-    private static Stream<Contestant> entrants(Language language) {
-        return Stream.of(Way.values()).map(way -> new Entrant(language, way));
+    private static Stream<Contestant> contestantsFor(Language language) {
+        return Stream.of(AccessMethod.values()).map(accessMethod -> new LanguageContestant(language, accessMethod));
     }
 
     @Override
@@ -112,29 +112,29 @@ record ClientPairs(Contestants all, Path home) implements Row {
         var overheads = new ArrayList<Double>();
         try (var sidecar = MeasuredSidecar.start(testbed, "pod", Duration.ofSeconds(30))) {
             for (var language : Language.values()) {
-                var entrants = entrants(language).filter(present::contains).toList();
+                var entrants = contestantsFor(language).filter(present::contains).toList();
                 if (!entrants.isEmpty()) {
                     build(testbed, language);
                 }
                 var results = rounds.alternate(
                         entrants,
-                        entrant -> open(testbed, sidecar, (Entrant) entrant),
+                        entrant -> open(testbed, sidecar, (LanguageContestant) entrant),
                         loop -> new Sample(
-                                Statistics.p50Of(loop.latencies(ROUND)) / 1e6, 1 / loop.throughput(CALLERS, ROUND)));
+                                Statistics.p50Of(loop.latencies(ROUND_DURATION)) / 1e6, 1 / loop.throughput(CALLERS, ROUND_DURATION)));
                 for (var result : results) {
-                    var client = new Entrant(language, Way.CLIENT);
+                    var client = new LanguageContestant(language, AccessMethod.CLIENT);
                     var one = Result.ratio(client, result.contestant(), results, Sample::p50);
                     var many = Result.ratio(client, result.contestant(), results, Sample::secondsPerPair);
                     lines.add(List.of(
                             result.contestant().name(),
                             String.format(Locale.ROOT, "%.3f", Statistics.median(result.rounds(), Sample::p50)),
-                            Rounds.times(one),
+                            Rounds.formatRatio(one),
                             String.format(
                                     Locale.ROOT,
                                     "%,.0f",
                                     1 / Statistics.median(result.rounds(), Sample::secondsPerPair)),
-                            Rounds.times(many)));
-                    if (result.contestant().equals(new Entrant(language, Way.BARE_HTTP))) {
+                            Rounds.formatRatio(many)));
+                    if (result.contestant().equals(new LanguageContestant(language, AccessMethod.BARE_HTTP))) {
                         one.ifPresent(overheads::add);
                         many.ifPresent(overheads::add);
                     }
@@ -143,7 +143,7 @@ record ClientPairs(Contestants all, Path home) implements Row {
         }
         return new Section(
                 "Acquire + release with each client, 3 local nodes",
-                rounds.measured() + " rounds of " + ROUND.toMillis() + " ms with one caller and as long with " + CALLERS
+                rounds.measured() + " rounds of " + ROUND_DURATION.toMillis() + " ms with one caller and as long with " + CALLERS
                         + ". The contestants of a language take turns. A ratio is the client's time for a pair divided by that of the line, as the median of all rounds. Above 1, the client is slower.",
                 List.of(
                         "contestant",
@@ -152,28 +152,28 @@ record ClientPairs(Contestants all, Path home) implements Row {
                         CALLERS + " callers, pairs/s",
                         "client / this"),
                 lines,
-                overheads.stream().max(Double::compare).map(Target.CLIENT_OVERHEAD::judge).stream()
+                overheads.stream().max(Double::compare).map(Target.CLIENT_OVERHEAD::evaluate).stream()
                         .toList());
     }
 
     private void build(Testbed testbed, Language language) throws Exception {
         if (language == Language.NODE) {
-            all.nodeRedlock.prepare(testbed);
+            allContestants.nodeRedlock.prepare(testbed);
         }
         CommandLine.bash(home, language.build).output();
     }
 
-    private PairLoop open(Testbed testbed, MeasuredSidecar sidecar, Entrant entrant) throws Exception {
-        if (entrant.language == Language.JAVA) {
-            return switch (entrant.way) {
-                case CLIENT -> new InProcessPairs(new JavaClients.Client(Holdfast.connect(sidecar.uri(""))), "java");
-                case BARE_HTTP -> new InProcessPairs(new JavaClients.BareHttp(sidecar), "java");
-                case LIBRARY -> all.redissonRedLock.pairs(testbed);
+    private PairLoop open(Testbed testbed, MeasuredSidecar sidecar, LanguageContestant languageContestant) throws Exception {
+        if (languageContestant.language == Language.JAVA) {
+            return switch (languageContestant.accessMethod) {
+                case CLIENT -> new InProcessPairLoop(new JavaClients.Client(Holdfast.connect(sidecar.uri(""))), "java");
+                case BARE_HTTP -> new InProcessPairLoop(new JavaClients.BareHttp(sidecar), "java");
+                case LIBRARY -> allContestants.redissonRedLock.openPairLoop(testbed);
             };
         }
-        var command = CommandLine.of((entrant.language.command + " " + entrant.way).split(" ", -1))
+        var command = CommandLine.of((languageContestant.language.command + " " + languageContestant.accessMethod).split(" ", -1))
                 .in(home)
                 .env("HOLDFAST_URL", "http://" + sidecar.uri("").getAuthority());
-        return ProcessPairs.start(testbed, command);
+        return SubprocessPairLoop.start(testbed, command);
     }
 }

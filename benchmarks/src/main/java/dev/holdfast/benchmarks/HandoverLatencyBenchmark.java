@@ -12,7 +12,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ThreadLocalRandom;
 
 /** Measures the time from a release until a waiter of another client has the lock. */
-record HandoverTimes(Contestants all) implements Row {
+record HandoverLatencyBenchmark(Contestants allContestants) implements Row {
     private static final Duration LEASE = Duration.ofSeconds(10);
 
     @Override
@@ -22,7 +22,7 @@ record HandoverTimes(Contestants all) implements Row {
 
     @Override
     public List<Contestant> contestants() {
-        return List.of(all.redissonLock, all.redissonRedLock, all.etcd, all.holdfast);
+        return List.of(allContestants.redissonLock, allContestants.redissonRedLock, allContestants.etcd, allContestants.holdfast);
     }
 
     @Override
@@ -42,7 +42,7 @@ record HandoverTimes(Contestants all) implements Row {
                     millis(statistics.max()),
                     millis(statistics.lowestMedian()) + "–" + millis(statistics.highestMedian()),
                     Integer.toString(statistics.count()),
-                    Rounds.times(Result.ratio(all.holdfast, result.contestant(), results, Statistics::p50Of))));
+                    Rounds.formatRatio(Result.ratio(allContestants.holdfast, result.contestant(), results, Statistics::p50Of))));
         }
         return new Section(
                 "Hand-over from a release to a waiter",
@@ -83,16 +83,16 @@ record HandoverTimes(Contestants all) implements Row {
         }
 
         private long handOver() throws Exception {
-            var hold = holder.await(key);
+            var heldLock = holder.acquireBlocking(key);
             var taken = waiting.submit(() -> {
-                var next = waiter.await(key);
+                var next = waiter.acquireBlocking(key);
                 var at = System.nanoTime();
                 next.release();
                 return at;
             });
             Thread.sleep(110 + ThreadLocalRandom.current().nextInt(41));
             var releasing = System.nanoTime();
-            hold.release();
+            heldLock.release();
             return taken.get() - releasing;
         }
 

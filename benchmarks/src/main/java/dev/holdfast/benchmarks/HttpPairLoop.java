@@ -19,10 +19,10 @@ import java.util.List;
  * Acquires and releases keys over the sidecar's HTTP API. Each caller keeps its own connection. The client is one
  * thread with plain sockets, so that no HTTP library affects the results.
  */
-final class HttpPairs implements PairLoop {
+final class HttpPairLoop implements PairLoop {
     private final MeasuredSidecar sidecar;
 
-    HttpPairs(MeasuredSidecar sidecar) {
+    HttpPairLoop(MeasuredSidecar sidecar) {
         this.sidecar = sidecar;
     }
 
@@ -74,24 +74,24 @@ final class HttpPairs implements PairLoop {
 
     /** One connection, and its key. */
     private final class HttpCaller {
-        private static final String LEASE_ID = "\"leaseId\":\"";
+        private static final String LEASE_ID_PREFIX = "\"leaseId\":\"";
 
         private final SocketChannel socket;
-        private final ByteBuffer answer = ByteBuffer.allocate(4096);
-        private final String acquire;
-        private boolean holds;
+        private final ByteBuffer responseBuffer = ByteBuffer.allocate(4096);
+        private final String acquireRequest;
+        private boolean holdsKey;
         private long began;
 
         HttpCaller(int number) throws IOException {
             socket = SocketChannel.open(new InetSocketAddress(InetAddress.getLoopbackAddress(), sidecar.port()));
             socket.setOption(StandardSocketOptions.TCP_NODELAY, true);
             var path = sidecar.uri("keys/key-" + number + "/acquire").getPath();
-            acquire = "POST " + path + " HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n";
+            acquireRequest = "POST " + path + " HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n";
         }
 
         void acquire() throws IOException {
             began = System.nanoTime();
-            send(acquire);
+            send(acquireRequest);
         }
 
         private void send(String request) throws IOException {
@@ -103,20 +103,20 @@ final class HttpPairs implements PairLoop {
          * and the key is released.
          */
         boolean read(List<Long> nanos, long end) throws IOException {
-            if (socket.read(answer) < 0) {
+            if (socket.read(responseBuffer) < 0) {
                 throw new EOFException("the sidecar closed a connection");
             }
-            var text = new String(answer.array(), 0, answer.position(), US_ASCII);
-            if (holds ? !text.endsWith("\r\n\r\n") : !text.endsWith("}")) {
+            var text = new String(responseBuffer.array(), 0, responseBuffer.position(), US_ASCII);
+            if (holdsKey ? !text.endsWith("\r\n\r\n") : !text.endsWith("}")) {
                 return false;
             }
-            answer.clear();
-            if (!text.startsWith(holds ? "HTTP/1.1 204" : "HTTP/1.1 201")) {
+            responseBuffer.clear();
+            if (!text.startsWith(holdsKey ? "HTTP/1.1 204" : "HTTP/1.1 201")) {
                 throw new IOException("the sidecar answered " + text);
             }
-            holds = !holds;
-            if (holds) {
-                var id = text.indexOf(LEASE_ID) + LEASE_ID.length();
+            holdsKey = !holdsKey;
+            if (holdsKey) {
+                var id = text.indexOf(LEASE_ID_PREFIX) + LEASE_ID_PREFIX.length();
                 send("DELETE /v1/leases/" + text.substring(id, text.indexOf('"', id))
                         + " HTTP/1.1\r\nHost: localhost\r\n\r\n");
                 return false;

@@ -14,19 +14,19 @@ import java.util.stream.Stream;
  * Benchmark of acquire and release over the sidecar's HTTP API, compared with the lock library that applications would
  * otherwise use, or with a released sidecar.
  */
-record Http(String name, Contestants all, List<Contestant> contestants) implements Row {
+record HttpApiBenchmark(String name, Contestants allContestants, List<Contestant> contestants) implements Row {
     private static final int CALLERS = 64;
-    private static final Duration ROUND = Duration.ofMillis(500);
+    private static final Duration ROUND_DURATION = Duration.ofMillis(500);
 
-    static Http withPeers(Contestants all) {
-        return new Http("http", all, List.of(all.nodeRedlock, all.overHttp, all.nodeRedlockPipelining));
+    static HttpApiBenchmark withPeers(Contestants all) {
+        return new HttpApiBenchmark("http", all, List.of(all.nodeRedlock, all.overHttp, all.nodeRedlockPipelining));
     }
 
     /** Ratios to a peer differ between processors, so only this row shows whether a version has become slower. */
-    static Http withReleases(Contestants all, Path home) {
+    static HttpApiBenchmark withReleases(Contestants all, Path home) {
         var released = Stream.of("6b8e1d52", "fe749976", "eaf571bc", "bfff8980", "822b3278")
                 .map(commit -> new ReleasedSidecar(commit, home));
-        return new Http(
+        return new HttpApiBenchmark(
                 "releases",
                 all,
                 Stream.concat(Stream.of(all.nodeRedlock, all.overHttp), released)
@@ -45,8 +45,8 @@ record Http(String name, Contestants all, List<Contestant> contestants) implemen
         var rounds = quick ? new Rounds(10, 10) : new Rounds(20, 20);
         var results = rounds.alternate(
                 present,
-                contestant -> contestant.pairs(testbed),
-                session -> new Sample(List.of(session.latencies(ROUND)), session.throughput(CALLERS, ROUND)));
+                contestant -> contestant.openPairLoop(testbed),
+                session -> new Sample(List.of(session.latencies(ROUND_DURATION)), session.throughput(CALLERS, ROUND_DURATION)));
         var lines = new ArrayList<List<String>>();
         for (var result : results) {
             var statistics = new Statistics(result.rounds().stream()
@@ -57,23 +57,23 @@ record Http(String name, Contestants all, List<Contestant> contestants) implemen
                     result.contestant().name(),
                     millis(statistics.medianRound()),
                     millis(statistics.p99()),
-                    Rounds.times(Result.ratio(all.overHttp, result.contestant(), results, Sample::p50)),
-                    rate(rates.get(rates.size() / 2)),
-                    rate(rates.getFirst()) + "–" + rate(rates.getLast()),
-                    Rounds.times(Result.ratio(all.overHttp, result.contestant(), results, Sample::rate))));
+                    Rounds.formatRatio(Result.ratio(allContestants.overHttp, result.contestant(), results, Sample::p50)),
+                    formatRate(rates.get(rates.size() / 2)),
+                    formatRate(rates.getFirst()) + "–" + formatRate(rates.getLast()),
+                    Rounds.formatRatio(Result.ratio(allContestants.overHttp, result.contestant(), results, Sample::rate))));
         }
         var verdicts = new ArrayList<Verdict>();
-        Result.ratio(all.overHttp, all.nodeRedlock, results, Sample::rate)
-                .ifPresent(ratio -> verdicts.add(Target.MANY_CALLERS_BY_HTTP.judge(ratio)));
+        Result.ratio(allContestants.overHttp, allContestants.nodeRedlock, results, Sample::rate)
+                .ifPresent(ratio -> verdicts.add(Target.MANY_CALLERS_BY_HTTP.evaluate(ratio)));
         if (contestants.getLast() instanceof ReleasedSidecar lastRelease) {
-            Result.ratio(all.overHttp, lastRelease, results, Sample::p50)
-                    .ifPresent(ratio -> verdicts.add(Target.TIME_AS_RELEASED.judge(ratio)));
-            Result.ratio(all.overHttp, lastRelease, results, Sample::rate)
-                    .ifPresent(ratio -> verdicts.add(Target.RATE_AS_RELEASED.judge(ratio)));
+            Result.ratio(allContestants.overHttp, lastRelease, results, Sample::p50)
+                    .ifPresent(ratio -> verdicts.add(Target.TIME_AS_RELEASED.evaluate(ratio)));
+            Result.ratio(allContestants.overHttp, lastRelease, results, Sample::rate)
+                    .ifPresent(ratio -> verdicts.add(Target.RATE_AS_RELEASED.evaluate(ratio)));
         }
         return new Section(
                 "Acquire + release by HTTP, 3 local nodes",
-                rounds.measured() + " rounds of " + ROUND.toMillis() + " ms with one caller and as long with " + CALLERS
+                rounds.measured() + " rounds of " + ROUND_DURATION.toMillis() + " ms with one caller and as long with " + CALLERS
                         + ", in turn. The sidecar runs with the options of its image, without its archive. Its client is"
                         + " one thread on plain sockets. A ratio is the median of each round's ratio.",
                 List.of(
@@ -88,7 +88,7 @@ record Http(String name, Contestants all, List<Contestant> contestants) implemen
                 verdicts);
     }
 
-    private static String rate(double rate) {
+    private static String formatRate(double rate) {
         return String.format(Locale.ROOT, "%,.0f", rate);
     }
 }

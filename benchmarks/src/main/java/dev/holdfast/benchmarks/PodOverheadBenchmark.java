@@ -13,31 +13,31 @@ import java.util.Map;
 import java.util.Random;
 
 /** Measures on a cluster how much later a pod's application starts with a sidecar, and the memory of that sidecar. */
-record PodCost(Contestants all) implements Row {
+record PodOverheadBenchmark(Contestants allContestants) implements Row {
 
-    private static final String LOCK = """
+    private static final String LOCK_MANIFEST = """
             {apiVersion: holdfast.dev/v1alpha1, kind: DistributedLock, metadata: {name: %s}, spec: {mode: %s}}""";
 
     /** Each lease is so short that the keys stay within the sidecar's limit without a release. */
-    private static final String LOAD = "timeout 40 curl -s -Z --parallel-immediate --parallel-max 256"
+    private static final String LOAD_COMMAND = "timeout 40 curl -s -Z --parallel-immediate --parallel-max 256"
             + " -d '{\"leaseDuration\":\"100ms\"}' \"$HOLDFAST_URL/v1/locks/keys/keys/[1-9000000]/acquire\" >/dev/null 2>&1; true";
 
-    private static final String LABEL = "labels: {holdfast.dev/inject: 'true'}";
+    private static final String INJECT_LABEL = "labels: {holdfast.dev/inject: 'true'}";
 
-    private enum Kind {
+    private enum PodVariant {
         WITHOUT("without the label", "labels: {}"),
-        WORKLOAD("with the label", LABEL + ", annotations: {holdfast.dev/locks: leader}"),
+        WORKLOAD("with the label", INJECT_LABEL + ", annotations: {holdfast.dev/locks: leader}"),
         IMMEDIATELY(
                 "with `start: Immediately`",
-                LABEL + ", annotations: {holdfast.dev/locks: leader, holdfast.dev/start: Immediately}"),
+                INJECT_LABEL + ", annotations: {holdfast.dev/locks: leader, holdfast.dev/start: Immediately}"),
         WHEN_HELD(
                 "with `start: WhenHeld`, of a free lock",
-                LABEL + ", annotations: {holdfast.dev/locks: free, holdfast.dev/start: WhenHeld}");
+                INJECT_LABEL + ", annotations: {holdfast.dev/locks: free, holdfast.dev/start: WhenHeld}");
 
         private final String text;
         private final String metadata;
 
-        Kind(String text, String metadata) {
+        PodVariant(String text, String metadata) {
             this.text = text;
             this.metadata = metadata;
         }
@@ -52,20 +52,20 @@ record PodCost(Contestants all) implements Row {
 
     @Override
     public List<Contestant> contestants() {
-        return List.of(all.holdfast);
+        return List.of(allContestants.holdfast);
     }
 
     @Override
     public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
-        var kubectl = all.cluster.kubectl("holdfast-benchmarks");
+        var kubectl = allContestants.cluster.kubectl("holdfast-benchmarks");
         kubectl.output("create", "namespace", kubectl.namespace());
         try {
-            kubectl.create(LOCK.formatted("leader", "Leader"));
-            kubectl.create(LOCK.formatted("free", "Leader"));
-            kubectl.create(LOCK.formatted("keys", "Mutex"));
+            kubectl.create(LOCK_MANIFEST.formatted("leader", "Leader"));
+            kubectl.create(LOCK_MANIFEST.formatted("free", "Leader"));
+            kubectl.create(LOCK_MANIFEST.formatted("keys", "Mutex"));
             kubectl.output("wait", "distributedlocks", "--all", "--for=condition=Ready", "--timeout=2m");
             var rounds = quick ? 3 : 8;
-            var lines = starts(kubectl, rounds);
+            var lines = measureStarts(kubectl, rounds);
             return section(
                     rounds
                             + " pods of each kind, in turn, each at a random moment. The time runs from `kubectl create` to"
@@ -86,38 +86,38 @@ record PodCost(Contestants all) implements Row {
                 List.of());
     }
 
-    private static List<List<String>> starts(Kubectl kubectl, int rounds) throws InterruptedException {
+    private static List<List<String>> measureStarts(Kubectl kubectl, int rounds) throws InterruptedException {
         var random = new Random();
         var started = 0;
-        Map<Kind, List<Launch>> launches = new EnumMap<>(Kind.class);
+        Map<PodVariant, List<Launch>> launches = new EnumMap<>(PodVariant.class);
         for (var round = 0; round < rounds; round++) {
-            for (var kind : Kind.values()) {
+            for (var podVariant : PodVariant.values()) {
                 // The kubelet looks at its containers once a second, and the last deletion has ended with such a look.
                 Thread.sleep(random.nextInt(1000));
                 var name = "start-" + ++started;
-                launches.computeIfAbsent(kind, _ -> new ArrayList<>()).add(launch(kubectl, name, kind.metadata));
+                launches.computeIfAbsent(podVariant, _ -> new ArrayList<>()).add(launch(kubectl, name, podVariant.metadata));
                 kubectl.output("delete", "pod", name);
             }
         }
-        var without = launches.getOrDefault(Kind.WITHOUT, List.of()).stream()
+        var without = launches.getOrDefault(PodVariant.WITHOUT, List.of()).stream()
                 .mapToDouble(Launch::seconds)
                 .average()
                 .orElseThrow();
         return launches.entrySet().stream()
-                .map(entry -> line(entry.getKey(), entry.getValue(), without))
+                .map(entry -> tableRow(entry.getKey(), entry.getValue(), without))
                 .toList();
     }
 
-    private static List<String> line(Kind kind, List<Launch> launches, double without) {
+    private static List<String> tableRow(PodVariant podVariant, List<Launch> launches, double without) {
         var seconds = launches.stream().mapToDouble(Launch::seconds).summaryStatistics();
         var answered = launches.stream().filter(Launch::wasAnswered).count();
         return List.of(
-                kind.text,
+                podVariant.text,
                 String.format(Locale.ROOT, "%.2f", seconds.getAverage()),
                 String.format(Locale.ROOT, "%.2f–%.2f", seconds.getMin(), seconds.getMax()),
                 String.format(Locale.ROOT, "%.2f", seconds.getAverage() - without),
                 String.format(Locale.ROOT, "%.2f ×", seconds.getAverage() / without),
-                kind == Kind.WITHOUT ? "" : answered + " of " + launches.size());
+                podVariant == PodVariant.WITHOUT ? "" : answered + " of " + launches.size());
     }
 
     private static Launch launch(Kubectl kubectl, String name, String metadata) {
@@ -136,11 +136,11 @@ record PodCost(Contestants all) implements Row {
 
     private static String memory(Kubectl kubectl) throws IOException, InterruptedException {
         var name = "memory";
-        launch(kubectl, name, LABEL + ", annotations: {holdfast.dev/locks: 'leader,keys'}");
+        launch(kubectl, name, INJECT_LABEL + ", annotations: {holdfast.dev/locks: 'leader,keys'}");
         var machine = kubectl.output("get", "pod", name, "--output=jsonpath={.spec.nodeName}");
         Thread.sleep(Duration.ofSeconds(25));
         var idle = workingSet(kubectl, machine, name);
-        kubectl.output("exec", name, "--container=app", "--", "sh", "-c", LOAD);
+        kubectl.output("exec", name, "--container=app", "--", "sh", "-c", LOAD_COMMAND);
         return String.format(
                 Locale.ROOT,
                 "Memory is the working set of the sidecar's container, as the kubelet reports it: **%.1f MiB** for a"

@@ -12,11 +12,11 @@ import java.util.concurrent.Future;
  * The acquire-and-release loop for Java libraries. A single caller runs on the calling platform thread, and concurrent
  * callers run on virtual threads.
  */
-final class InProcessPairs implements PairLoop {
+final class InProcessPairLoop implements PairLoop {
     private final LockClient client;
     private final String key;
 
-    InProcessPairs(LockClient client, String key) {
+    InProcessPairLoop(LockClient client, String key) {
         this.client = client;
         this.key = key;
     }
@@ -28,7 +28,7 @@ final class InProcessPairs implements PairLoop {
         var start = System.nanoTime();
         var end = start + time.toNanos();
         while (start - end < 0) {
-            client.take(key).release();
+            client.acquireFreeLock(key).release();
             var now = System.nanoTime();
             if (count == nanos.length) {
                 nanos = Arrays.copyOf(nanos, 2 * count);
@@ -60,7 +60,7 @@ final class InProcessPairs implements PairLoop {
         return () -> {
             var pairs = 0L;
             while (System.nanoTime() - end < 0) {
-                client.take(ownKey).release();
+                client.acquireFreeLock(ownKey).release();
                 pairs++;
             }
             return pairs;

@@ -16,10 +16,10 @@ import java.util.Locale;
  * Benchmark of CPU contention. Runs the acquire-and-release loops of the benchmarks {@code pair}, {@code callers} and
  * {@code http} with and without other processes competing for the cores.
  */
-record Busy(Contestants all) implements Row {
+record CpuContentionBenchmark(Contestants allContestants) implements Row {
     private static final int CALLERS = 64;
-    private static final Duration ALONE = Duration.ofMillis(300);
-    private static final Duration TOGETHER = Duration.ofMillis(500);
+    private static final Duration SINGLE_CALLER_DURATION = Duration.ofMillis(300);
+    private static final Duration MANY_CALLERS_DURATION = Duration.ofMillis(500);
 
     @Override
     public String name() {
@@ -28,48 +28,48 @@ record Busy(Contestants all) implements Row {
 
     @Override
     public List<Contestant> contestants() {
-        return List.of(all.nodeRedlock, all.holdfast, all.overHttp, all.nodeRedlockPipelining);
+        return List.of(allContestants.nodeRedlock, allContestants.holdfast, allContestants.overHttp, allContestants.nodeRedlockPipelining);
     }
 
     /**
      * The results of one contestant in one state of the machine.
      *
      * @param p50 in nanoseconds, of one caller
-     * @param switchesAlone context switches for each pair of one caller
+     * @param singleCallerSwitches context switches for each pair of one caller
      * @param rate pairs per second of many callers
      */
-    private record Figures(long p50, double switchesAlone, double rate, double switchesTogether) {}
+    private record Figures(long p50, double singleCallerSwitches, double rate, double manyCallersSwitches) {}
 
-    private record Turn(Figures quiet, Figures busy) {}
+    private record RoundResult(Figures quiet, Figures busy) {}
 
     @Override
     public Section run(Testbed testbed, List<Contestant> present, boolean quick) throws Exception {
         var cores = Runtime.getRuntime().availableProcessors();
         var rounds = quick ? new Rounds(6, 6) : new Rounds(10, 20);
-        var results = rounds.alternate(present, contestant -> contestant.pairs(testbed), loop -> {
+        var results = rounds.alternate(present, contestant -> contestant.openPairLoop(testbed), loop -> {
             var quiet = measure(loop);
             try (var _ = CompetingLoad.start(cores)) {
-                return new Turn(quiet, measure(loop));
+                return new RoundResult(quiet, measure(loop));
             }
         });
-        var quiet = results.stream().map(result -> result.map(Turn::quiet)).toList();
-        var busy = results.stream().map(result -> result.map(Turn::busy)).toList();
+        var quiet = results.stream().map(result -> result.map(RoundResult::quiet)).toList();
+        var busy = results.stream().map(result -> result.map(RoundResult::busy)).toList();
 
         var lines = new ArrayList<List<String>>();
-        quiet.forEach(result -> lines.add(line("quiet", result, quiet)));
-        busy.forEach(result -> lines.add(line("busy", result, busy)));
+        quiet.forEach(result -> lines.add(tableRow("quiet", result, quiet)));
+        busy.forEach(result -> lines.add(tableRow("busy", result, busy)));
         var verdicts = new ArrayList<Verdict>();
-        Result.ratio(all.holdfast, all.nodeRedlock, busy, Figures::p50)
-                .ifPresent(ratio -> verdicts.add(Target.ONE_CALLER_WHEN_BUSY.judge(ratio)));
-        Result.ratio(all.holdfast, all.nodeRedlock, busy, Figures::rate)
+        Result.ratio(allContestants.holdfast, allContestants.nodeRedlock, busy, Figures::p50)
+                .ifPresent(ratio -> verdicts.add(Target.ONE_CALLER_WHEN_BUSY.evaluate(ratio)));
+        Result.ratio(allContestants.holdfast, allContestants.nodeRedlock, busy, Figures::rate)
                 .ifPresent(ratio -> verdicts.addAll(
-                        List.of(Target.AHEAD_WHEN_BUSY.judge(ratio), Target.MANY_CALLERS_WHEN_BUSY.judge(ratio))));
-        Result.ratio(all.overHttp, all.nodeRedlock, busy, Figures::rate)
-                .ifPresent(ratio -> verdicts.add(Target.MANY_CALLERS_BY_HTTP_WHEN_BUSY.judge(ratio)));
+                        List.of(Target.AHEAD_WHEN_BUSY.evaluate(ratio), Target.MANY_CALLERS_WHEN_BUSY.evaluate(ratio))));
+        Result.ratio(allContestants.overHttp, allContestants.nodeRedlock, busy, Figures::rate)
+                .ifPresent(ratio -> verdicts.add(Target.MANY_CALLERS_BY_HTTP_WHEN_BUSY.evaluate(ratio)));
         return new Section(
                 "Acquire + release on a quiet and on a busy machine, 3 local nodes",
-                rounds.measured() + " rounds, in turn. In each, a contestant runs " + ALONE.toMillis()
-                        + " ms with one caller and " + TOGETHER.toMillis() + " ms with " + CALLERS
+                rounds.measured() + " rounds, in turn. In each, a contestant runs " + SINGLE_CALLER_DURATION.toMillis()
+                        + " ms with one caller and " + MANY_CALLERS_DURATION.toMillis() + " ms with " + CALLERS
                         + ", first alone and then beside " + cores + " processes that never sleep, one for each core."
                         + " The sidecar runs with the options of its image, without its archive. Switches are the context"
                         + " switches of the whole machine for each pair, so they include Redis and the HTTP client."
@@ -91,10 +91,10 @@ record Busy(Contestants all) implements Row {
 
     private static Figures measure(PairLoop loop) throws Exception {
         var before = contextSwitches();
-        var nanos = loop.latencies(ALONE);
+        var nanos = loop.latencies(SINGLE_CALLER_DURATION);
         var between = contextSwitches();
         var start = System.nanoTime();
-        var rate = loop.throughput(CALLERS, TOGETHER);
+        var rate = loop.throughput(CALLERS, MANY_CALLERS_DURATION);
         var pairs = rate * (System.nanoTime() - start) / 1e9;
         var after = contextSwitches();
         return new Figures(
@@ -111,19 +111,19 @@ record Busy(Contestants all) implements Row {
         }
     }
 
-    private List<String> line(String machine, Result<Figures> result, List<Result<Figures>> results) {
+    private List<String> tableRow(String machine, Result<Figures> result, List<Result<Figures>> results) {
         var own = result.contestant();
         var rates = result.rounds().stream().mapToDouble(Figures::rate).summaryStatistics();
         return List.of(
                 machine,
                 own.name(),
                 millis((long) median(result.rounds(), Figures::p50)),
-                String.format(Locale.ROOT, "%.1f", median(result.rounds(), Figures::switchesAlone)),
-                Rounds.times(Result.ratio(own, all.nodeRedlock, results, Figures::p50)),
+                String.format(Locale.ROOT, "%.1f", median(result.rounds(), Figures::singleCallerSwitches)),
+                Rounds.formatRatio(Result.ratio(own, allContestants.nodeRedlock, results, Figures::p50)),
                 String.format(Locale.ROOT, "%,.0f", median(result.rounds(), Figures::rate)),
                 String.format(Locale.ROOT, "%,.0f–%,.0f", rates.getMin(), rates.getMax()),
-                String.format(Locale.ROOT, "%.2f", median(result.rounds(), Figures::switchesTogether)),
-                Rounds.times(Result.ratio(own, all.nodeRedlock, results, Figures::rate)),
-                Rounds.times(Result.ratio(own, all.nodeRedlockPipelining, results, Figures::rate)));
+                String.format(Locale.ROOT, "%.2f", median(result.rounds(), Figures::manyCallersSwitches)),
+                Rounds.formatRatio(Result.ratio(own, allContestants.nodeRedlock, results, Figures::rate)),
+                Rounds.formatRatio(Result.ratio(own, allContestants.nodeRedlockPipelining, results, Figures::rate)));
     }
 }

@@ -12,9 +12,9 @@ import java.util.stream.IntStream;
  * Renders the overload report as an SVG chart of completed work against load. The chart has its own background, so that
  * it is readable on light and dark pages.
  */
-record Curves(List<Panel> panels) {
+record OverloadChart(List<Panel> panels) {
     private static final List<String> COLORS = List.of("#0969da", "#afb8c1", "#57606a", "#bc4c00");
-    private static final int PANEL = 250;
+    private static final int PANEL_WIDTH = 250;
     private static final int WIDTH = 180;
     private static final int TOP = 96;
     private static final int HEIGHT = 160;
@@ -24,20 +24,20 @@ record Curves(List<Panel> panels) {
     record Panel(String title, String load, List<Point> points) {}
 
     /** Reads the tables of a report with the rows {@code overload} and {@code elections}. */
-    static Curves of(String report) {
+    static OverloadChart of(String report) {
         var rows = rows(report);
-        return new Curves(List.of(
-                panel("Calls per second, one key", "callers", "completed/s", rows, is("keys", "one key")),
-                panel("Calls per second, a key each", "callers", "completed/s", rows, is("keys", "a key each")),
+        return new OverloadChart(List.of(
+                panel("Calls per second, one key", "callers", "completed/s", rows, columnEquals("keys", "one key")),
+                panel("Calls per second, a key each", "callers", "completed/s", rows, columnEquals("keys", "a key each")),
                 panel(
                         "Elections that keep one term",
                         "elections",
                         "kept their first term",
                         rows,
-                        is("contestant", Elector.HOLDFAST.name()).or(is("contestant", Elector.DEFAULTS.name())))));
+                        columnEquals("contestant", Elector.HOLDFAST.name()).or(columnEquals("contestant", Elector.DEFAULTS.name())))));
     }
 
-    private static Predicate<Map<String, String>> is(String column, String value) {
+    private static Predicate<Map<String, String>> columnEquals(String column, String value) {
         return row -> value.equals(row.get(column));
     }
 
@@ -90,7 +90,7 @@ record Curves(List<Panel> panels) {
                     .append(text(38 + 185 * i, 54, "start", contestants.get(i)));
         }
         for (var i = 0; i < panels.size(); i++) {
-            shapes.append(draw(panels.get(i), 56 + PANEL * i, contestants));
+            shapes.append(draw(panels.get(i), 56 + PANEL_WIDTH * i, contestants));
         }
         return """
                 <svg xmlns="http://www.w3.org/2000/svg" width="760" height="304" viewBox="0 0 760 304" font-family="sans-serif" font-size="12" fill="#1f2328">
@@ -103,12 +103,12 @@ record Curves(List<Panel> panels) {
     /** The load has a logarithmic scale. The first contestant is drawn last, so that no other one hides it. */
     private static String draw(Panel panel, int left, List<String> contestants) {
         var loads = panel.points.stream().map(Point::load).distinct().sorted().toList();
-        var most = panel.points.stream().mapToDouble(Point::work).max().orElseThrow();
+        var max = panel.points.stream().mapToDouble(Point::work).max().orElseThrow();
         var bottom = TOP + HEIGHT;
         var shapes = new StringBuilder()
                 .append(text(left + WIDTH / 2, TOP - 14, "middle", panel.title))
                 .append(text(left + WIDTH / 2, bottom + 34, "middle", panel.load))
-                .append(text(left - 6, TOP + 4, "end", String.format(Locale.ROOT, "%,.0f", most)))
+                .append(text(left - 6, TOP + 4, "end", String.format(Locale.ROOT, "%,.0f", max)))
                 .append(text(left - 6, bottom + 4, "end", "0"))
                 .append("<path d=\"M%s %sV%sh%s\" fill=\"none\" stroke=\"#d0d7de\"/>\n"
                         .formatted(left, TOP, bottom, WIDTH));
@@ -118,7 +118,7 @@ record Curves(List<Panel> panels) {
         for (var contestant : contestants.reversed()) {
             var points = panel.points.stream()
                     .filter(point -> point.contestant.equals(contestant))
-                    .map(point -> (left + x(point.load, loads)) + "," + Math.round(bottom - HEIGHT * point.work / most))
+                    .map(point -> (left + x(point.load, loads)) + "," + Math.round(bottom - HEIGHT * point.work / max))
                     .collect(Collectors.joining(" "));
             if (!points.isEmpty()) {
                 shapes.append("<polyline points=\"%s\" fill=\"none\" stroke=\"%s\" stroke-width=\"2.5\"/>\n"
@@ -129,8 +129,8 @@ record Curves(List<Panel> panels) {
     }
 
     private static long x(int load, List<Integer> loads) {
-        double least = loads.getFirst();
-        return Math.round(WIDTH * Math.log(load / least) / Math.log(loads.getLast() / least));
+        double min = loads.getFirst();
+        return Math.round(WIDTH * Math.log(load / min) / Math.log(loads.getLast() / min));
     }
 
     private static String text(long x, int y, String anchor, String text) {
