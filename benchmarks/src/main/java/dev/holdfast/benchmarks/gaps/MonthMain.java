@@ -1,6 +1,6 @@
 package dev.holdfast.benchmarks.gaps;
 
-import dev.holdfast.benchmarks.gaps.Month.Operation;
+import dev.holdfast.benchmarks.gaps.MonthlyAvailability.Operation;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -34,7 +34,7 @@ public final class MonthMain {
     }
 
     /** @param home the folder of the benchmarks */
-    static Month month(List<String> arguments, Path home) {
+    static MonthlyAvailability month(List<String> arguments, Path home) {
         var words = new ArrayDeque<>(arguments);
         Path result = home.resolve("reports/gaps.tsv");
         Map<Operation, Double> rates = new EnumMap<>(Operation.class);
@@ -51,7 +51,7 @@ public final class MonthMain {
             }
         }
         try {
-            return new Month(Gaps.parse(Files.readString(result)), rates);
+            return new MonthlyAvailability(GapResults.parse(Files.readString(result)), rates);
         } catch (IOException e) {
             throw new IllegalArgumentException("cannot read the result of a campaign: " + e, e);
         }

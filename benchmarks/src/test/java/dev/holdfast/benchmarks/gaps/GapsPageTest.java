@@ -27,10 +27,10 @@ class GapsPageTest {
             "two-reboots",
             "reboot-and-loss");
 
-    private final Gaps gaps;
+    private final GapResults gapResults;
 
     GapsPageTest() throws IOException {
-        gaps = Gaps.parse(Files.readString(Path.of("reports/gaps.tsv")));
+        gapResults = GapResults.parse(Files.readString(Path.of("reports/gaps.tsv")));
     }
 
     @Test
@@ -45,7 +45,7 @@ class GapsPageTest {
                 page.substring(0, page.indexOf(start))
                         + start
                         + '\n'
-                        + gaps.table()
+                        + gapResults.table()
                         + '\n'
                         + page.substring(page.indexOf(end)));
     }
@@ -54,7 +54,7 @@ class GapsPageTest {
     void chartOfTheReadmeShowsThem() throws IOException {
         assertIsWritten(
                 Path.of("reports/failover.svg"),
-                Chart.of(gaps, EVENTS_OF_THE_CHART).svg());
+                Chart.of(gapResults, EVENTS_OF_THE_CHART).svg());
     }
 
     @Test
@@ -82,15 +82,15 @@ class GapsPageTest {
         return String.format(
                 Locale.ROOT,
                 "%.1f s",
-                gaps.gap(event, Gaps.HOLDFAST).orElseThrow().worst());
+                gapResults.gap(event, GapResults.HOLDFAST).orElseThrow().worst());
     }
 
     private String medians(String event) {
         return String.format(
                 Locale.ROOT,
                 " | %.0f s | %.0f s |",
-                gaps.gap(event, Gaps.CLIENT_GO).orElseThrow().median(),
-                gaps.gap(event, Gaps.HOLDFAST).orElseThrow().median());
+                gapResults.gap(event, GapResults.CLIENT_GO).orElseThrow().median(),
+                gapResults.gap(event, GapResults.HOLDFAST).orElseThrow().median());
     }
 
     private static void assertIsWritten(Path file, String text) throws IOException {

@@ -17,7 +17,7 @@ import java.util.Optional;
  *
  * @param events the runs by the ids of their events, in the order of the file
  */
-record Gaps(Map<String, List<Run>> events) {
+record GapResults(Map<String, List<Run>> events) {
 
     static final String HOLDFAST = "Holdfast";
     static final String CLIENT_GO = "client-go, its defaults";
@@ -45,10 +45,10 @@ record Gaps(Map<String, List<Run>> events) {
     }
 
     /** Of the runs of one event, in seconds. */
-    record Spread(double median, double worst) {
+    record GapSummary(double median, double worst) {
 
         /** Empty if there is no run, or if one failed before it could measure. That may have been the worst. */
-        static Optional<Spread> of(List<Run> runs, String column) {
+        static Optional<GapSummary> of(List<Run> runs, String column) {
             List<Double> sorted = runs.stream()
                     .flatMap(run -> run.seconds(column).stream())
                     .sorted()
@@ -57,18 +57,18 @@ record Gaps(Map<String, List<Run>> events) {
             return count == 0 || count < runs.size()
                     ? Optional.empty()
                     : Optional.of(
-                            new Spread((sorted.get((count - 1) / 2) + sorted.get(count / 2)) / 2, sorted.getLast()));
+                            new GapSummary((sorted.get((count - 1) / 2) + sorted.get(count / 2)) / 2, sorted.getLast()));
         }
     }
 
     /** @throws IllegalArgumentException if the text is no result of a campaign */
-    static Gaps parse(String text) {
+    static GapResults parse(String text) {
         List<String> lines = text.lines().toList();
         if (lines.isEmpty() || !lines.getFirst().startsWith("event\t")) {
             throw new IllegalArgumentException("this is no result of e2e/campaign; its first column must be \"event\"");
         }
         String[] columns = lines.getFirst().split("\t", -1);
-        return new Gaps(lines.stream()
+        return new GapResults(lines.stream()
                 .skip(1)
                 .map(line -> run(columns, line))
                 .collect(groupingBy(run -> run.cell("event"), LinkedHashMap::new, toList())));
@@ -92,8 +92,8 @@ record Gaps(Map<String, List<Run>> events) {
                 .toList();
     }
 
-    Optional<Spread> gap(String event, String contestant) {
-        return Spread.of(runs(event, contestant), "gap_ms");
+    Optional<GapSummary> gap(String event, String contestant) {
+        return GapSummary.of(runs(event, contestant), "gap_ms");
     }
 
     String description(String event) {

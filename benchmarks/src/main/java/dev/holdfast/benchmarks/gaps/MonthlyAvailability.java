@@ -2,7 +2,7 @@ package dev.holdfast.benchmarks.gaps;
 
 import static java.util.stream.Collectors.joining;
 
-import dev.holdfast.benchmarks.gaps.Gaps.Spread;
+import dev.holdfast.benchmarks.gaps.GapResults.GapSummary;
 import java.math.BigDecimal;
 import java.math.RoundingMode;
 import java.time.Duration;
@@ -17,9 +17,9 @@ import java.util.stream.Stream;
  *
  * @param rates how often operations happen in these days; others have their ordinary rate
  */
-record Month(Gaps gaps, Map<Operation, Double> rates) {
+record MonthlyAvailability(GapResults gaps, Map<Operation, Double> rates) {
 
-    private static final double SECONDS = (double) Duration.ofDays(30).toSeconds();
+    private static final double SECONDS_PER_MONTH = (double) Duration.ofDays(30).toSeconds();
 
     enum Operation {
         ROLLOUTS("a rollout", 30, "rollout"),
@@ -27,13 +27,13 @@ record Month(Gaps gaps, Map<Operation, Double> rates) {
         BAD_RELEASES("a bad release, then the holder is deleted", 1, "missing-image crashing"),
         LOST_MACHINES("the holder's machine is lost", 1 / 3.0, "machine-lost leader-lost");
 
-        private final String words;
+        private final String displayName;
         private final double ordinaryRate;
         /** The ids of the campaign's events that stand for it, separated by spaces. */
         private final String events;
 
-        Operation(String words, double ordinaryRate, String events) {
-            this.words = words;
+        Operation(String displayName, double ordinaryRate, String events) {
+            this.displayName = displayName;
             this.ordinaryRate = ordinaryRate;
             this.events = events;
         }
@@ -52,11 +52,11 @@ record Month(Gaps gaps, Map<Operation, Double> rates) {
     }
 
     /** Seconds without work each time. */
-    private Spread cost(Operation operation) {
+    private GapSummary downtimePerOperation(Operation operation) {
         List<String> events = List.of(operation.events.split(" ", -1));
-        return Spread.of(
+        return GapSummary.of(
                         events.stream()
-                                .flatMap(event -> gaps.runs(event, Gaps.HOLDFAST).stream())
+                                .flatMap(event -> gaps.runs(event, GapResults.HOLDFAST).stream())
                                 .toList(),
                         "total_ms")
                 .orElseThrow(
@@ -69,15 +69,15 @@ record Month(Gaps gaps, Map<Operation, Double> rates) {
      *
      * @throws IllegalArgumentException if the campaign has not measured an operation that happens
      */
-    Spread withoutWork() {
-        return new Spread(
-                operations().mapToDouble(it -> rate(it) * cost(it).median()).sum(),
-                operations().mapToDouble(it -> rate(it) * cost(it).worst()).sum());
+    GapSummary downtime() {
+        return new GapSummary(
+                operations().mapToDouble(it -> rate(it) * downtimePerOperation(it).median()).sum(),
+                operations().mapToDouble(it -> rate(it) * downtimePerOperation(it).worst()).sum());
     }
 
-    /** Markdown. Throws as {@link #withoutWork} does. */
+    /** Markdown. Throws as {@link #downtime} does. */
     String table() {
-        Spread sum = withoutWork();
+        GapSummary sum = downtime();
         return """
                 | operation | times in 30 days | without work, by the median run | by the worst run |
                 |---|---|---|---|
@@ -85,24 +85,24 @@ record Month(Gaps gaps, Map<Operation, Double> rates) {
                 + operations().map(this::line).collect(joining())
                 + String.format(Locale.ROOT, "| all | | %.1f s | %.1f s |\n", sum.median(), sum.worst())
                 + "| **time with a working holder** | | **%s** | **%s** |\n"
-                        .formatted(share(sum.median()), share(sum.worst()));
+                        .formatted(formatAvailability(sum.median()), formatAvailability(sum.worst()));
     }
 
     private String line(Operation operation) {
         double rate = rate(operation);
-        Spread cost = cost(operation);
+        GapSummary cost = downtimePerOperation(operation);
         return String.format(
                 Locale.ROOT,
                 "| %s | %.2f | %.1f s | %.1f s |\n",
-                operation.words,
+                operation.displayName,
                 rate,
                 rate * cost.median(),
                 rate * cost.worst());
     }
 
     /** Rounds down, so that it claims no more than was measured. */
-    private static String share(double secondsWithoutWork) {
-        double percent = 100 * Math.max(0, 1 - secondsWithoutWork / SECONDS);
+    private static String formatAvailability(double secondsWithoutWork) {
+        double percent = 100 * Math.max(0, 1 - secondsWithoutWork / SECONDS_PER_MONTH);
         return BigDecimal.valueOf(percent).setScale(4, RoundingMode.DOWN) + " %";
     }
 }

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class MonthTest {
+class MonthlyAvailabilityTest {
 
     private static final String RESULT = """
             event;description;contestant;gap_ms;total_ms;setting;bound;kept
@@ -29,7 +29,7 @@ class MonthTest {
     @TempDir
     private Path home;
 
-    private Month month(String result, String... options) throws IOException {
+    private MonthlyAvailability month(String result, String... options) throws IOException {
         Files.writeString(Files.createDirectories(home.resolve("reports")).resolve("gaps.tsv"), result);
         return MonthMain.month(List.of(options), home);
     }
@@ -56,12 +56,12 @@ class MonthTest {
 
         assertThatIllegalArgumentException().isThrownBy(month(result)::table).withMessageContaining("--drains 0");
         assertThat(month(result, "--drains", "0").table()).contains("| all | | 17.0 s | 36.0 s |");
-        assertThat(Gaps.parse(result).table()).contains("| a drain | 2 |  |  | a run failed |");
+        assertThat(GapResults.parse(result).table()).contains("| a drain | 2 |  |  | a run failed |");
     }
 
     @Test
     void tableOfGapsHasTheMedianTheWorstRunAndTheBound() {
-        assertThat(Gaps.parse(RESULT).table())
+        assertThat(GapResults.parse(RESULT).table())
                 .contains(
                         "| a rollout | 3 | 5.0 (5.0) |  | 0.4 (0.6) | gap ≤ 0.5 s, **missed in 1 of 3** |",
                         "on Monday, and on Friday.");
