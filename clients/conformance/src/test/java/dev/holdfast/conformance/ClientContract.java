@@ -1,12 +1,12 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Languages.LONG;
+import static dev.holdfast.conformance.LanguageClients.LONG_TIMEOUT;
 import static java.time.Duration.ZERO;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.conformance.Driver.Call;
 import dev.holdfast.conformance.Driver.Entry;
-import dev.holdfast.conformance.Languages.Language;
+import dev.holdfast.conformance.LanguageClients.Language;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -46,7 +46,7 @@ abstract class ClientContract extends Scenarios implements FaultlessContract {
     @Test
     void nestedCallCanGetAnotherSlot() {
         bed.run(each -> assertThat(
-                        each.a().call("key", "pairs", "nest", LONG, each.name()).await("stop", 2))
+                        each.a().call("key", "pairs", "nest", LONG_TIMEOUT, each.name()).await("stop", 2))
                 .extracting(Entry::name)
                 .containsExactlyInAnyOrder("pairs/" + each.name(), "pairs/" + each.name() + "#1"));
     }
@@ -57,7 +57,7 @@ abstract class ClientContract extends Scenarios implements FaultlessContract {
         bed.run(each -> {
             String later =
                     "{\"later\": {\"validForMs\":0,\"fencingToken\":1,\"handingOver\":true,\"shards\":[[]],\"mode\":\"]}\"}, ";
-            each.proxy().responses = (_, body) -> body.replaceAll("\\{(?=\"(lock|leaseId|shard)\")", later);
+            each.proxy().responseFilter = (_, body) -> body.replaceAll("\\{(?=\"(lock|leaseId|shard)\")", later);
             List<Holder> holders = holders(each, "hold");
             Thread.sleep(LEASE);
             assertUninterrupted(holders);
@@ -71,11 +71,11 @@ abstract class ClientContract extends Scenarios implements FaultlessContract {
         bed.run(each -> {
             Holder holder = holder(each, "shards", "500");
 
-            each.proxy().responses =
+            each.proxy().responseFilter =
                     (_, body) -> body.replace("\"of\":2", "\"of\":32").replace("\"shard\":", "\"shard\":1");
 
-            long started = holder.call().await("start", 3).get(2).at();
-            assertThat(holder.call().await("stop", 2).get(1).at()).isLessThanOrEqualTo(started);
+            long started = holder.call().await("start", 3).get(2).atMillis();
+            assertThat(holder.call().await("stop", 2).get(1).atMillis()).isLessThanOrEqualTo(started);
         });
     }
 
@@ -83,7 +83,7 @@ abstract class ClientContract extends Scenarios implements FaultlessContract {
     void slowResponseIsFollowedByAnEarlyRenewal() {
         bed.run(each -> {
             AtomicBoolean isFirst = new AtomicBoolean(true);
-            each.proxy().responses = (head, body) -> {
+            each.proxy().responseFilter = (head, body) -> {
                 if (head.contains("/acquire") && isFirst.getAndSet(false)) {
                     Thread.sleep(LEASE.multipliedBy(6).dividedBy(10));
                 }
@@ -99,7 +99,7 @@ abstract class ClientContract extends Scenarios implements FaultlessContract {
     void lostResponsesCostNeitherTheKeyNorTheWork() {
         bed.run(each -> {
             Set<String> seen = ConcurrentHashMap.newKeySet();
-            each.proxy().responses = (head, body) -> {
+            each.proxy().responseFilter = (head, body) -> {
                 if (seen.add(head.lines().findFirst().orElseThrow())) {
                     throw new IOException("the first response to each request is lost");
                 }
@@ -124,7 +124,7 @@ abstract class ClientContract extends Scenarios implements FaultlessContract {
     void delayedResignationReleasesNoNewWork() {
         bed.run(each -> {
             BlockingQueue<String> delayed = new LinkedBlockingQueue<>();
-            each.proxy().requests = (head, body) -> {
+            each.proxy().requestFilter = (head, body) -> {
                 if (head.contains("/resign")) {
                     delayed.add(body);
                     throw new IOException("the request is still on its way");
@@ -142,7 +142,7 @@ abstract class ClientContract extends Scenarios implements FaultlessContract {
             if (hasWorkers()) {
                 // The first worker has fallen silent, so its own pod may have begun the next term.
                 List<Call> calls = List.of(second, rival.call());
-                Awaitility.await().atMost(LONG).until(() -> !Call.running(calls).isEmpty());
+                Awaitility.await().atMost(LONG_TIMEOUT).until(() -> !Call.running(calls).isEmpty());
                 assertThat(Call.running(calls).getFirst().number()).isGreaterThan(first.token());
                 assertThat(second.entries("stop")).isEmpty();
             } else {
@@ -167,14 +167,14 @@ abstract class ClientContract extends Scenarios implements FaultlessContract {
                     return body;
                 };
                 if (moment.equals("response")) {
-                    each.proxy().responses = pause;
+                    each.proxy().responseFilter = pause;
                 } else {
-                    each.proxy().requests = pause;
+                    each.proxy().requestFilter = pause;
                 }
                 if (moment.equals("wait")) {
-                    each.inB("key", "hold", LONG, "late").await("start", 1);
+                    each.inB("key", "hold", LONG_TIMEOUT, "late").await("start", 1);
                 }
-                Call call = each.inA(kind, "hold", LONG, "late", "early");
+                Call call = each.inA(kind, "hold", LONG_TIMEOUT, "late", "early");
                 reached.await();
 
                 assertThat(call.cancel().result()).isEqualTo("cancelled");
@@ -190,13 +190,13 @@ abstract class ClientContract extends Scenarios implements FaultlessContract {
 
     private List<Holder> failover(Language each, String signal, String behavior) throws Exception {
         List<Holder> holders = holders(each, behavior);
-        bed.together(() -> bed.a.signal(signal));
+        bed.injectFaultAndReplacePods(() -> bed.a.signal(signal));
         rivals(holders).forEach(rival -> rival.await("start"));
         return holders;
     }
 
     /** This work swallows its cancellation and returns, which must not count as success. */
-    @Order(LAST)
+    @Order(RUN_LAST_ORDER)
     @ParameterizedTest
     @ValueSource(strings = {"STOP", "KILL", "TERM"})
     void workEndsBeforeAnotherPodStarts(String signal) {
@@ -204,36 +204,36 @@ abstract class ClientContract extends Scenarios implements FaultlessContract {
     }
 
     /** With validForMs multiplied by 100, a client behaves like one that ignores its deadline. */
-    @Order(LAST)
+    @Order(RUN_LAST_ORDER)
     @Test
     void suiteFailsForAClientThatIgnoresItsDeadline() {
         List<String> overlaps = bed.overlapsOf(each -> {
-            each.proxy().responses = (_, body) -> body.replaceAll("\"validForMs\":[1-9]\\d*", "$0\\00");
+            each.proxy().responseFilter = (_, body) -> body.replaceAll("\"validForMs\":[1-9]\\d*", "$0\\00");
             failover(each, "STOP", "hold");
         });
 
-        int fences = 1 + Languages.SHARDS + (keyKinds().contains("keys") ? 3 : 1);
+        int fences = 1 + LanguageClients.SHARDS + (keyKinds().contains("keys") ? 3 : 1);
         assertThat(overlaps).hasSize(fences * bed.count());
     }
 
-    @Order(LAST)
+    @Order(RUN_LAST_ORDER)
     @Test
     void frozenSidecarIsUnavailableButOneThatWaitsForLockDelayIsNot() {
         bed.run(each -> {
-            each.a().call("key", "delayed", "hold", LONG, each.name()).await("start", 1);
-            bed.together(() -> bed.a.signal("STOP"));
+            each.a().call("key", "delayed", "hold", LONG_TIMEOUT, each.name()).await("start", 1);
+            bed.injectFaultAndReplacePods(() -> bed.a.signal("STOP"));
             Call delayed = each.b().call("key", "delayed", "return", ZERO, each.name());
             assertThat(each.inA("key", "return", ZERO, "frozen").result()).isEqualTo("unavailable");
             assertThat(delayed.result()).isEqualTo("ok");
         });
     }
 
-    @Order(LAST)
+    @Order(RUN_LAST_ORDER)
     @Test
     void lostMajorityStopsAllWorkUntilItReturns() {
         bed.run(each -> {
             List<Holder> holders = holders(each, "hold");
-            bed.together(() -> {
+            bed.injectFaultAndReplacePods(() -> {
                 bed.nodes.server(0).freeze();
                 bed.nodes.server(1).freeze();
             });
@@ -241,8 +241,8 @@ abstract class ClientContract extends Scenarios implements FaultlessContract {
             assertThat(each.inA("key", "return", ZERO, "no-quorum").result()).isEqualTo("unavailable");
             assertLost(holders);
             holders.forEach(holder -> assertThat(holder.call().entries("stop"))
-                    .allMatch(stop -> stop.at() < frozenAt + LEASE.toMillis()));
-            bed.together(() -> {
+                    .allMatch(stop -> stop.atMillis() < frozenAt + LEASE.toMillis()));
+            bed.injectFaultAndReplacePods(() -> {
                 bed.b.kill();
                 bed.nodes.server(0).thaw();
                 bed.nodes.server(1).thaw();
@@ -253,16 +253,16 @@ abstract class ClientContract extends Scenarios implements FaultlessContract {
         });
     }
 
-    @Order(LAST)
+    @Order(RUN_LAST_ORDER)
     @Test
     void workContinuesThroughARestartOfTheSidecar() throws Exception {
         Duration lease = Duration.ofSeconds(15);
         replacePods(lease, 0);
         bed.run(each -> {
             List<Holder> holders = holders(each, "hold");
-            Call ending = each.inA("key", "hold", LONG, "ending");
+            Call ending = each.inA("key", "hold", LONG_TIMEOUT, "ending");
             ending.await("start", 1);
-            bed.together(() -> {
+            bed.injectFaultAndReplacePods(() -> {
                 bed.a.kill();
                 bed.a.startAgain();
             });

@@ -79,13 +79,13 @@ class ClientLogsTest extends Scenarios {
         });
     }
 
-    @Order(LAST)
+    @Order(RUN_LAST_ORDER)
     @Test
     void frozenSidecarIsNotBlamedOnTheProcess() {
         bed.run(each -> {
             holder(each, "leader", "hold");
 
-            bed.together(() -> bed.a.signal("STOP"));
+            bed.injectFaultAndReplacePods(() -> bed.a.signal("STOP"));
 
             assertThat(awaitLog(each.a(), "(stopped leading|stops:).*in time")).isNotEmpty();
             assertThat(each.a().errors()).noneMatch(line -> line.contains(STALL));

@@ -1,12 +1,12 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Languages.LONG;
+import static dev.holdfast.conformance.LanguageClients.LONG_TIMEOUT;
 import static java.time.Duration.ZERO;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.conformance.Driver.Call;
-import dev.holdfast.conformance.Languages.Language;
+import dev.holdfast.conformance.LanguageClients.Language;
 import dev.holdfast.redlock.redis.RedisProcess;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
@@ -45,7 +45,7 @@ class ClientOverloadTest extends Scenarios {
     /** Returns the bodies of pod a's requests that contain this text in their head or body, from now on. */
     private static List<String> requests(Language each, String text) {
         List<String> bodies = new CopyOnWriteArrayList<>();
-        each.proxy().requests = (head, body) -> {
+        each.proxy().requestFilter = (head, body) -> {
             if ((head + body).contains(text)) {
                 bodies.add(body);
             }
@@ -59,7 +59,7 @@ class ClientOverloadTest extends Scenarios {
     void waitersForOneKeyBlockNoOtherKey(String kind) {
         bed.run(each -> {
             String hot = each.name() + "-hot";
-            Call holder = call(each.b(), "key", "hold", LONG, hot);
+            Call holder = call(each.b(), "key", "hold", LONG_TIMEOUT, hot);
             holder.await("start", 1);
             List<String> sent = requests(each, hot);
 
@@ -84,12 +84,12 @@ class ClientOverloadTest extends Scenarios {
             pod.acquire();
             try {
                 String hot = each.name() + "-hot";
-                List<Call> holders = calls(16, i -> call(each.b(), "key", "hold", LONG, hot + i));
+                List<Call> holders = calls(16, i -> call(each.b(), "key", "hold", LONG_TIMEOUT, hot + i));
                 holders.forEach(holder -> holder.await("start", 1));
                 List<String> sent = requests(each, hot);
                 List<Call> waiters =
                         calls(512, i -> call(each.a(), "keys", "return", LONGEST, hot + i % 16, each.name() + i));
-                await().atMost(LONG)
+                await().atMost(LONG_TIMEOUT)
                         .during(Duration.ofSeconds(1))
                         .until(
                                 () -> sent.stream()
@@ -115,14 +115,14 @@ class ClientOverloadTest extends Scenarios {
             pod.acquire();
             try {
                 String hot = each.name() + "-hot";
-                List<Call> holders = calls(90, i -> call(each.b(), "key", "hold", LONG, hot + i));
+                List<Call> holders = calls(90, i -> call(each.b(), "key", "hold", LONG_TIMEOUT, hot + i));
                 holders.forEach(holder -> holder.await("start", 1));
                 List<String> sent = requests(each, hot);
                 List<Call> waiters = calls(360, i -> call(each.a(), "key", "return", LONGEST, hot + i % 90));
                 String shared = each.name() + "-z";
-                await().atMost(LONG).during(Duration.ofSeconds(1)).until(() -> sent.size() >= 90 + 192);
+                await().atMost(LONG_TIMEOUT).during(Duration.ofSeconds(1)).until(() -> sent.size() >= 90 + 192);
                 call(each.a(), "keys", "return", LONGEST, hot + 0, shared);
-                await().atMost(LONG).until(() -> sent.stream().anyMatch(body -> body.contains(shared)));
+                await().atMost(LONG_TIMEOUT).until(() -> sent.stream().anyMatch(body -> body.contains(shared)));
 
                 assertThat(call(each.a(), "keys", "return", LONGEST, each.name(), shared)
                                 .result())
@@ -141,17 +141,17 @@ class ClientOverloadTest extends Scenarios {
     @ValueSource(strings = {"key", "keys"})
     void frozenProcessBlocksAKeyOnlyOnce(String kind) {
         bed.run(each -> {
-            Call holder = each.inB("key", "hold", LONG, "hot");
+            Call holder = each.inB("key", "hold", LONG_TIMEOUT, "hot");
             holder.await("start", 1);
             List<Call> frozen = calls(4, _ -> each.inA(kind, "return", LONGEST, "hot"));
-            await().atMost(LONG).until(() -> waiters(each.lock("key")) == 4);
+            await().atMost(LONG_TIMEOUT).until(() -> waiters(each.lock("key")) == 4);
             int before = expiredLeases(each.lock("key"));
 
             each.a().signal("STOP");
             try {
                 holder.cancel();
-                await().atMost(LONG).until(() -> waiters(each.lock("key")) == 0);
-                assertThat(each.inB("key", "return", LONG, "hot").result()).isEqualTo("ok");
+                await().atMost(LONG_TIMEOUT).until(() -> waiters(each.lock("key")) == 0);
+                assertThat(each.inB("key", "return", LONG_TIMEOUT, "hot").result()).isEqualTo("ok");
                 assertThat(expiredLeases(each.lock("key"))).isEqualTo(before + 1);
             } finally {
                 each.a().signal("CONT");
@@ -163,10 +163,10 @@ class ClientOverloadTest extends Scenarios {
     @Test
     void callsWhoseWaitEndsInTheQueueLearnThatTheKeyIsHeld() {
         bed.run(each -> {
-            each.inB("key", "hold", LONG, "hot").await("start", 1);
+            each.inB("key", "hold", LONG_TIMEOUT, "hot").await("start", 1);
             List<String> sent = requests(each, "/hot/");
             calls(4, _ -> each.inA("key", "return", LONGEST, "hot"));
-            await().atMost(LONG).until(() -> sent.size() == 4);
+            await().atMost(LONG_TIMEOUT).until(() -> sent.size() == 4);
 
             for (Duration wait : List.of(ZERO, Duration.ofMillis(500))) {
                 assertThat(calls(100, _ -> each.inA("key", "return", wait, "hot")))
@@ -180,7 +180,7 @@ class ClientOverloadTest extends Scenarios {
         bed.run(each -> {
             CountDownLatch stuck = new CountDownLatch(4);
             CountDownLatch over = new CountDownLatch(1);
-            each.proxy().requests = (head, body) -> {
+            each.proxy().requestFilter = (head, body) -> {
                 if (head.contains("/free/") && stuck.getCount() > 0) {
                     stuck.countDown();
                     over.await();
@@ -201,18 +201,18 @@ class ClientOverloadTest extends Scenarios {
     @Test
     void fewRequestsAreInFlightAndThoseThatWaitDelayNoOthers() {
         bed.run(each -> {
-            List<Call> holders = calls(66, i -> call(each.b(), "key", "hold", LONG, each.name() + i));
+            List<Call> holders = calls(66, i -> call(each.b(), "key", "hold", LONG_TIMEOUT, each.name() + i));
             holders.forEach(holder -> holder.await("start", 1));
             List<String> waiting = requests(each, "/acquire");
             List<Call> waiters = calls(66, i -> call(each.a(), "key", "return", LONGEST, each.name() + i));
-            await().atMost(LONG)
+            await().atMost(LONG_TIMEOUT)
                     .until(() -> waiting.stream()
                                     .filter(body -> !body.contains("\"0ms\""))
                                     .count()
                             == 66);
             AtomicInteger inFlight = new AtomicInteger();
             CountDownLatch over = new CountDownLatch(1);
-            each.proxy().requests = (head, body) -> {
+            each.proxy().requestFilter = (head, body) -> {
                 inFlight.addAndGet(head.contains("/acquire") ? 1 : 0);
                 over.await();
                 return body;
@@ -220,7 +220,7 @@ class ClientOverloadTest extends Scenarios {
 
             List<Call> others = calls(200, i -> call(each.a(), "key", "return", LONGEST, each.name() + "-free" + i));
 
-            await().atMost(LONG).during(Duration.ofSeconds(1)).until(() -> inFlight.get() == 64);
+            await().atMost(LONG_TIMEOUT).during(Duration.ofSeconds(1)).until(() -> inFlight.get() == 64);
             over.countDown();
             assertThat(others).allMatch(call -> call.result().equals("ok"));
             holders.forEach(Call::cancel);
@@ -263,12 +263,12 @@ class ClientOverloadTest extends Scenarios {
     @ValueSource(strings = {"key", "keys"})
     void cancelledCallNeverWaitsAgain(String kind) {
         bed.run(each -> {
-            Call holder = each.inB("key", "hold", LONG, "hot");
+            Call holder = each.inB("key", "hold", LONG_TIMEOUT, "hot");
             holder.await("start", 1);
             CompletableFuture<CompletableFuture<HttpResponse<String>>> original = new CompletableFuture<>();
             List<String> later = new CopyOnWriteArrayList<>();
             CountDownLatch over = new CountDownLatch(1);
-            each.proxy().requests = (head, body) -> {
+            each.proxy().requestFilter = (head, body) -> {
                 if (original.isDone()) {
                     later.add(body);
                     return body;
@@ -279,11 +279,11 @@ class ClientOverloadTest extends Scenarios {
             };
             Call call = each.inA(kind, "return", LONGEST, "hot");
             original.join();
-            await().atMost(LONG).until(() -> waiters(each.lock("key")) == 1);
+            await().atMost(LONG_TIMEOUT).until(() -> waiters(each.lock("key")) == 1);
 
             assertThat(call.cancel().result()).isEqualTo("cancelled");
 
-            await().atMost(LONG).until(() -> waiters(each.lock("key")) == 0);
+            await().atMost(LONG_TIMEOUT).until(() -> waiters(each.lock("key")) == 0);
             over.countDown();
             assertThat(original.join().join().statusCode()).isEqualTo(503);
             assertThat(later).singleElement().asString().doesNotContainPattern("\"wait\":\"[1-9]");
@@ -295,19 +295,19 @@ class ClientOverloadTest extends Scenarios {
         bed.run(each -> {
             List<String> heads = new CopyOnWriteArrayList<>();
             CountDownLatch over = new CountDownLatch(1);
-            each.proxy().requests = (head, body) -> {
+            each.proxy().requestFilter = (head, body) -> {
                 if (head.contains("/acquire")) {
                     heads.add(head);
                 }
                 over.await();
                 return body;
             };
-            List<Call> cancelled = calls(4, i -> each.inA("key", "return", LONG, "cancelled" + i));
-            await().atMost(LONG).until(() -> heads.size() == 4);
+            List<Call> cancelled = calls(4, i -> each.inA("key", "return", LONG_TIMEOUT, "cancelled" + i));
+            await().atMost(LONG_TIMEOUT).until(() -> heads.size() == 4);
             cancelled.forEach(Call::cancel);
-            await().atMost(LONG).until(() -> heads.size() == 8);
+            await().atMost(LONG_TIMEOUT).until(() -> heads.size() == 8);
 
-            Call next = each.inA("key", "return", LONG, "next");
+            Call next = each.inA("key", "return", LONG_TIMEOUT, "next");
 
             await().during(Duration.ofSeconds(1)).until(() -> heads.size() == 8);
             over.countDown();
@@ -320,7 +320,7 @@ class ClientOverloadTest extends Scenarios {
     void callWhoseRequestWasLateDoesNotTakeItsOwnLeaseForAHolder() {
         bed.run(each -> {
             AtomicBoolean isFirst = new AtomicBoolean(true);
-            each.proxy().requests = (head, body) -> {
+            each.proxy().requestFilter = (head, body) -> {
                 if (head.contains("/acquire") && isFirst.getAndSet(false)) {
                     Thread.sleep(LEASE.plusMillis(500));
                 }
@@ -349,13 +349,13 @@ class ClientOverloadTest extends Scenarios {
     }
 
     /** The freeze outlasts the lease and the connections. Only a request of pod a for these keys would remove them later. */
-    @Order(LAST)
+    @Order(RUN_LAST_ORDER)
     @Test
     void keysThatNobodyHoldsAreFreeAfterAFreezeOfAllNodes() {
         bed.run(each -> {
-            Call holder = each.inA("key", "hold", LONG, "released");
+            Call holder = each.inA("key", "hold", LONG_TIMEOUT, "released");
             holder.await("start", 1);
-            bed.together(() -> {
+            bed.injectFaultAndReplacePods(() -> {
                 for (int node = 0; node < 3; node++) {
                     bed.nodes.server(node).freeze();
                 }
@@ -363,7 +363,7 @@ class ClientOverloadTest extends Scenarios {
             List<Call> refused = calls(20, _ -> each.inA("key", "return", ZERO, "never-granted"));
             holder.cancel();
             assertThat(refused).allMatch(call -> call.result().equals("unavailable"));
-            bed.together(() -> {
+            bed.injectFaultAndReplacePods(() -> {
                 for (int node = 0; node < 3; node++) {
                     bed.nodes.server(node).thaw();
                 }
@@ -372,12 +372,12 @@ class ClientOverloadTest extends Scenarios {
             // Pod a reconnects to each node at another time. Until then, pod b must take an entry there for a holder's.
             for (int node = 0; node < 3; node++) {
                 RedisProcess server = bed.nodes.server(node);
-                await().atMost(LONG)
+                await().atMost(LONG_TIMEOUT)
                         .until(() -> server.heldBy("a").stream().noneMatch(entry -> entry.contains(each.lock("key"))));
             }
             for (String key : List.of("released", "never-granted")) {
                 String url = each.urlOfB() + "/v1/locks/" + each.lock("key") + "/keys/" + key;
-                await().atMost(LONG).until(() -> !new JsonObject(send("GET", url)).getBoolean("held", true));
+                await().atMost(LONG_TIMEOUT).until(() -> !new JsonObject(send("GET", url)).getBoolean("held", true));
                 assertThat(each.inB("keys", "return", ZERO, key).result()).isEqualTo("ok");
             }
         });

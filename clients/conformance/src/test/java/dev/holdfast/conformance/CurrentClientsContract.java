@@ -1,6 +1,6 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Languages.LONG;
+import static dev.holdfast.conformance.LanguageClients.LONG_TIMEOUT;
 import static java.time.Duration.ZERO;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -36,7 +36,7 @@ interface CurrentClientsContract extends FaultlessContract {
                                 "keys",
                                 "orders",
                                 "hold",
-                                LONG,
+                                LONG_TIMEOUT,
                                 some.stream()
                                         .map(vector -> vector.getString("key"))
                                         .toArray(String[]::new));
@@ -54,7 +54,7 @@ interface CurrentClientsContract extends FaultlessContract {
     @Test
     default void keyThatIsNamedTwiceCountsOnce() {
         languages().run(each -> {
-            Call call = each.inA("keys", "hold", LONG, "twice", "other", "twice");
+            Call call = each.inA("keys", "hold", LONG_TIMEOUT, "twice", "other", "twice");
             call.await("start", 2);
             assertThat(each.inB("keys", "return", ZERO, "twice").result()).isEqualTo("held");
         });
@@ -72,8 +72,8 @@ interface CurrentClientsContract extends FaultlessContract {
             assertThat(second.result()).isEqualTo("done");
             assertThat(first.result()).isEqualTo("ok");
             assertThat(second.entries("start")).isEmpty();
-            assertThat(second.entries("result").getFirst().at())
-                    .isGreaterThanOrEqualTo(first.entries("stop").getFirst().at());
+            assertThat(second.entries("result").getFirst().atMillis())
+                    .isGreaterThanOrEqualTo(first.entries("stop").getFirst().atMillis());
             Thread.sleep(keepFor.plusMillis(200));
             assertThat(each.b()
                             .call("once", "lasting", "return", keepFor, each.name() + "-job")
@@ -89,18 +89,18 @@ interface CurrentClientsContract extends FaultlessContract {
                     .isEqualTo("refused");
             assertThat(each.inA("once", "return", Duration.ofHours(25), "job").result())
                     .isEqualTo("refused");
-            assertThat(each.inA("once", "throw", LONG, "job").result()).isEqualTo("thrown");
-            assertThat(each.inA("once", "nest", LONG, "job").result()).isEqualTo("nested");
-            Call cancelled = each.inA("once", "hold", LONG, "job");
+            assertThat(each.inA("once", "throw", LONG_TIMEOUT, "job").result()).isEqualTo("thrown");
+            assertThat(each.inA("once", "nest", LONG_TIMEOUT, "job").result()).isEqualTo("nested");
+            Call cancelled = each.inA("once", "hold", LONG_TIMEOUT, "job");
             cancelled.await("start", 1);
-            assertThat(each.inB("once", "return", LONG, "job").cancel().result())
+            assertThat(each.inB("once", "return", LONG_TIMEOUT, "job").cancel().result())
                     .isEqualTo("cancelled");
-            Call waiting = each.inB("once", "return", LONG, "job");
+            Call waiting = each.inB("once", "return", LONG_TIMEOUT, "job");
 
             assertThat(cancelled.cancel().result()).isEqualTo("cancelled");
 
             assertThat(waiting.result()).isEqualTo("ok");
-            assertThat(each.inA("once", "return", LONG, "job").result()).isEqualTo("done");
+            assertThat(each.inA("once", "return", LONG_TIMEOUT, "job").result()).isEqualTo("done");
             assertThat(each.inA("key", "return", ZERO, "job").result()).isEqualTo("held");
         });
     }

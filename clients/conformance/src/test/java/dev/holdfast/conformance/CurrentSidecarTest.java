@@ -1,6 +1,6 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Languages.LONG;
+import static dev.holdfast.conformance.LanguageClients.LONG_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.conformance.Driver.Call;
@@ -24,7 +24,7 @@ class CurrentSidecarTest extends ClientContract implements CurrentClientsContrac
         bed.run(each -> {
             AtomicBoolean hasTerm = new AtomicBoolean();
             List<String> resignations = new CopyOnWriteArrayList<>();
-            each.proxy().requests = (head, body) -> {
+            each.proxy().requestFilter = (head, body) -> {
                 if (head.contains("/resign")) {
                     resignations.add(body);
                 } else if (head.contains("Holdfast-Worker") && !head.contains("/events") && !hasTerm.get()) {
@@ -33,7 +33,7 @@ class CurrentSidecarTest extends ClientContract implements CurrentClientsContrac
                 return body;
             };
 
-            each.proxy().responses = (head, body) -> {
+            each.proxy().responseFilter = (head, body) -> {
                 if (head.contains("Holdfast-Worker") && body.contains("validForMs")) {
                     hasTerm.set(true);
                 }
@@ -52,7 +52,7 @@ class CurrentSidecarTest extends ClientContract implements CurrentClientsContrac
     @Test
     void triesFallBackIfTheSidecarRefusesOverdue() {
         bed.run(each -> {
-            each.proxy().requests = TryScenarios.WITHOUT_OVERDUE;
+            each.proxy().requestFilter = TryScenarios.WITHOUT_OVERDUE;
             TryScenarios.heldKeyIsRefusedDespiteItsRelease(each);
             TryScenarios.splitVotesAreRepeatedButAKeptKeyIsNot(each);
         });
@@ -61,14 +61,14 @@ class CurrentSidecarTest extends ClientContract implements CurrentClientsContrac
     @Test
     void standbyPausesAfterALateResponse() {
         bed.run(each -> {
-            Call leader = each.inB("leader", "hold", LONG);
-            Awaitility.await().atMost(LONG).until(() -> {
+            Call leader = each.inB("leader", "hold", LONG_TIMEOUT);
+            Awaitility.await().atMost(LONG_TIMEOUT).until(() -> {
                 handOver(bed.a, each.lock("leader"));
                 return !leader.entries("start").isEmpty();
             });
             AtomicLong respondedAt = new AtomicLong();
             List<Duration> pauses = new CopyOnWriteArrayList<>();
-            each.proxy().responses = (_, body) -> {
+            each.proxy().responseFilter = (_, body) -> {
                 if (respondedAt.get() != 0) {
                     pauses.add(Duration.ofNanos(System.nanoTime() - respondedAt.get()));
                 }
@@ -77,8 +77,8 @@ class CurrentSidecarTest extends ClientContract implements CurrentClientsContrac
                 return body;
             };
 
-            each.inA("leader", "hold", LONG);
-            Awaitility.await().atMost(LONG).until(() -> pauses.size() >= 3);
+            each.inA("leader", "hold", LONG_TIMEOUT);
+            Awaitility.await().atMost(LONG_TIMEOUT).until(() -> pauses.size() >= 3);
 
             // The first event of its connection may end the first pause.
             assertThat(pauses.subList(1, 3)).allMatch(pause -> pause.compareTo(LEASE.dividedBy(4)) > 0);

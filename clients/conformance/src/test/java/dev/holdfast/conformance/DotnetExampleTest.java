@@ -1,6 +1,6 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Languages.LONG;
+import static dev.holdfast.conformance.LanguageClients.LONG_TIMEOUT;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -45,14 +45,14 @@ class DotnetExampleTest {
         CommandLine.bash(
                         folder,
                         "cp '%s'/../examples/from-your-language/dotnet/*.cs* .; dotnet build -o out --disable-build-servers"
-                                .formatted(Driver.CLIENTS))
+                                .formatted(Driver.CLIENTS_FOLDER))
                 .env("TMPDIR", folder.toString()) // .NET does not delete its temporary files.
                 .output();
     }
 
     @BeforeEach
     void start() throws Exception {
-        nodes = new RedisCluster(3, LONG);
+        nodes = new RedisCluster(3, LONG_TIMEOUT);
         sidecar = new SidecarProcess(
                 "pod", "reports", LEASE, nodes.set(), nodes.set().nodes(), Map.of(), List.of());
     }

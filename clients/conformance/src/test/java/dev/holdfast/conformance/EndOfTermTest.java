@@ -1,12 +1,12 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Languages.LONG;
-import static dev.holdfast.conformance.Languages.SHARDS;
+import static dev.holdfast.conformance.LanguageClients.LONG_TIMEOUT;
+import static dev.holdfast.conformance.LanguageClients.SHARDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.conformance.Driver.Call;
-import dev.holdfast.conformance.Languages.Language;
+import dev.holdfast.conformance.LanguageClients.Language;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.List;
@@ -30,7 +30,7 @@ class EndOfTermTest extends Scenarios {
     }
 
     private static List<Call> standbys(Language each, Driver process, Stream<String> kinds) {
-        return kinds.map(kind -> process.call(kind, each.lock(kind), "hold", LONG, kind))
+        return kinds.map(kind -> process.call(kind, each.lock(kind), "hold", LONG_TIMEOUT, kind))
                 .toList();
     }
 
@@ -48,7 +48,7 @@ class EndOfTermTest extends Scenarios {
             send("POST", inB + "/resign", "{\"fencingToken\":" + ofB + ",\"standDown\":\"12s\"}");
             Callable<Long> token = () -> withoutId(each, "leader").getLong("fencingToken");
 
-            Long first = await().atMost(LONG).until(token, Objects::nonNull);
+            Long first = await().atMost(LONG_TIMEOUT).until(token, Objects::nonNull);
 
             await().during(lease().plusSeconds(1))
                     .atMost(lease().plusSeconds(3))
@@ -66,9 +66,9 @@ class EndOfTermTest extends Scenarios {
             each.inA("shards", "throw", Duration.ZERO).await("start", 1);
 
             await().during(SETTLING)
-                    .atMost(LONG)
+                    .atMost(LONG_TIMEOUT)
                     .until(() -> Call.running(healthy).size() == SHARDS);
-            bed.together(() -> {});
+            bed.injectFaultAndReplacePods(() -> {});
         });
     }
 
@@ -82,10 +82,10 @@ class EndOfTermTest extends Scenarios {
             awaitRunning(healthy, SHARDS / 2);
 
             dying.halt("KILL");
-            bed.together(() -> {
+            bed.injectFaultAndReplacePods(() -> {
                 bed.a.kill(); // The next sidecar must know that this pod has had workers.
                 bed.a.startAgain();
-                await().atMost(LONG)
+                await().atMost(LONG_TIMEOUT)
                         .ignoreExceptions()
                         .until(() -> bed.a.ask("/v1/locks").statusCode() == 200);
             });
@@ -93,7 +93,7 @@ class EndOfTermTest extends Scenarios {
             // The reader joins once, and the shards that it gets come back.
             await().pollInterval(Duration.ofMillis(300))
                     .during(SETTLING)
-                    .atMost(LONG.plus(SETTLING))
+                    .atMost(LONG_TIMEOUT.plus(SETTLING))
                     .until(() ->
                             withoutId(each, "shards").getJsonArray("shards").isEmpty()
                                     && Call.running(healthy).size() == SHARDS);
@@ -109,7 +109,7 @@ class EndOfTermTest extends Scenarios {
             List<Driver> processes = List.of(each.startInA(), each.startInA(), each.startInA());
             List<Holder> holders = holders(each, processes.getFirst());
             List<Call> healthy = standbys(each, each.b(), KINDS.stream());
-            bed.together(() -> {});
+            bed.injectFaultAndReplacePods(() -> {});
 
             processes.getFirst().halt("KILL");
             Thread.sleep(300); // A real replacement needs longer to start.
@@ -131,7 +131,7 @@ class EndOfTermTest extends Scenarios {
     }
 
     /** One shard is handed over meanwhile, because pod b joins. */
-    @Order(LAST)
+    @Order(RUN_LAST_ORDER)
     @Test
     void longLeaseProtectsAStepThatBlocksForLongerThanTheValidity() throws Exception {
         replacePods(Duration.ofSeconds(24), 0);

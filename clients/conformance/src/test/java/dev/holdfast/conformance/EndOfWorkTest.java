@@ -1,6 +1,6 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Languages.LONG;
+import static dev.holdfast.conformance.LanguageClients.LONG_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.time.Duration;
@@ -23,7 +23,7 @@ class EndOfWorkTest extends Scenarios {
             List<Driver> processes = each.name().equals("threads")
                     ? List.of(each.startInA(), each.startInA(), each.startInA())
                     : List.of(each.startInA());
-            bed.once(() -> {}); // Processes that start would take the CPU from the first renewals.
+            bed.injectRecoverableFault(() -> {}); // Processes that start would take the CPU from the first renewals.
             List<Holder> holders = new ArrayList<>();
             for (String kind : KINDS) {
                 holders.add(holder(
@@ -40,10 +40,10 @@ class EndOfWorkTest extends Scenarios {
             for (Holder holder : holders) {
                 assertThat(holder.call().await("stop", holder.leases()))
                         .as("the steps of " + holder.kind() + " outlast the validity")
-                        .allMatch(stop -> stop.at() > terminatedAt + LEASE.toMillis());
+                        .allMatch(stop -> stop.atMillis() > terminatedAt + LEASE.toMillis());
             }
             Awaitility.await("the exit")
-                    .atMost(LONG)
+                    .atMost(LONG_TIMEOUT)
                     .until(() -> processes.stream().noneMatch(Driver::isAlive));
         });
     }
@@ -54,14 +54,14 @@ class EndOfWorkTest extends Scenarios {
         Duration longest = LEASE.multipliedBy(3);
         bed.run(each -> {
             Driver process = each.startInA();
-            bed.once(() -> {});
+            bed.injectRecoverableFault(() -> {});
             List<Holder> holders = KINDS.stream()
                     .map(kind -> holder(each, process, kind, "stray"))
                     .toList();
             long failedAt = System.currentTimeMillis();
 
             for (Holder rival : rivals(holders)) {
-                assertThat(rival.call().await("start", 1).getFirst().at() - failedAt)
+                assertThat(rival.call().await("start", 1).getFirst().atMillis() - failedAt)
                         .as("milliseconds until the standby of " + rival.kind() + " works")
                         .isLessThan(longest.toMillis());
             }

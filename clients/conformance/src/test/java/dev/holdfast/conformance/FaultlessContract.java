@@ -1,6 +1,6 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Languages.LONG;
+import static dev.holdfast.conformance.LanguageClients.LONG_TIMEOUT;
 import static dev.holdfast.conformance.Scenarios.LEASE;
 import static dev.holdfast.conformance.Scenarios.handOver;
 import static dev.holdfast.conformance.Scenarios.holder;
@@ -11,7 +11,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.conformance.Driver.Call;
 import dev.holdfast.conformance.Driver.Entry;
-import dev.holdfast.conformance.Languages.Language;
+import dev.holdfast.conformance.LanguageClients.Language;
 import dev.holdfast.conformance.Scenarios.Holder;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
@@ -34,7 +34,7 @@ interface FaultlessContract {
     /** A key that a client has leaked would stay held for longer. */
     Duration SHORT = LEASE.dividedBy(2);
 
-    Languages languages();
+    LanguageClients languages();
 
     /** Such clients have the call "try", and share one poll among the Leader locks of a process. */
     boolean hasClientsSinceFormat5();
@@ -71,7 +71,7 @@ interface FaultlessContract {
     @Test
     default void heldKeyAndWrongCallsHaveTheirOwnErrors() {
         languages().run(each -> {
-            each.inB("key", "hold", LONG, "taken").await("start", 1);
+            each.inB("key", "hold", LONG_TIMEOUT, "taken").await("start", 1);
             for (String kind : keyKinds()) {
                 for (Duration wait : List.of(ZERO, Duration.ofMillis(200))) {
                     Call call = each.inA(kind, "return", wait, "taken", "free");
@@ -105,7 +105,7 @@ interface FaultlessContract {
             List<Holder> holders = List.of(holder(each, "leader", "300"), holder(each, "shards", "300"));
             List<Holder> rivals = rivals(holders);
             AtomicInteger accepted = new AtomicInteger();
-            each.proxy().responses = (head, body) -> {
+            each.proxy().responseFilter = (head, body) -> {
                 accepted.addAndGet(head.contains("/resign") && body.contains("\"mode\"") ? 1 : 0);
                 return body;
             };
@@ -143,7 +143,7 @@ interface FaultlessContract {
             Holder leader = holder(each, "leader", "throw");
             assertThat(leader.call().result()).isEqualTo("thrown");
             Call rival = leader.rival().call();
-            Awaitility.await().atMost(LONG).until(() -> {
+            Awaitility.await().atMost(LONG_TIMEOUT).until(() -> {
                 // Without workers, pod a may be first to take the next term, and would keep it.
                 Long token = new JsonObject(send("GET", each.urlOfA() + "/v1/locks/" + each.lock("leader")))
                         .getLong("fencingToken");
@@ -164,7 +164,7 @@ interface FaultlessContract {
                 .run(each -> assertThat(holder(each, "shards", "return").call().await("start", 5).stream()
                                 .map(entry -> entry.name() + entry.number())
                                 .distinct())
-                        .hasSize(Languages.SHARDS));
+                        .hasSize(LanguageClients.SHARDS));
     }
 
     @Test
@@ -174,7 +174,7 @@ interface FaultlessContract {
                 assertThat(holder(each, kind, "nest").call().result()).isEqualTo("nested");
             }
             assertThat(holder(each, "leader", "nest").call().result()).isEqualTo("nested");
-            Call first = each.inA("key", "hold", LONG, "shared");
+            Call first = each.inA("key", "hold", LONG_TIMEOUT, "shared");
             first.await("start", 1);
             assertThat(each.inA("key", "return", Duration.ofMillis(50), "shared")
                             .result())
@@ -194,7 +194,7 @@ interface FaultlessContract {
         List<JsonObject> vectors = vectors();
         languages().run(each -> {
             for (JsonObject vector : vectors) {
-                Call call = each.a().call("key", "orders", "hold", LONG, vector.getString("key"));
+                Call call = each.a().call("key", "orders", "hold", LONG_TIMEOUT, vector.getString("key"));
                 Entry start = call.await("start", 1).getFirst();
                 assertThat(start.name()).isEqualTo(vector.getString("fence"));
                 assertThat(new JsonObject(send("GET", each.urlOfA() + "/v1/leases?lock=orders"))
@@ -225,12 +225,12 @@ interface FaultlessContract {
         languages().run(each -> {
             Random random = new Random(22);
             for (int i = 1; i <= 300; i++) {
-                Call call = each.b().call(i % 2 == 0 ? "key" : "keys", "lasting", "return", LONG, each.name() + i);
+                Call call = each.b().call(i % 2 == 0 ? "key" : "keys", "lasting", "return", LONG_TIMEOUT, each.name() + i);
                 LockSupport.parkNanos(random.nextLong(1L << random.nextInt(17, 25)));
                 assertThat(call.cancel().result()).isIn("ok", "cancelled");
                 if (i % 30 == 0) {
                     Awaitility.await()
-                            .atMost(LONG.dividedBy(2))
+                            .atMost(LONG_TIMEOUT.dividedBy(2))
                             .untilAsserted(() -> assertThat(send("GET", each.urlOfB() + "/v1/leases?lock=lasting"))
                                     .doesNotContain(each.name()));
                 }

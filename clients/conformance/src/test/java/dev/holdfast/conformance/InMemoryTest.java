@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Timeout;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class InMemoryTest implements CurrentClientsContract {
     private Map<String, List<String>> drivers;
-    private Languages pods;
+    private LanguageClients pods;
 
     @BeforeAll
     @Timeout(900)
@@ -45,7 +45,7 @@ class InMemoryTest implements CurrentClientsContract {
     }
 
     @Override
-    public Languages languages() {
+    public LanguageClients languages() {
         return pods;
     }
 

@@ -1,6 +1,6 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Languages.LONG;
+import static dev.holdfast.conformance.LanguageClients.LONG_TIMEOUT;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -50,8 +50,8 @@ class InstallTest {
                 git -C repository -c user.name=test -c user.email=test@example.com commit -qm test
                 repository/clients/package release
                 git clone -q repository holdfast
-                """.formatted(Driver.CLIENTS)).output();
-        nodes = new RedisCluster(3, LONG);
+                """.formatted(Driver.CLIENTS_FOLDER)).output();
+        nodes = new RedisCluster(3, LONG_TIMEOUT);
         sidecar = new SidecarProcess(
                 "pod",
                 "reports",
@@ -110,7 +110,7 @@ class InstallTest {
     }
 
     private static String firstCommand(String client) throws IOException {
-        return Files.readAllLines(Driver.CLIENTS.resolve(client + "/README.md")).stream()
+        return Files.readAllLines(Driver.CLIENTS_FOLDER.resolve(client + "/README.md")).stream()
                 .filter(line -> line.startsWith("    "))
                 .findFirst()
                 .orElseThrow();

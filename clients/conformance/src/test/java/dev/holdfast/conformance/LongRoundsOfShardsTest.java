@@ -1,7 +1,7 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Languages.LONG;
-import static dev.holdfast.conformance.Languages.SHARDS;
+import static dev.holdfast.conformance.LanguageClients.LONG_TIMEOUT;
+import static dev.holdfast.conformance.LanguageClients.SHARDS;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -38,16 +38,16 @@ class LongRoundsOfShardsTest extends Scenarios {
     void onlyRoundsThatOutlastTheTimeoutAreReportedAndTheWarningRepeats() {
         bed.run(each -> {
             Driver process = each.startInA();
-            bed.once(() -> {}); // Processes that start would take the CPU from the first renewals.
-            Call hung = process.call("shards", each.lock("hung"), "hold", LONG);
-            Call brief = process.call("shards", each.lock("short"), "busy", LONG);
-            Call failing = process.call("shards", each.lock("failing"), "throw", LONG);
+            bed.injectRecoverableFault(() -> {}); // Processes that start would take the CPU from the first renewals.
+            Call hung = process.call("shards", each.lock("hung"), "hold", LONG_TIMEOUT);
+            Call brief = process.call("shards", each.lock("short"), "busy", LONG_TIMEOUT);
+            Call failing = process.call("shards", each.lock("failing"), "throw", LONG_TIMEOUT);
 
             // The backoff before each shard's sixth round is 16 s, which is longer than the timeout.
             failing.await("start", 4 * SHARDS);
             failing.await("start", 6 * SHARDS);
 
-            List<String> warnings = await().atMost(LONG).until(() -> warnings(process), lines -> lines.size() >= 2);
+            List<String> warnings = await().atMost(LONG_TIMEOUT).until(() -> warnings(process), lines -> lines.size() >= 2);
             for (int i = 0; i < warnings.size(); i++) {
                 Matcher warning = WARNING.matcher(warnings.get(i));
                 assertThat(warnings.get(i)).contains(each.lock("hung"));
@@ -70,19 +70,19 @@ class LongRoundsOfShardsTest extends Scenarios {
         bed.run(each -> {
             String lock = each.lock("batches");
             Driver process = each.startInA();
-            bed.once(() -> {});
-            Call first = process.call("shards", lock, "step-" + batch.toMillis(), LONG);
+            bed.injectRecoverableFault(() -> {});
+            Call first = process.call("shards", lock, "step-" + batch.toMillis(), LONG_TIMEOUT);
             first.await("start", SHARDS);
 
-            Call second = each.b().call("shards", lock, "hold", LONG);
-            await().atMost(LONG).until(() -> !leaving(each.urlOfA(), lock).isEmpty());
+            Call second = each.b().call("shards", lock, "hold", LONG_TIMEOUT);
+            await().atMost(LONG_TIMEOUT).until(() -> !leaving(each.urlOfA(), lock).isEmpty());
             long leavingAt = System.currentTimeMillis();
             process.signal("TERM");
 
-            await().atMost(batch.plus(LONG)).until(() -> !process.isAlive());
+            await().atMost(batch.plus(LONG_TIMEOUT)).until(() -> !process.isAlive());
             second.await("start", SHARDS);
             assertThat(first.await("stop", SHARDS))
-                    .extracting(Entry::at)
+                    .extracting(Entry::atMillis)
                     .as("the batches outlast the default timeout")
                     .allMatch(at -> at > leavingAt + DEFAULT_TIMEOUT.toMillis());
             assertThat(warnings(process)).isEmpty();

@@ -1,12 +1,12 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Languages.LONG;
+import static dev.holdfast.conformance.LanguageClients.LONG_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.conformance.Driver.Call;
 import dev.holdfast.conformance.Driver.Entry;
-import dev.holdfast.conformance.Languages.Language;
+import dev.holdfast.conformance.LanguageClients.Language;
 import dev.holdfast.kit.CommandLine;
 import dev.holdfast.kit.CommandResult;
 import dev.holdfast.kit.HttpCalls;
@@ -82,7 +82,7 @@ class ModeTableCallsTest {
     @Timeout(900)
     void start(@TempDir Path folder) throws Exception {
         CommandLine.bash(
-                        Driver.CLIENTS,
+                        Driver.CLIENTS_FOLDER,
                         "CGO_ENABLED=0 go build -C go -o ../conformance/" + SUPERVISOR + " ./cmd/holdfast-run")
                 .output();
         pods = new Pods(folder, Driver.build());
@@ -127,12 +127,12 @@ class ModeTableCallsTest {
         for (int slot = 0; slot < column.holders; slot++) {
             assertThat(call(each.a(), "keep", lock, "return").result()).isEqualTo("ok");
         }
-        await().atMost(LONG)
+        await().atMost(LONG_TIMEOUT)
                 .until(() -> call(each.b(), "keep", lock, "return").result().equals("held"));
     }
 
     private static Call call(Driver driver, String kind, String lock, String behavior) {
-        return driver.call(kind, lock, behavior, kind.equals("try") ? Duration.ZERO : LONG, kind, "second");
+        return driver.call(kind, lock, behavior, kind.equals("try") ? Duration.ZERO : LONG_TIMEOUT, kind, "second");
     }
 
     @ParameterizedTest
@@ -146,7 +146,7 @@ class ModeTableCallsTest {
         CommandResult result = CommandLine.of(command.split(" ", -1))
                 .with("--", "sh", "-c", "echo works in slot $HOLDFAST_SLOT")
                 .env("HOLDFAST_URL", pods.a.base())
-                .timeout(LONG)
+                .timeout(LONG_TIMEOUT)
                 .run();
 
         assertThat(result.code()).as(result.output()).isEqualTo(cell.works() ? 0 : 125);
@@ -171,7 +171,7 @@ class ModeTableCallsTest {
 
         if (cell.works()) {
             // Some requests succeed only after the pod has acquired the lock.
-            await().pollDelay(Duration.ZERO).atMost(LONG).untilAsserted(() -> {
+            await().pollDelay(Duration.ZERO).atMost(LONG_TIMEOUT).untilAsserted(() -> {
                 HttpResponse<InputStream> response = http.send(request, BodyHandlers.ofInputStream());
                 response.body().close(); // A stream has no end.
                 assertThat(response.statusCode()).isBetween(200, 202);
@@ -196,8 +196,8 @@ class ModeTableCallsTest {
     }
 
     /** Two pods with a lock for each column and client. Only pod a has the locks of holdfast-run and of the requests. */
-    private static final class Pods extends Languages {
-        private final RedisCluster nodes = new RedisCluster(3, LONG);
+    private static final class Pods extends LanguageClients {
+        private final RedisCluster nodes = new RedisCluster(3, LONG_TIMEOUT);
         private final SidecarProcess a;
         private final SidecarProcess b;
 

@@ -1,6 +1,6 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Languages.LONG;
+import static dev.holdfast.conformance.LanguageClients.LONG_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.redis.NodeSet;
@@ -27,13 +27,13 @@ abstract class RollbackContract extends ClientContract implements SeveralHolders
         NodeSet set = bed.nodes.set();
         Map<String, String> environment = Map.of("HOLDFAST_STATE", state.toString());
         for (List<String> version : List.of(List.<String>of(), options, List.<String>of())) {
-            try (var sidecar = new SidecarProcess("c", "saved", LONG, set, set.nodes(), environment, version);
+            try (var sidecar = new SidecarProcess("c", "saved", LONG_TIMEOUT, set, set.nodes(), environment, version);
                     HttpClient client = HttpClient.newHttpClient()) {
                 HttpRequest poll = HttpRequest.newBuilder(URI.create(sidecar.base() + "/v1/locks/saved/held"))
                         .header("Holdfast-Worker", "only")
                         .build();
                 String response = Awaitility.await()
-                        .atMost(LONG)
+                        .atMost(LONG_TIMEOUT)
                         .ignoreExceptions()
                         .until(() -> client.send(poll, BodyHandlers.ofString()), it -> it.statusCode() == 200)
                         .body();

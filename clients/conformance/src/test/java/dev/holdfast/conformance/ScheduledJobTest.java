@@ -1,6 +1,6 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Languages.LONG;
+import static dev.holdfast.conformance.LanguageClients.LONG_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.conformance.Driver.Call;
@@ -35,7 +35,7 @@ class ScheduledJobTest extends Scenarios {
                     Driver crashing = tick == CRASH ? pods.removeLast() : null;
                     if (crashing != null) {
                         ticks.values().forEach(calls -> calls.forEach(Call::result));
-                        crashing.call("once", each.lock("key"), "hold", LONG, key)
+                        crashing.call("once", each.lock("key"), "hold", LONG_TIMEOUT, key)
                                 .await("start", 1);
                     }
                     List<Driver> order = new ArrayList<>(pods);
@@ -43,10 +43,10 @@ class ScheduledJobTest extends Scenarios {
                     ticks.put(
                             key,
                             order.stream()
-                                    .map(pod -> pod.call("once", each.lock("key"), "busy", LONG, key))
+                                    .map(pod -> pod.call("once", each.lock("key"), "busy", LONG_TIMEOUT, key))
                                     .toList());
                     if (crashing != null) {
-                        bed.together(bed.a::kill);
+                        bed.injectFaultAndReplacePods(bed.a::kill);
                         crashing.halt("KILL");
                     }
                     Thread.sleep(PERIOD);

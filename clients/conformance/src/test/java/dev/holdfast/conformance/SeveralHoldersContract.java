@@ -1,6 +1,6 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Languages.LONG;
+import static dev.holdfast.conformance.LanguageClients.LONG_TIMEOUT;
 import static java.time.Duration.ZERO;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -18,7 +18,7 @@ interface SeveralHoldersContract extends FaultlessContract {
             Call holder = each.b().call("try", "pairs", "hold", ZERO, key);
             holder.await("start", 1);
             for (int round = 0; round < 2; round++) {
-                Call once = each.a().call("once", "pairs", "return", LONG, key);
+                Call once = each.a().call("once", "pairs", "return", LONG_TIMEOUT, key);
 
                 assertThat(once.result()).isEqualTo("refused");
                 assertThat(once.entries("start")).isEmpty();

@@ -1,6 +1,6 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Languages.LONG;
+import static dev.holdfast.conformance.LanguageClients.LONG_TIMEOUT;
 import static java.time.Duration.ZERO;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -37,11 +37,11 @@ class SidecarOfFormat2Test extends ClientContract {
     void severalKeysAreRefusedThereButExcludeItsKeys() {
         bed.run(each -> {
             assertThat(each.inA("keys", "return", ZERO, "x", "y").result()).isEqualTo("refused");
-            Call old = each.inA("key", "hold", LONG, "y");
+            Call old = each.inA("key", "hold", LONG_TIMEOUT, "y");
             old.await("start", 1);
             assertThat(each.inB("keys", "return", ZERO, "x", "y").result()).isEqualTo("held");
             old.cancel();
-            each.inB("keys", "hold", LONG, "x", "y").await("start", 2);
+            each.inB("keys", "hold", LONG_TIMEOUT, "x", "y").await("start", 2);
             assertThat(each.inA("key", "return", ZERO, "y").result()).isEqualTo("held");
         });
     }
@@ -49,13 +49,13 @@ class SidecarOfFormat2Test extends ClientContract {
     /** Each engine stands for a new pod. Far back in such a queue it only polls, while the released sidecar stays subscribed. */
     @Test
     void releasedAndNewWaitersShareALongQueue() throws Exception {
-        Lock key = Lock.key("lasting/queue", LONG);
+        Lock key = Lock.key("lasting/queue", LONG_TIMEOUT);
         String acquire = "/v1/locks/lasting/keys/queue/acquire";
         List<Long> tokens = new CopyOnWriteArrayList<>();
         List<Future<?>> waiters = new ArrayList<>();
         ExecutorService threads = Executors.newCachedThreadPool();
         try (Redlock first = bed.nodes.set().open("first")) {
-            Lease held = ((Acquired) first.acquire(key, LONG)).lease();
+            Lease held = ((Acquired) first.acquire(key, LONG_TIMEOUT)).lease();
             assertThat(bed.a.send("POST", acquire, "{}").get().statusCode()).isEqualTo(409);
             for (int i = 0; i < 40; i++) {
                 String pod = "new-" + i;
@@ -73,7 +73,7 @@ class SidecarOfFormat2Test extends ClientContract {
                                 })
                                 : threads.submit(() -> {
                                     try (Redlock engine = bed.nodes.set().open(pod)) {
-                                        try (Lease lease = ((Acquired) engine.acquire(key, LONG)).lease()) {
+                                        try (Lease lease = ((Acquired) engine.acquire(key, LONG_TIMEOUT)).lease()) {
                                             tokens.add(lease.fencingToken());
                                         }
                                         return engine.drain().get(); // As a sidecar does before it ends.

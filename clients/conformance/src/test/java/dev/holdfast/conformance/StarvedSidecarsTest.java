@@ -1,6 +1,6 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Languages.LONG;
+import static dev.holdfast.conformance.LanguageClients.LONG_TIMEOUT;
 import static java.time.Duration.ZERO;
 import static org.awaitility.Awaitility.await;
 
@@ -32,14 +32,14 @@ class StarvedSidecarsTest extends Scenarios {
                             .map(process -> process.call("leader", "election-" + i, "hold", ZERO)))
                     .toList();
             int locks = calls.size() / 2;
-            await().atMost(LONG).until(() -> Call.running(calls).size() == locks);
+            await().atMost(LONG_TIMEOUT).until(() -> Call.running(calls).size() == locks);
 
-            bed.once(() -> {
+            bed.injectRecoverableFault(() -> {
                 bed.a.throttle(Duration.ofSeconds(3));
                 bed.b.throttle(Duration.ofSeconds(3));
             });
-            await().atMost(LONG).until(() -> Call.running(calls).size() < locks);
-            bed.once(() -> {
+            await().atMost(LONG_TIMEOUT).until(() -> Call.running(calls).size() < locks);
+            bed.injectRecoverableFault(() -> {
                 Thread.sleep(TWO_LEASES);
                 bed.a.unthrottle();
                 bed.b.unthrottle();

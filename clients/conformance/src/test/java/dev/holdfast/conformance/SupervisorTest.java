@@ -1,6 +1,6 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Languages.LONG;
+import static dev.holdfast.conformance.LanguageClients.LONG_TIMEOUT;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -53,10 +53,10 @@ class SupervisorTest {
 
     private void start(String setting, Object value) throws Exception {
         CommandLine.bash(
-                        Driver.CLIENTS,
+                        Driver.CLIENTS_FOLDER,
                         "CGO_ENABLED=0 go build -C go -o ../conformance/target/holdfast-run ./cmd/holdfast-run")
                 .output();
-        nodes = new RedisCluster(3, LONG);
+        nodes = new RedisCluster(3, LONG_TIMEOUT);
         Path locks = Files.createDirectory(folder.resolve("locks"));
         Files.writeString(
                 locks.resolve("reports.json"),

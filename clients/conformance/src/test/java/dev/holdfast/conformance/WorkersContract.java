@@ -1,12 +1,12 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Languages.SHARDS;
+import static dev.holdfast.conformance.LanguageClients.SHARDS;
 import static java.time.Duration.ZERO;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.conformance.Driver.Call;
 import dev.holdfast.conformance.Driver.Entry;
-import dev.holdfast.conformance.Languages.Language;
+import dev.holdfast.conformance.LanguageClients.Language;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -96,14 +96,14 @@ abstract class WorkersContract extends Scenarios {
             List<Holder> holders = holders(each, frozen, "hold");
             List<Call> standbys = standbys(each, pod.equals("another pod") ? each.b() : each.a());
             awaitRunning(standbys, pod.equals("another pod") ? SHARDS / 2 : 0);
-            bed.once(() -> {});
+            bed.injectRecoverableFault(() -> {});
 
             long frozenAt = frozen.halt("STOP");
             disturb();
 
             assertThat(awaitRunning(standbys, 1 + SHARDS))
                     .allMatch(start ->
-                            start.at() < frozenAt + lease().plusSeconds(2).toMillis());
+                            start.atMillis() < frozenAt + lease().plusSeconds(2).toMillis());
             assertThat(Call.running(standbys.subList(0, 1)).getFirst().number())
                     .isGreaterThan(holders.getFirst().token());
             frozen.signal("CONT");
@@ -133,7 +133,7 @@ abstract class WorkersContract extends Scenarios {
         bed.run(each -> {
             List<Holder> holders = holders(
                     each, each.startInA(), Long.toString(validity.plusSeconds(3).toMillis()));
-            bed.once(() -> {});
+            bed.injectRecoverableFault(() -> {});
             List<Holder> rivals = rivals(holders);
             KINDS.forEach(kind -> handOver(bed.a, each.lock(kind)));
             disturb();
@@ -144,7 +144,7 @@ abstract class WorkersContract extends Scenarios {
     }
 
     /** A later worker would continue a term at once if the end of one call had counted for the others. */
-    @Order(LAST)
+    @Order(RUN_LAST_ORDER)
     @Test
     void callsOfOneProcessEndOneByOneAndCrashTogether() throws Exception {
         replacePods(lease(), 3 * bed.count());
@@ -181,7 +181,7 @@ abstract class WorkersContract extends Scenarios {
     }
 
     /** Each process runs all fifty, and leads some of them. */
-    @Order(LAST)
+    @Order(RUN_LAST_ORDER)
     @Test
     void fiftyElectionsNeedTwentyPollsASecondAtMost() throws Exception {
         int elections = 50;
@@ -195,10 +195,10 @@ abstract class WorkersContract extends Scenarios {
             awaitRunning(leading, leading.size());
             disturb();
             awaitRunning(leading, leading.size());
-            bed.once(() -> {});
+            bed.injectRecoverableFault(() -> {});
             Thread.sleep(1500); // A client connects again after a second.
             List<String> requests = new CopyOnWriteArrayList<>();
-            each.proxy().requests = (head, body) -> {
+            each.proxy().requestFilter = (head, body) -> {
                 requests.add(head + body);
                 return body;
             };

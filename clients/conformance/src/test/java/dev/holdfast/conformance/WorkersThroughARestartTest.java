@@ -14,11 +14,11 @@ class WorkersThroughARestartTest extends WorkersContract {
 
     @Override
     void disturb() throws Exception {
-        bed.once(() -> {
+        bed.injectRecoverableFault(() -> {
             bed.a.kill();
             bed.a.startAgain();
             Awaitility.await()
-                    .atMost(Languages.LONG)
+                    .atMost(LanguageClients.LONG_TIMEOUT)
                     .ignoreExceptions()
                     .until(() -> bed.a.ask("/v1/locks/orders").statusCode() == 200);
         });

@@ -27,13 +27,13 @@ import java.util.stream.Stream;
 /** Controls a subprocess that runs one language's client in one pod, and collects the log of its work. Thread-safe. */
 final class Driver implements AutoCloseable {
     /** The folder with the clients of all languages. */
-    static final Path CLIENTS = Path.of("..").toAbsolutePath().normalize();
+    static final Path CLIENTS_FOLDER = Path.of("..").toAbsolutePath().normalize();
 
-    /** @param at milliseconds of the wall clock, which the worker itself has read */
-    record Entry(long at, String call, String event, String name, long number) {
+    /** @param atMillis milliseconds of the wall clock, which the worker itself has read */
+    record Entry(long atMillis, String call, String event, String name, long number) {
         /** Whether it is the same event of the same work, at any time. */
         boolean isSame(Entry other) {
-            return equals(new Entry(at, other.call, other.event, other.name, other.number));
+            return equals(new Entry(atMillis, other.call, other.event, other.name, other.number));
         }
     }
 
@@ -48,8 +48,8 @@ final class Driver implements AutoCloseable {
 
     /** Builds the drivers, and returns the command of each language. The property {@code clients} selects some. */
     static Map<String, List<String>> build() throws Exception {
-        CommandLine.bash(CLIENTS, "node/build").output();
-        return commands(CLIENTS, Jdk.classPath());
+        CommandLine.bash(CLIENTS_FOLDER, "node/build").output();
+        return commands(CLIENTS_FOLDER, Jdk.classPath());
     }
 
     /** @param clients has a folder for each language, of which Node's is built */

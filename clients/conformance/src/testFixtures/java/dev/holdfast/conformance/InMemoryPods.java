@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Map;
 
 /** A conformance setup without sidecars: each language's in-memory locks replace the sidecars of the pods a and b. */
-final class InMemoryPods extends Languages {
+final class InMemoryPods extends LanguageClients {
     private final List<Process> hosts = new ArrayList<>();
 
     InMemoryPods(Map<String, List<String>> drivers) throws IOException {
@@ -25,7 +25,7 @@ final class InMemoryPods extends Languages {
 
     @Override
     List<String> overlapsIn(List<List<Driver.Entry>> logs) {
-        return logs.stream().flatMap(log -> Overlaps.in(log).stream()).toList();
+        return logs.stream().flatMap(log -> OverlapChecker.findOverlaps(log).stream()).toList();
     }
 
     @Override

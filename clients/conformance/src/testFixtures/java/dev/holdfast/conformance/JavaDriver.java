@@ -24,7 +24,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 
 /** The conformance driver program for the Java client. The suite's README describes its protocol. */
-record JavaDriver(Holdfast client, String id, String kind, String lock, Duration longest, List<String> keys) {
+record JavaDriver(Holdfast client, String id, String kind, String lock, Duration maxWait, List<String> keys) {
 
     public static void main(String[] arguments) {
         Holdfast client = Holdfast.connect();
@@ -89,7 +89,7 @@ record JavaDriver(Holdfast client, String id, String kind, String lock, Duration
     private boolean run(String behavior) throws InterruptedException {
         switch (kind) {
             case "key" -> {
-                return client.withKey(lock, keys.getFirst(), longest, lease -> work(behavior, List.of(lease)));
+                return client.withKey(lock, keys.getFirst(), maxWait, lease -> work(behavior, List.of(lease)));
             }
             case "try" -> {
                 return client.tryWithKey(lock, keys.getFirst(), lease -> work(behavior, List.of(lease)));
@@ -98,18 +98,18 @@ record JavaDriver(Holdfast client, String id, String kind, String lock, Duration
                 Optional<Lease> lease = client.acquire(lock, keys.getFirst(), Duration.ZERO);
                 if (lease.isPresent()) {
                     work(behavior, List.of(lease.get()));
-                    lease.get().release(longest);
+                    lease.get().release(maxWait);
                 }
                 return lease.isPresent();
             }
             case "once" -> {
-                return client.once(lock, keys.getFirst(), longest, lease -> work(behavior, List.of(lease)));
+                return client.once(lock, keys.getFirst(), maxWait, lease -> work(behavior, List.of(lease)));
             }
             case "keys" -> {
                 return client.withKeys(
                         lock,
                         keys,
-                        longest,
+                        maxWait,
                         leases -> work(behavior, keys.stream().map(leases::get).toList()));
             }
             case "leader" -> client.leader(lock).run(lease -> work(behavior, List.of(lease)));

@@ -20,7 +20,7 @@ import java.util.regex.Pattern;
  */
 final class ResponseProxy implements AutoCloseable {
 
-    private static final Pattern LENGTH = Pattern.compile("(?i)content-length: (\\d+)");
+    private static final Pattern CONTENT_LENGTH_PATTERN = Pattern.compile("(?i)content-length: (\\d+)");
     private static final String UNKNOWN_EVENT = "event: later\ndata: {\"held\":false}\n\n";
 
     /** Returns the body to pass on, or throws to end the connection. It may block. */
@@ -31,8 +31,8 @@ final class ResponseProxy implements AutoCloseable {
         String apply(String head, String body) throws IOException, InterruptedException;
     }
 
-    volatile Filter requests = Filter.NONE;
-    volatile Filter responses = Filter.NONE;
+    volatile Filter requestFilter = Filter.NONE;
+    volatile Filter responseFilter = Filter.NONE;
     private final ServerSocket server = new ServerSocket(0, 500, InetAddress.getLoopbackAddress());
 
     ResponseProxy(int sidecar) throws IOException {
@@ -54,17 +54,17 @@ final class ResponseProxy implements AutoCloseable {
             BlockingQueue<String> heads = new LinkedBlockingQueue<>();
             start(() -> {
                 try (client) {
-                    pass(sidecar, client, (_, body) -> responses.apply(heads.take(), body));
+                    forward(sidecar, client, (_, body) -> responseFilter.apply(heads.take(), body));
                 }
             });
-            pass(client, sidecar, (head, body) -> {
+            forward(client, sidecar, (head, body) -> {
                 heads.add(head);
-                return requests.apply(head, body);
+                return requestFilter.apply(head, body);
             });
         }
     }
 
-    private static void pass(Socket from, Socket to, Filter filter) throws IOException, InterruptedException {
+    private static void forward(Socket from, Socket to, Filter filter) throws IOException, InterruptedException {
         InputStream in = new BufferedInputStream(from.getInputStream());
         to.setTcpNoDelay(true);
         while (true) {
@@ -76,7 +76,7 @@ final class ResponseProxy implements AutoCloseable {
                 in.transferTo(to.getOutputStream());
                 return;
             }
-            Matcher length = LENGTH.matcher(head);
+            Matcher length = CONTENT_LENGTH_PATTERN.matcher(head);
             String body = filter.apply(
                     head, new String(in.readNBytes(length.find() ? Integer.parseInt(length.group(1)) : 0), ISO_8859_1));
             to.getOutputStream()

@@ -1,10 +1,10 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Languages.LONG;
+import static dev.holdfast.conformance.LanguageClients.LONG_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.conformance.Driver.Call;
-import dev.holdfast.conformance.Languages.Language;
+import dev.holdfast.conformance.LanguageClients.Language;
 import dev.holdfast.kit.HttpCalls;
 import dev.holdfast.sidecar.faults.SidecarProcess;
 import java.io.IOException;
@@ -34,7 +34,7 @@ abstract class Scenarios {
     static final Duration LEASE = Duration.ofSeconds(4);
 
     /** These scenarios break their pods. The others share theirs. */
-    static final int LAST = Integer.MAX_VALUE;
+    static final int RUN_LAST_ORDER = Integer.MAX_VALUE;
 
     Testbed bed;
     List<String> options;
@@ -66,7 +66,7 @@ abstract class Scenarios {
         return Map.of();
     }
 
-    public Languages languages() {
+    public LanguageClients languages() {
         return bed;
     }
 
@@ -113,7 +113,7 @@ abstract class Scenarios {
         }
 
         Holder rival() {
-            return new Holder(language, kind, language.inB(kind, "hold", LONG, kind, "second"));
+            return new Holder(language, kind, language.inB(kind, "hold", LONG_TIMEOUT, kind, "second"));
         }
 
         long token() {
@@ -131,9 +131,9 @@ abstract class Scenarios {
 
     /** Returns when the work has started in this process of pod a. */
     static Holder holder(Language each, Driver process, String kind, String behavior) {
-        Holder holder = new Holder(each, kind, process.call(kind, each.lock(kind), behavior, LONG, kind, "second"));
+        Holder holder = new Holder(each, kind, process.call(kind, each.lock(kind), behavior, LONG_TIMEOUT, kind, "second"));
         if (kind.equals("leader")) {
-            Awaitility.await().atMost(LONG).until(() -> {
+            Awaitility.await().atMost(LONG_TIMEOUT).until(() -> {
                 handOver(each.urlOfB(), each.lock(kind));
                 return !holder.call.entries("start").isEmpty();
             });
@@ -145,14 +145,14 @@ abstract class Scenarios {
     /** A pod in which no worker has ever appeared leads by itself, as it does for plain HTTP. */
     static void leadOnceInB(Language each) {
         Call call = each.inB("leader", "return", Duration.ZERO);
-        Awaitility.await().atMost(LONG).until(() -> {
+        Awaitility.await().atMost(LONG_TIMEOUT).until(() -> {
             handOver(each.urlOfA(), each.lock("leader"));
             return !call.entries("result").isEmpty();
         });
     }
 
     static List<Driver.Entry> awaitRunning(List<Call> calls, int count) {
-        return Awaitility.await().atMost(LONG).until(() -> Call.running(calls), running -> running.size() == count);
+        return Awaitility.await().atMost(LONG_TIMEOUT).until(() -> Call.running(calls), running -> running.size() == count);
     }
 
     static List<Holder> rivals(List<Holder> holders) {
@@ -179,7 +179,7 @@ abstract class Scenarios {
     /** Waits for a line in the log of a client, and returns all that match. */
     static List<String> awaitLog(Driver process, String pattern) {
         return Awaitility.await(pattern)
-                .atMost(LONG)
+                .atMost(LONG_TIMEOUT)
                 .until(
                         () -> process.errors().stream()
                                 .filter(Pattern.compile(pattern).asPredicate())

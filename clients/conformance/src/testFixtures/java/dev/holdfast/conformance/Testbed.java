@@ -12,8 +12,8 @@ import java.util.List;
 import java.util.Map;
 
 /** Three Redis nodes, and the real sidecars of the pods a and b. */
-final class Testbed extends Languages {
-    final RedisCluster nodes = new RedisCluster(3, LONG);
+final class Testbed extends LanguageClients {
+    final RedisCluster nodes = new RedisCluster(3, LONG_TIMEOUT);
     final SidecarProcess a;
     final SidecarProcess b;
     private final Path folder;
@@ -48,7 +48,7 @@ final class Testbed extends Languages {
         for (int i = 0; i < elections; i++) {
             write(locks, config("election-" + i, "Leader", Duration.ofSeconds(10)));
         }
-        write(locks, config("lasting", "Mutex", LONG));
+        write(locks, config("lasting", "Mutex", LONG_TIMEOUT));
         write(locks, config("pairs", "Mutex", lease).put("holders", 2));
         write(locks, config("delayed", "Mutex", lease).put("lockDelay", "12s"));
         a = sidecar(folder, "a", lease, optionsOfA);
@@ -68,7 +68,7 @@ final class Testbed extends Languages {
 
     /** Starts the sidecar of a further pod, which the caller must close. */
     SidecarProcess sidecar(String pod) throws IOException {
-        return sidecar(folder, pod, LONG, List.of());
+        return sidecar(folder, pod, LONG_TIMEOUT, List.of());
     }
 
     private SidecarProcess sidecar(Path folder, String pod, Duration lease, List<String> options) throws IOException {

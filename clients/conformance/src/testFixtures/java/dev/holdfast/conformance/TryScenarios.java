@@ -1,13 +1,13 @@
 package dev.holdfast.conformance;
 
-import static dev.holdfast.conformance.Languages.LONG;
+import static dev.holdfast.conformance.LanguageClients.LONG_TIMEOUT;
 import static dev.holdfast.conformance.Scenarios.LEASE;
 import static java.time.Duration.ZERO;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
 import dev.holdfast.conformance.Driver.Call;
-import dev.holdfast.conformance.Languages.Language;
+import dev.holdfast.conformance.LanguageClients.Language;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -31,7 +31,7 @@ final class TryScenarios {
 
     private TryScenarios() {}
 
-    static Stream<DynamicTest> withoutFaults(Languages pods) {
+    static Stream<DynamicTest> withoutFaults(LanguageClients pods) {
         return Stream.of(
                 dynamicTest("a free key runs", () -> pods.run(TryScenarios::freeKeyRuns)),
                 dynamicTest("a held key is refused", () -> pods.run(TryScenarios::heldKeyIsRefusedDespiteItsRelease)),
@@ -45,36 +45,36 @@ final class TryScenarios {
     }
 
     /** This lock's lease is long, so no renewal ends a watch, and no leaked key expires unnoticed. */
-    private static Call tryLasting(Language each, String behavior, String key) {
+    private static Call tryLongLeaseKey(Language each, String behavior, String key) {
         return each.a().call("try", "lasting", behavior, ZERO, each.name() + key);
     }
 
-    private static Call holdLasting(Language each, String key) {
+    private static Call holdLongLeaseKey(Language each, String key) {
         Call holder = each.b().call("key", "lasting", "hold", LEASE.dividedBy(2), each.name() + key);
         holder.await("start", 1);
         return holder;
     }
 
     private static void freeKeyRuns(Language each) {
-        assertThat(tryLasting(each, "return", "-free").result()).isEqualTo("ok");
-        assertThat(tryLasting(each, "throw", "-free").result()).isEqualTo("thrown");
-        assertThat(tryLasting(each, "nest", "-free").result()).isEqualTo("nested");
+        assertThat(tryLongLeaseKey(each, "return", "-free").result()).isEqualTo("ok");
+        assertThat(tryLongLeaseKey(each, "throw", "-free").result()).isEqualTo("thrown");
+        assertThat(tryLongLeaseKey(each, "nest", "-free").result()).isEqualTo("nested");
         if (!each.name().equals("java")) { // Its call has no parameter for a wait.
-            assertThat(each.inA("try", "return", LONG, "free").result()).isEqualTo("refused");
+            assertThat(each.inA("try", "return", LONG_TIMEOUT, "free").result()).isEqualTo("refused");
         }
     }
 
     static void heldKeyIsRefusedDespiteItsRelease(Language each) throws InterruptedException {
-        Call holder = holdLasting(each, "-held");
+        Call holder = holdLongLeaseKey(each, "-held");
         CountDownLatch refused = new CountDownLatch(1);
-        each.proxy().responses = (_, body) -> {
+        each.proxy().responseFilter = (_, body) -> {
             if (body.contains("\"holder\"")) {
                 refused.countDown();
             }
             return body;
         };
 
-        Call call = tryLasting(each, "return", "-held");
+        Call call = tryLongLeaseKey(each, "return", "-held");
         // A call that only watches the holder gets no refusal. In memory, it would watch for three seconds.
         boolean wasRefused = refused.await(2500, TimeUnit.MILLISECONDS);
         holder.cancel().result();
@@ -82,7 +82,7 @@ final class TryScenarios {
         assertThat(call.result()).isEqualTo("held");
         assertThat(call.entries("start")).isEmpty();
         assertThat(wasRefused).isTrue();
-        holdLasting(each, "-held");
+        holdLongLeaseKey(each, "-held");
     }
 
     private static void oneOfManyRuns(Language each) {
@@ -92,7 +92,7 @@ final class TryScenarios {
                     .mapToObj(i -> (i % 2 == 0 ? each.a() : each.b()).call("try", each.lock("try"), "hold", ZERO, key))
                     .toList();
             Awaitility.await()
-                    .atMost(LONG)
+                    .atMost(LONG_TIMEOUT)
                     .until(() -> calls.stream()
                             .allMatch(call -> !call.entries("start").isEmpty()
                                     || !call.entries("result").isEmpty()));
@@ -105,20 +105,20 @@ final class TryScenarios {
     private static void lostResponses(Language each) {
         Set<String> seen = ConcurrentHashMap.newKeySet();
         AtomicBoolean isNew = new AtomicBoolean();
-        each.proxy().requests = (_, body) -> {
+        each.proxy().requestFilter = (_, body) -> {
             isNew.set(seen.add(body.replaceAll("\"requestId\": ?\"[^\"]*\"", "")));
             return body;
         };
-        each.proxy().responses = (_, body) -> {
+        each.proxy().responseFilter = (_, body) -> {
             if (isNew.get()) {
                 throw new IOException("the first response to each kind of request is lost");
             }
             return body;
         };
-        assertThat(tryLasting(each, "return", "-lost").result()).isEqualTo("ok");
-        holdLasting(each, "-lost");
+        assertThat(tryLongLeaseKey(each, "return", "-lost").result()).isEqualTo("ok");
+        holdLongLeaseKey(each, "-lost");
 
-        each.inB("key", "hold", LONG, "lost").await("start", 1);
+        each.inB("key", "hold", LONG_TIMEOUT, "lost").await("start", 1);
         seen.clear();
         assertThat(each.inA("try", "return", ZERO, "lost").result()).isEqualTo("held");
     }
@@ -130,16 +130,16 @@ final class TryScenarios {
                 for (String key : keys) {
                     String path = "/v1/locks/" + each.lock("try") + "/keys/" + key + "/acquire";
                     Awaitility.await()
-                            .atMost(LONG)
+                            .atMost(LONG_TIMEOUT)
                             .ignoreExceptions()
                             .until(() -> crashing.send("POST", path, "{\"autoRenew\":true}")
                                             .get()
                                             .statusCode()
                                     == 201);
                 }
-                bed.once(crashing::kill);
+                bed.injectRecoverableFault(crashing::kill);
                 Thread.sleep(LEASE.plus(LEASE.dividedBy(2)));
-                each.proxy().requests =
+                each.proxy().requestFilter =
                         (head, body) -> head.contains("-with-fallback") ? WITHOUT_OVERDUE.apply(head, body) : body;
 
                 List<Call> calls = keys.stream()
@@ -153,14 +153,14 @@ final class TryScenarios {
 
     /** The proxy turns a refusal into that of split votes, after which nobody holds the key. */
     static void splitVotesAreRepeatedButAKeptKeyIsNot(Language each) {
-        Call holder = holdLasting(each, "-split");
-        each.proxy().responses = (_, body) -> {
+        Call holder = holdLongLeaseKey(each, "-split");
+        each.proxy().responseFilter = (_, body) -> {
             if (body.contains("\"holder\":{")) {
                 holder.cancel().result();
             }
             return body.replaceAll("\"holder\":\\{[^}]*}", "\"holder\":null");
         };
-        assertThat(tryLasting(each, "return", "-split").result()).isEqualTo("ok");
+        assertThat(tryLongLeaseKey(each, "return", "-split").result()).isEqualTo("ok");
 
         // A client that repeated this refusal for some seconds would get the key.
         Duration keepFor = Duration.ofSeconds(8);

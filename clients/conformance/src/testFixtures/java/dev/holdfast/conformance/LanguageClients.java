@@ -20,17 +20,17 @@ import java.util.stream.Stream;
  * The clients of all languages, running in the pods a and b. Each language has its own locks, so that a scenario can
  * run for all languages concurrently.
  */
-abstract class Languages implements AutoCloseable {
-    static final Duration LONG = Duration.ofSeconds(30);
+abstract class LanguageClients implements AutoCloseable {
+    static final Duration LONG_TIMEOUT = Duration.ofSeconds(30);
     static final int SHARDS = 2;
 
     private final List<Language> languages = new ArrayList<>();
 
     /** It never responds. */
-    private final ServerSocket companyProxy = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
+    private final ServerSocket unresponsiveHttpProxy = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
 
     private Phaser barrier = new Phaser();
-    private final AtomicInteger struck = new AtomicInteger();
+    private final AtomicInteger lastFaultPhase = new AtomicInteger();
     private volatile boolean isReusable = true;
 
     /** The clients of one language in both pods. That of pod a calls through a proxy. */
@@ -52,7 +52,7 @@ abstract class Languages implements AutoCloseable {
         Driver start(String url) throws IOException {
             Driver process = launcher.start(url);
             others.add(process);
-            assertThat(process.call("key", "lasting", "return", LONG, name).result())
+            assertThat(process.call("key", "lasting", "return", LONG_TIMEOUT, name).result())
                     .isEqualTo("ok");
             return process;
         }
@@ -82,14 +82,14 @@ abstract class Languages implements AutoCloseable {
         void strike() throws Exception;
     }
 
-    Languages() throws IOException {}
+    LanguageClients() throws IOException {}
 
     /** For the message of a failure. */
     abstract String logs();
 
     final void add(String name, List<String> command, String urlOfA, String urlOfB) throws IOException {
         var proxy = new ResponseProxy(URI.create(urlOfA).getPort());
-        Launcher launcher = url -> new Driver(command, url, companyProxy.getLocalPort());
+        Launcher launcher = url -> new Driver(command, url, unresponsiveHttpProxy.getLocalPort());
         languages.add(new Language(
                 name,
                 launcher.start(proxy.url()),
@@ -106,12 +106,12 @@ abstract class Languages implements AutoCloseable {
         run(each -> {
             // While twelve processes start, a first response can take as long as the short lease.
             for (Driver driver : List.of(each.a, each.b)) {
-                assertThat(driver.call("key", "lasting", "return", LONG, each.name)
+                assertThat(driver.call("key", "lasting", "return", LONG_TIMEOUT, each.name)
                                 .result())
                         .isEqualTo("ok");
             }
-            assertThat(each.inA("key", "return", LONG, "first").result()).isEqualTo("ok");
-            assertThat(each.inB("key", "return", LONG, "first").result()).isEqualTo("ok");
+            assertThat(each.inA("key", "return", LONG_TIMEOUT, "first").result()).isEqualTo("ok");
+            assertThat(each.inB("key", "return", LONG_TIMEOUT, "first").result()).isEqualTo("ok");
         });
     }
 
@@ -122,15 +122,15 @@ abstract class Languages implements AutoCloseable {
 
     List<String> overlapsOf(Scenario scenario) {
         barrier = new Phaser(languages.size());
-        struck.set(-1);
+        lastFaultPhase.set(-1);
         List<AssertionError> failures = new CopyOnWriteArrayList<>();
         try (ExecutorService threads = Executors.newCachedThreadPool()) {
             for (Language each : languages) {
                 threads.execute(() -> {
                     try {
                         scenario.run(each);
-                        each.proxy.requests = ResponseProxy.Filter.NONE;
-                        each.proxy.responses = ResponseProxy.Filter.NONE;
+                        each.proxy.requestFilter = ResponseProxy.Filter.NONE;
+                        each.proxy.responseFilter = ResponseProxy.Filter.NONE;
                         for (Driver other : each.others) {
                             if (other.isAlive()) {
                                 if (isReusable) {
@@ -167,21 +167,21 @@ abstract class Languages implements AutoCloseable {
 
     /** Takes the log of each language. They share their sidecars, so they must also exclude each other. */
     List<String> overlapsIn(List<List<Driver.Entry>> logs) {
-        return Overlaps.in(logs.stream().flatMap(List::stream).toList());
+        return OverlapChecker.findOverlaps(logs.stream().flatMap(List::stream).toList());
     }
 
     /** Strikes once, when the scenario has come this far in all languages. The next scenario gets new pods. */
-    void together(Fault fault) throws Exception {
-        once(() -> {
+    void injectFaultAndReplacePods(Fault fault) throws Exception {
+        injectRecoverableFault(() -> {
             isReusable = false;
             fault.strike();
         });
     }
 
-    /** Like {@link #together}, for a fault after which the pods work again. */
-    void once(Fault fault) throws Exception {
+    /** Like {@link #injectFaultAndReplacePods}, for a fault after which the pods work again. */
+    void injectRecoverableFault(Fault fault) throws Exception {
         int phase = barrier.arriveAndAwaitAdvance();
-        if (struck.getAndSet(phase) != phase) {
+        if (lastFaultPhase.getAndSet(phase) != phase) {
             fault.strike();
         }
         barrier.arriveAndAwaitAdvance();
@@ -203,6 +203,6 @@ abstract class Languages implements AutoCloseable {
             each.others.forEach(Driver::close);
             each.proxy.close();
         }
-        companyProxy.close();
+        unresponsiveHttpProxy.close();
     }
 }
