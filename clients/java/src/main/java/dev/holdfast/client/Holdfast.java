@@ -1,7 +1,7 @@
 package dev.holdfast.client;
 
-import dev.holdfast.client.Sidecar.Answer;
-import dev.holdfast.client.Sidecar.Answer.Held;
+import dev.holdfast.client.Sidecar.Response;
+import dev.holdfast.client.Sidecar.Response.Held;
 import java.io.IOException;
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
@@ -39,21 +39,21 @@ public final class Holdfast implements AutoCloseable {
     /**
      * How long a request is retried while the sidecar is unavailable, unless its call has a longer wait or a timeout.
      */
-    static final Duration PATIENCE = Duration.ofSeconds(10);
+    static final Duration DEFAULT_RETRY_TIMEOUT = Duration.ofSeconds(10);
 
-    private static final Duration SHORTEST_KEPT = Duration.ofSeconds(1);
-    private static final Duration LONGEST_KEPT = Duration.ofHours(24);
-    static final Duration RETRY = Duration.ofMillis(200);
+    private static final Duration MIN_KEEP_FOR = Duration.ofSeconds(1);
+    private static final Duration MAX_KEEP_FOR = Duration.ofHours(24);
+    static final Duration RETRY_DELAY = Duration.ofMillis(200);
 
     final TimeSource clock;
-    final KeyLines lines;
-    final PodKeys podKeys;
+    final KeyQueues keyQueues;
+    final PodKeyLimiter podKeyLimiter;
     private final Sidecar sidecar;
     private final ScheduledThreadPoolExecutor timer;
     private final Map<String, Leader> leaders = new ConcurrentHashMap<>();
-    private final Map<String, ShardedLock> sharded = new ConcurrentHashMap<>();
-    private final Set<Lease> open = ConcurrentHashMap.newKeySet();
-    private final List<KeyListener> listeners = new CopyOnWriteArrayList<>();
+    private final Map<String, ShardedLock> shardedLocks = new ConcurrentHashMap<>();
+    private final Set<Lease> openLeases = ConcurrentHashMap.newKeySet();
+    private final List<KeyListener> keyListeners = new CopyOnWriteArrayList<>();
     private volatile boolean isClosed;
 
     Holdfast(Sidecar sidecar) {
@@ -63,8 +63,8 @@ public final class Holdfast implements AutoCloseable {
     Holdfast(Sidecar sidecar, TimeSource clock) {
         this.sidecar = sidecar;
         this.clock = clock;
-        lines = new KeyLines(clock);
-        podKeys = new PodKeys(clock);
+        keyQueues = new KeyQueues(clock);
+        podKeyLimiter = new PodKeyLimiter(clock);
         timer = new ScheduledThreadPoolExecutor(1, task -> {
             Thread thread = new Thread(task, "holdfast");
             thread.setDaemon(true);
@@ -110,8 +110,8 @@ public final class Holdfast implements AutoCloseable {
      */
     public <E extends Exception> boolean withKey(String lock, String key, Duration wait, Work<E> work)
             throws E, InterruptedException {
-        refuseNesting(lock, Keys.of(key));
-        return run(acquire(lock, key, wait), work);
+        rejectReentrantCall(lock, KeyNames.normalize(key));
+        return runIfAcquired(acquire(lock, key, wait), work);
     }
 
     /**
@@ -121,8 +121,8 @@ public final class Holdfast implements AutoCloseable {
      */
     public <E extends Exception> boolean tryWithKey(String lock, String key, Work<E> work)
             throws E, InterruptedException {
-        refuseNesting(lock, Keys.of(key));
-        return run(tryAcquire(lock, key), work);
+        rejectReentrantCall(lock, KeyNames.normalize(key));
+        return runIfAcquired(tryAcquire(lock, key), work);
     }
 
     /**
@@ -134,11 +134,11 @@ public final class Holdfast implements AutoCloseable {
      */
     public <E extends Exception> boolean tryWithKey(String lock, String key, Duration timeout, Work<E> work)
             throws E, InterruptedException {
-        refuseNesting(lock, Keys.of(key));
-        return run(tryAcquire(lock, key, timeout), work);
+        rejectReentrantCall(lock, KeyNames.normalize(key));
+        return runIfAcquired(tryAcquire(lock, key, timeout), work);
     }
 
-    private static <E extends Exception> boolean run(Optional<Lease> acquired, Work<E> work) throws E {
+    private static <E extends Exception> boolean runIfAcquired(Optional<Lease> acquired, Work<E> work) throws E {
         if (acquired.isEmpty()) {
             return false;
         }
@@ -164,39 +164,39 @@ public final class Holdfast implements AutoCloseable {
      */
     public <E extends Exception> boolean withKeys(String lock, Collection<String> keys, Duration wait, KeysWork<E> work)
             throws E, InterruptedException {
-        List<String> sent = keys.stream().map(Keys::of).distinct().toList();
-        sent.forEach(key -> refuseNesting(lock, key));
+        List<String> normalized = keys.stream().map(KeyNames::normalize).distinct().toList();
+        normalized.forEach(key -> rejectReentrantCall(lock, key));
         Optional<Lease> acquired = new KeyCall(
-                        this, sidecar, lock, lock + '/' + sent, sent, terms -> sidecar.acquireAll(lock, sent, terms))
+                        this, sidecar, lock, lock + '/' + normalized, normalized, options -> sidecar.acquireAll(lock, normalized, options))
                 .acquireAll(wait);
         if (acquired.isEmpty()) {
             return false;
         }
         try (Lease all = acquired.get()) {
             Map<String, Lease> leases = new LinkedHashMap<>();
-            keys.forEach(key -> leases.put(key, all.member(Keys.of(key), Keys.fence(lock, Keys.of(key)))));
+            keys.forEach(key -> leases.put(key, all.newSingleKeyLease(KeyNames.normalize(key), KeyNames.fenceName(lock, KeyNames.normalize(key)))));
             all.run(held -> work.run(leases));
         }
         return true;
     }
 
-    private void refuseNesting(String lock, String key) {
-        String name = Keys.fence(lock, key);
-        for (Lease lease : open) {
-            if (lease.blocksThisThread(name)) {
+    private void rejectReentrantCall(String lock, String key) {
+        String name = KeyNames.fenceName(lock, key);
+        for (Lease lease : openLeases) {
+            if (lease.wouldDeadlockCurrentThread(name)) {
                 throw new IllegalStateException("this thread already holds " + name
                         + ", and would wait for itself; pass the lease to the inner work");
             }
         }
     }
 
-    boolean hasKeyOfThisThread() {
-        return open.stream().anyMatch(Lease::isKeyOfThisThread);
+    boolean currentThreadHoldsAnyKey() {
+        return openLeases.stream().anyMatch(Lease::isKeyHeldByCurrentThread);
     }
 
     /**
      * Acquires a key and returns its lease, for work that cannot be passed as one callback. If the key is lost, no
-     * thread is interrupted. So check {@link Lease#isHeld} before each step, or react to {@link Lease#lost}.
+     * thread is interrupted. So check {@link Lease#isHeld} before each step, or react to {@link Lease#stopReasonFuture}.
      *
      * @param key as for {@link #withKey}
      * @param wait as for {@link #withKey}
@@ -205,29 +205,29 @@ public final class Holdfast implements AutoCloseable {
      */
     public Optional<Lease> acquire(String lock, String key, Duration wait) throws InterruptedException {
         return wait.isZero()
-                ? call(lock, key).acquireUnlessRenewed()
-                : call(lock, key).acquire(wait);
+                ? newKeyCall(lock, key).acquireUnlessRenewed()
+                : newKeyCall(lock, key).acquire(wait);
     }
 
     /** Like {@link #acquire}, but waits as {@link #tryWithKey(String, String, Work)} does. */
     public Optional<Lease> tryAcquire(String lock, String key) throws InterruptedException {
-        return call(lock, key).tryAcquire();
+        return newKeyCall(lock, key).tryAcquire();
     }
 
     /** Like {@link #acquire}, but waits as {@link #tryWithKey(String, String, Duration, Work)} does. */
     public Optional<Lease> tryAcquire(String lock, String key, Duration timeout) throws InterruptedException {
-        return call(lock, key).tryAcquire(timeout);
+        return newKeyCall(lock, key).tryAcquire(timeout);
     }
 
-    private KeyCall call(String lock, String key) {
-        String sent = Keys.of(key);
+    private KeyCall newKeyCall(String lock, String key) {
+        String normalized = KeyNames.normalize(key);
         return new KeyCall(
                 this,
                 sidecar,
                 lock,
-                Keys.fence(lock, sent),
-                List.of(sent),
-                terms -> sidecar.acquire(lock, sent, terms));
+                KeyNames.fenceName(lock, normalized),
+                List.of(normalized),
+                options -> sidecar.acquire(lock, normalized, options));
     }
 
     /**
@@ -254,10 +254,10 @@ public final class Holdfast implements AutoCloseable {
      */
     public <E extends Exception> boolean once(String lock, String key, Duration keepFor, Work<E> work)
             throws E, InterruptedException {
-        check(keepFor);
-        refuseNesting(lock, Keys.of(key));
+        validateKeepFor(keepFor);
+        rejectReentrantCall(lock, KeyNames.normalize(key));
         while (true) {
-            QueuedCall.Result result = call(lock, key).watchOnce();
+            QueuedCall.Result result = newKeyCall(lock, key).attemptUnlessRenewed();
             Optional<Lease> acquired = result.lease();
             if (acquired.isPresent()) {
                 try (Lease lease = acquired.get()) {
@@ -278,16 +278,16 @@ public final class Holdfast implements AutoCloseable {
                 }
                 return true;
             }
-            KeyLines.LastRefusal refusal = result.refusal();
-            if (refusal != null && refusal.answer().isKept()) {
+            KeyQueues.TimedRefusal refusal = result.refusal();
+            if (refusal != null && refusal.response().isKeptAfterRelease()) {
                 return false;
             }
-            Thread.sleep(RETRY.toMillis()); // Another process is doing the work, so try again.
+            Thread.sleep(RETRY_DELAY.toMillis()); // Another process is doing the work, so try again.
         }
     }
 
-    static void check(Duration keepFor) {
-        if (keepFor.compareTo(SHORTEST_KEPT) < 0 || keepFor.compareTo(LONGEST_KEPT) > 0) {
+    static void validateKeepFor(Duration keepFor) {
+        if (keepFor.compareTo(MIN_KEEP_FOR) < 0 || keepFor.compareTo(MAX_KEEP_FOR) > 0) {
             throw new IllegalArgumentException("keepFor is " + keepFor + "; use one second to 24 hours");
         }
     }
@@ -307,7 +307,7 @@ public final class Holdfast implements AutoCloseable {
      * @param lock a DistributedLock of mode Shards, which this pod names
      */
     public ShardedLock shards(String lock) {
-        return sharded.computeIfAbsent(lock, name -> new ShardedLock(name, this, sidecar));
+        return shardedLocks.computeIfAbsent(lock, name -> new ShardedLock(name, this, sidecar));
     }
 
     /**
@@ -318,7 +318,7 @@ public final class Holdfast implements AutoCloseable {
      */
     public Map<String, String> states() {
         try {
-            return sidecar.states().orTimeout(2, TimeUnit.SECONDS).join();
+            return sidecar.lockStates().orTimeout(2, TimeUnit.SECONDS).join();
         } catch (CompletionException e) {
             throw new HoldfastException("the sidecar does not answer: " + e.getCause(), e.getCause());
         }
@@ -334,13 +334,13 @@ public final class Holdfast implements AutoCloseable {
 
     /** Adds a listener for all keys that this client acquires from now on. */
     public void addKeyListener(KeyListener listener) {
-        listeners.add(listener);
+        keyListeners.add(listener);
     }
 
-    void announce(Lease lease) {
-        if (!listeners.isEmpty()) {
-            lease.beforeRelease(() -> listeners.forEach(listener -> listener.releasing(lease)));
-            listeners.forEach(listener -> listener.acquired(lease));
+    void notifyKeyListeners(Lease lease) {
+        if (!keyListeners.isEmpty()) {
+            lease.setBeforeReleaseAction(() -> keyListeners.forEach(listener -> listener.releasing(lease)));
+            keyListeners.forEach(listener -> listener.acquired(lease));
         }
     }
 
@@ -352,9 +352,9 @@ public final class Holdfast implements AutoCloseable {
     public void close() {
         // The flag is set first, so that a lease that is acquired concurrently is either in the set or sees the flag.
         isClosed = true;
-        open.forEach(Lease::clientClosed);
-        leaders.values().forEach(Leader::wake);
-        sharded.values().forEach(ShardedLock::wake);
+        openLeases.forEach(Lease::notifyClientClosed);
+        leaders.values().forEach(Leader::wakeWorker);
+        shardedLocks.values().forEach(ShardedLock::wakeWorker);
         timer.setKeepAliveTime(1, TimeUnit.SECONDS);
         timer.allowCoreThreadTimeOut(true); // The timer's thread exits after the last lease is closed.
         sidecar.close();
@@ -367,10 +367,10 @@ public final class Holdfast implements AutoCloseable {
     /**
      * Retries a request until the sidecar responds, without a time limit. It logs a warning about every ten seconds.
      */
-    TimedAnswer keepAsking(String lock, Supplier<CompletableFuture<Answer>> question) throws InterruptedException {
+    TimedResponse sendUntilResponse(String lock, Supplier<CompletableFuture<Response>> request) throws InterruptedException {
         while (true) {
             try {
-                return ask(lock, question);
+                return sendWithRetries(lock, request);
             } catch (HoldfastException e) {
                 if (!(e.getCause() instanceof IOException)) {
                     throw e;
@@ -381,42 +381,42 @@ public final class Holdfast implements AutoCloseable {
     }
 
     /** Retries a request until the sidecar responds, for ten seconds at most. */
-    TimedAnswer ask(String lock, Supplier<CompletableFuture<Answer>> question) throws InterruptedException {
-        return ask(lock, question, PATIENCE, () -> RETRY, CompletableFuture::get);
+    TimedResponse sendWithRetries(String lock, Supplier<CompletableFuture<Response>> request) throws InterruptedException {
+        return sendWithRetries(lock, request, DEFAULT_RETRY_TIMEOUT, () -> RETRY_DELAY, CompletableFuture::get);
     }
 
     /** A strategy for blocking until the response to one request has arrived. */
-    interface Awaiter {
-        Answer await(CompletableFuture<Answer> call) throws InterruptedException, ExecutionException;
+    interface ResponseAwaiter {
+        Response await(CompletableFuture<Response> call) throws InterruptedException, ExecutionException;
     }
 
     /**
      * Sends a request, and retries it after each {@link IOException}.
      *
-     * @param patience how long to retry. A quick failure is retried at least once, because the sidecar may only have
+     * @param retryTimeout how long to retry. A quick failure is retried at least once, because the sidecar may only have
      *     closed an idle connection.
-     * @param pause supplies the delay before each retry
+     * @param retryDelay supplies the delay before each retry
      * @throws HoldfastException if a retry cannot help, if the time is over, or if the client is closed
      */
-    TimedAnswer ask(
+    TimedResponse sendWithRetries(
             String lock,
-            Supplier<CompletableFuture<Answer>> question,
-            Duration patience,
-            Supplier<Duration> pause,
-            Awaiter awaiter)
+            Supplier<CompletableFuture<Response>> request,
+            Duration retryTimeout,
+            Supplier<Duration> retryDelay,
+            ResponseAwaiter awaiter)
             throws InterruptedException {
         if (lock.isEmpty()) {
             throw new HoldfastException("the name of the lock is empty; name a DistributedLock of this pod", null);
         }
-        long begun = clock.nanoTime();
+        long startedAtNanos = clock.nanoTime();
         while (true) {
             if (isClosed()) {
                 throw new HoldfastException("this client was closed", null);
             }
-            long asked = clock.nanoTime();
-            CompletableFuture<Answer> call = question.get();
+            long sentAtNanos = clock.nanoTime();
+            CompletableFuture<Response> call = request.get();
             try {
-                return new TimedAnswer(awaiter.await(call), asked);
+                return new TimedResponse(awaiter.await(call), sentAtNanos);
             } catch (InterruptedException e) {
                 call.cancel(true);
                 // If a grant arrived before the cancellation, release it, because the caller will never see it.
@@ -428,28 +428,28 @@ public final class Holdfast implements AutoCloseable {
                 throw e;
             } catch (ExecutionException e) {
                 Throwable cause = Objects.requireNonNull(e.getCause());
-                Duration tried = Duration.ofNanos(clock.nanoTime() - begun);
-                boolean mayHelp = cause instanceof IOException;
-                if (!mayHelp || (tried.compareTo(patience) > 0 && tried.compareTo(RETRY) > 0)) {
+                Duration elapsed = Duration.ofNanos(clock.nanoTime() - startedAtNanos);
+                boolean isRetryable = cause instanceof IOException;
+                if (!isRetryable || (elapsed.compareTo(retryTimeout) > 0 && elapsed.compareTo(RETRY_DELAY) > 0)) {
                     throw new HoldfastException(String.valueOf(cause.getMessage()), cause);
                 }
             }
-            clock.sleep(pause.get());
+            clock.sleep(retryDelay.get());
         }
     }
 
     /** Creates the lease of one or several keys, and starts to renew it. */
-    Lease keyLease(String lock, String name, Held held, long asked) {
-        Lease lease = newLease(name, held, asked, keepFor -> sidecar.release(lock, held, keepFor));
-        lease.renewAt(sidecar, lock);
+    Lease newRenewingLease(String lock, String name, Held held, long sentAtNanos) {
+        Lease lease = newLease(name, held, sentAtNanos, keepFor -> sidecar.release(lock, held, keepFor));
+        lease.startRenewing(sidecar, lock);
         return lease;
     }
 
     /** Creates a lease without starting renewals. For a leadership or a shard, the worker's polls extend it. */
-    Lease newLease(String name, Held held, long asked, Function<Duration, CompletableFuture<Answer>> releaser) {
-        Lease lease = new Lease(name, held, asked, releaser, timer, open);
+    Lease newLease(String name, Held held, long sentAtNanos, Function<Duration, CompletableFuture<Response>> releaser) {
+        Lease lease = new Lease(name, held, sentAtNanos, releaser, timer, openLeases);
         if (isClosed) {
-            lease.clientClosed();
+            lease.notifyClientClosed();
         }
         return lease;
     }
@@ -457,7 +457,7 @@ public final class Holdfast implements AutoCloseable {
     /**
      * A response of the sidecar, with the time of its request.
      *
-     * @param asked the {@link System#nanoTime} just before the request was sent, from which a granted validity counts
+     * @param sentAtNanos the {@link System#nanoTime} just before the request was sent, from which a granted validity counts
      */
-    record TimedAnswer(Answer answer, long asked) {}
+    record TimedResponse(Response response, long sentAtNanos) {}
 }

@@ -1,13 +1,13 @@
 package dev.holdfast.client;
 
 import dev.holdfast.client.JsonReader.Value;
-import dev.holdfast.client.Sidecar.Answer;
-import dev.holdfast.client.Sidecar.Answer.Ended;
-import dev.holdfast.client.Sidecar.Answer.Held;
-import dev.holdfast.client.Sidecar.Answer.NotHeld;
-import dev.holdfast.client.Sidecar.Answer.Part;
-import dev.holdfast.client.Sidecar.Answer.Share;
-import dev.holdfast.client.Sidecar.Wait;
+import dev.holdfast.client.Sidecar.Response;
+import dev.holdfast.client.Sidecar.Response.LeaseEnded;
+import dev.holdfast.client.Sidecar.Response.Held;
+import dev.holdfast.client.Sidecar.Response.NotHeld;
+import dev.holdfast.client.Sidecar.Response.AssignedShard;
+import dev.holdfast.client.Sidecar.Response.ShardAssignment;
+import dev.holdfast.client.Sidecar.WaitOptions;
 import java.io.IOException;
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
@@ -45,33 +45,33 @@ final class HttpSidecar implements Sidecar {
     private static final Logger LOG = System.getLogger(Holdfast.class.getName());
 
     /** How long a response may take, in addition to the wait that the request specifies. */
-    private static final Duration TIMEOUT = Duration.ofSeconds(10);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
 
     /** The largest {@code leaseDuration} that a lock can have, which is also the largest {@code lockDelay}. */
-    private static final Duration LONGEST_DELAY = Duration.ofMinutes(10);
+    private static final Duration MAX_LEASE_OR_LOCK_DELAY = Duration.ofMinutes(10);
 
     private final URI address;
 
-    private final SharedClient client;
-    private final AtomicBoolean hasWarned;
+    private final SharedHttpClient client;
+    private final AtomicBoolean hasWarnedOfOldSidecar;
 
     /** The client's instance without a worker, from which all views are derived. It may be this object. */
-    private final HttpSidecar ofPod;
+    private final HttpSidecar rootSidecar;
 
     private final @Nullable WorkerState worker;
 
-    /** Batches the polls of all leader workers. Set only in {@link #ofPod}, and guarded by its monitor. */
-    private @Nullable ProcessPolls process;
+    /** Batches the polls of all leader workers. Set only in {@link #rootSidecar}, and guarded by its monitor. */
+    private @Nullable PollBatcher pollBatcher;
 
     private volatile @Nullable Campaign campaign;
 
     /**
      * The state of one worker's campaign for a leadership.
      *
-     * @param dedicated the worker's own event stream. The sidecar closes it when the process's shared stream replaces
+     * @param dedicatedStream the worker's own event stream. The sidecar closes it when the process's shared stream replaces
      *     it.
      */
-    private record Campaign(WorkerState worker, ProcessPolls process, SidecarEvents dedicated) {}
+    private record Campaign(WorkerState worker, PollBatcher pollBatcher, SidecarEventStream dedicatedStream) {}
 
     HttpSidecar(URI address) {
         String scheme = address.getScheme();
@@ -80,22 +80,22 @@ final class HttpSidecar implements Sidecar {
                     "the sidecar's address is \"" + address + "\"; write it as http://127.0.0.1:4040");
         }
         this.address = address;
-        this.client = new SharedClient();
-        this.hasWarned = new AtomicBoolean();
-        this.ofPod = this;
+        this.client = new SharedHttpClient();
+        this.hasWarnedOfOldSidecar = new AtomicBoolean();
+        this.rootSidecar = this;
         this.worker = null;
     }
 
-    private HttpSidecar(HttpSidecar ofPod, WorkerState worker) {
-        this.address = ofPod.address;
-        this.client = ofPod.client;
-        this.hasWarned = ofPod.hasWarned;
-        this.ofPod = ofPod;
+    private HttpSidecar(HttpSidecar rootSidecar, WorkerState worker) {
+        this.address = rootSidecar.address;
+        this.client = rootSidecar.client;
+        this.hasWarnedOfOldSidecar = rootSidecar.hasWarnedOfOldSidecar;
+        this.rootSidecar = rootSidecar;
         this.worker = worker;
     }
 
     @Override
-    public Sidecar of(WorkerState caller) {
+    public Sidecar forWorker(WorkerState caller) {
         return new HttpSidecar(this, caller);
     }
 
@@ -109,15 +109,15 @@ final class HttpSidecar implements Sidecar {
      * client, and stops its thread only when the client is unreachable. That thread refers to the application's class
      * loader, which often refers to this object. So after the release only a weak reference remains.
      */
-    private static final class SharedClient {
+    private static final class SharedHttpClient {
 
-        private volatile @Nullable HttpClient open = create();
-        private WeakReference<@Nullable HttpClient> released = new WeakReference<>(open);
+        private volatile @Nullable HttpClient openClient = create();
+        private WeakReference<@Nullable HttpClient> releasedClient = new WeakReference<>(openClient);
 
         private static HttpClient create() {
             return HttpClient.newBuilder()
                     .version(Version.HTTP_1_1)
-                    .connectTimeout(TIMEOUT)
+                    .connectTimeout(REQUEST_TIMEOUT)
                     // Runs callbacks inline. None blocks, and a pool would wake more threads for each request.
                     .executor(Runnable::run)
                     .proxy(HttpClient.Builder.NO_PROXY) // Ignores http.proxyHost, because the sidecar is in this pod.
@@ -125,56 +125,56 @@ final class HttpSidecar implements Sidecar {
         }
 
         HttpClient get() {
-            HttpClient client = open;
-            return client != null ? client : afterRelease();
+            HttpClient client = openClient;
+            return client != null ? client : getAfterRelease();
         }
 
-        private synchronized HttpClient afterRelease() {
-            HttpClient client = Objects.requireNonNullElseGet(released.get(), SharedClient::create);
-            released = new WeakReference<>(client);
+        private synchronized HttpClient getAfterRelease() {
+            HttpClient client = Objects.requireNonNullElseGet(releasedClient.get(), SharedHttpClient::create);
+            releasedClient = new WeakReference<>(client);
             return client;
         }
 
         void release() {
-            open = null;
+            openClient = null;
         }
     }
 
     @Override
-    public CompletableFuture<Answer> acquire(String lock, String key, Wait wait) {
-        return acquire(lock, post(locks(lock) + "/keys/" + encoded(key) + "/acquire", "{" + terms(wait) + "}"), wait);
+    public CompletableFuture<Response> acquire(String lock, String key, WaitOptions waitOptions) {
+        return acquire(lock, newPostRequest(lockPath(lock) + "/keys/" + urlEncode(key) + "/acquire", "{" + waitFieldsJson(waitOptions) + "}"), waitOptions);
     }
 
     @Override
-    public CompletableFuture<Answer> acquireAll(String lock, List<String> keys, Wait wait) {
-        String list = keys.stream().map(HttpSidecar::quoted).collect(Collectors.joining(","));
-        return acquire(lock, post(locks(lock) + "/acquire", "{\"keys\":[" + list + "]," + terms(wait) + "}"), wait);
+    public CompletableFuture<Response> acquireAll(String lock, List<String> keys, WaitOptions waitOptions) {
+        String list = keys.stream().map(HttpSidecar::toJsonString).collect(Collectors.joining(","));
+        return acquire(lock, newPostRequest(lockPath(lock) + "/acquire", "{\"keys\":[" + list + "]," + waitFieldsJson(waitOptions) + "}"), waitOptions);
     }
 
-    private static String terms(Wait wait) {
-        return (wait.onlyForVanished()
-                        ? "\"waitFor\":\"" + wait.waitFor() + '"'
-                        : "\"wait\":\"" + wait.longest().toMillis() + "ms\"")
-                + ",\"requestId\":\"" + wait.requestId() + '"';
+    private static String waitFieldsJson(WaitOptions waitOptions) {
+        return (waitOptions.hasWaitFor()
+                        ? "\"waitFor\":\"" + waitOptions.waitFor() + '"'
+                        : "\"wait\":\"" + waitOptions.maxWait().toMillis() + "ms\"")
+                + ",\"requestId\":\"" + waitOptions.requestId() + '"';
     }
 
-    private CompletableFuture<Answer> acquire(String lock, HttpRequest.Builder request, Wait wait) {
+    private CompletableFuture<Response> acquire(String lock, HttpRequest.Builder request, WaitOptions waitOptions) {
         // After a holder has crashed, the sidecar waits for its lease and for lockDelay, even if the caller's wait is
         // shorter.
-        Duration waiting = (wait.onlyForVanished() ? LONGEST_DELAY : wait.longest()).plus(LONGEST_DELAY);
-        Reader<Answer> reader = (status, body) -> switch (status) {
-            case 200, 201 -> held(body);
-            case 204 -> wait.cancels() ? new NotHeld("cancelled", false) : null;
-            case 400 -> wait.waitFor().equals(Wait.OVERDUE) ? new Answer.UnknownWait() : null;
-            case 409 -> body.has("holder") ? notHeld(body) : new Answer.KnownRequest();
+        Duration waiting = (waitOptions.hasWaitFor() ? MAX_LEASE_OR_LOCK_DELAY : waitOptions.maxWait()).plus(MAX_LEASE_OR_LOCK_DELAY);
+        ResponseParser<Response> responseParser = (status, body) -> switch (status) {
+            case 200, 201 -> parseHeld(body);
+            case 204 -> waitOptions.isCancellation() ? new NotHeld("cancelled", false) : null;
+            case 400 -> waitOptions.waitFor().equals(WaitOptions.WAIT_FOR_OVERDUE) ? new Response.UnsupportedWaitFor() : null;
+            case 409 -> body.has("holder") ? parseNotHeld(body) : new Response.DuplicateRequest();
             default -> null;
         };
         // The header names this process, so that the sidecar can drop its waiting requests if it freezes.
         request.header("Holdfast-Pid", Long.toString(ProcessHandle.current().pid()));
-        if (wait.cancels()) {
+        if (waitOptions.isCancellation()) {
             request.header("Holdfast-Cancel", "true");
         }
-        return call(request.timeout(waiting.plus(TIMEOUT)), reader, late -> {
+        return sendAsync(request.timeout(waiting.plus(REQUEST_TIMEOUT)), responseParser, late -> {
             if (late instanceof Held held) {
                 release(lock, held, Duration.ZERO);
             }
@@ -182,29 +182,29 @@ final class HttpSidecar implements Sidecar {
     }
 
     @Override
-    public CompletableFuture<Answer> lead(String lock, Duration timeout) {
+    public CompletableFuture<Response> pollLeadership(String lock, Duration timeout) {
         Campaign own = campaign;
-        if (own == null || !own.process.isShared()) {
-            return pollAlone(lock, timeout);
+        if (own == null || !own.pollBatcher.isBatching()) {
+            return pollUnbatched(lock, timeout);
         }
         // The futures are linked by hand, because a dependent stage would wrap failures and not propagate a
         // cancellation.
-        CompletableFuture<Answer> result = new CompletableFuture<>();
-        CompletableFuture<Optional<Value>> batched = own.process.poll(lock, own.worker);
+        CompletableFuture<Response> result = new CompletableFuture<>();
+        CompletableFuture<Optional<Value>> batched = own.pollBatcher.poll(lock, own.worker);
         result.whenComplete((answer, failure) -> batched.cancel(true));
         batched.whenComplete((body, failure) -> {
             if (failure != null) {
                 result.completeExceptionally(failure);
             } else if (body.isPresent()) {
-                result.complete(leadership(lock, body.get()));
+                result.complete(parseLeadership(lock, body.get()));
             } else {
-                relay(pollAlone(lock, timeout), result);
+                forwardCompletion(pollUnbatched(lock, timeout), result);
             }
         });
         return result;
     }
 
-    private static <T> void relay(CompletableFuture<T> source, CompletableFuture<T> result) {
+    private static <T> void forwardCompletion(CompletableFuture<T> source, CompletableFuture<T> result) {
         result.whenComplete((answer, failure) -> source.cancel(true));
         source.whenComplete((answer, failure) -> {
             if (failure == null) {
@@ -215,103 +215,103 @@ final class HttpSidecar implements Sidecar {
         });
     }
 
-    private CompletableFuture<Answer> pollAlone(String lock, Duration timeout) {
-        Optional.ofNullable(campaign).ifPresent(own -> own.dedicated.start());
+    private CompletableFuture<Response> pollUnbatched(String lock, Duration timeout) {
+        Optional.ofNullable(campaign).ifPresent(own -> own.dedicatedStream.start());
         String query = timeout.isZero() ? "" : "?until=held&timeout=" + timeout.toMillis() + "ms";
-        return call(
-                request(locks(lock) + query).timeout(timeout.plus(TIMEOUT)),
-                (status, body) -> status == 200 ? leadership(lock, body) : null);
+        return sendAsync(
+                newRequest(lockPath(lock) + query).timeout(timeout.plus(REQUEST_TIMEOUT)),
+                (status, body) -> status == 200 ? parseLeadership(lock, body) : null);
     }
 
-    private Answer leadership(String lock, Value body) {
+    private Response parseLeadership(String lock, Value body) {
         if (body.text("mode").equals("Shards")) {
             throw new HoldfastException(lock + " has mode Shards and no leader; call shards(\"" + lock + "\")", null);
         }
-        onPoll(lock, body);
-        return body.number("fencingToken") > 0 ? held(body) : new NotHeld("this pod no longer leads", false);
+        updateWorkerFromPoll(lock, body);
+        return body.number("fencingToken") > 0 ? parseHeld(body) : new NotHeld("this pod no longer leads", false);
     }
 
     @Override
-    public CompletableFuture<Answer> renew(String lock, Held held) {
+    public CompletableFuture<Response> renew(String lock, Held held) {
         if (held.leaseId().isEmpty()) {
-            return lead(lock, Duration.ZERO);
+            return pollLeadership(lock, Duration.ZERO);
         }
-        return call(
-                post("/v1/leases/" + held.leaseId() + "/renew", "{}").timeout(TIMEOUT),
+        return sendAsync(
+                newPostRequest("/v1/leases/" + held.leaseId() + "/renew", "{}").timeout(REQUEST_TIMEOUT),
                 (status, body) -> switch (status) {
-                    case 200 -> held(body);
+                    case 200 -> parseHeld(body);
                     case 404, 410 -> new NotHeld(body.text("detail"), false);
                     default -> null;
                 });
     }
 
     @Override
-    public CompletableFuture<Answer> inspect(Held held) {
-        return call(request("/v1/leases/" + held.leaseId()).timeout(TIMEOUT), (status, body) -> switch (status) {
-            case 200 -> held(body);
-            case 404, 410 -> ended(body);
+    public CompletableFuture<Response> inspectLease(Held held) {
+        return sendAsync(newRequest("/v1/leases/" + held.leaseId()).timeout(REQUEST_TIMEOUT), (status, body) -> switch (status) {
+            case 200 -> parseHeld(body);
+            case 404, 410 -> parseLeaseEnded(body);
             default -> null;
         });
     }
 
     @Override
-    public CompletableFuture<Answer> release(String lock, Held held, Duration keepFor) {
+    public CompletableFuture<Response> release(String lock, Held held, Duration keepFor) {
         HttpRequest.Builder request;
         if (held.leaseId().isEmpty()) {
-            request = post(locks(lock) + "/resign", "{\"fencingToken\":" + held.fencingToken() + "}");
+            request = newPostRequest(lockPath(lock) + "/resign", "{\"fencingToken\":" + held.fencingToken() + "}");
         } else {
             String query = keepFor.isZero() ? "" : "?keepFor=" + keepFor.toMillis() + "ms";
-            request = request("/v1/leases/" + held.leaseId() + query).DELETE();
+            request = newRequest("/v1/leases/" + held.leaseId() + query).DELETE();
         }
-        return call(request.timeout(TIMEOUT), (status, body) -> status < 300 ? new NotHeld("released", false) : null);
+        return sendAsync(request.timeout(REQUEST_TIMEOUT), (status, body) -> status < 300 ? new NotHeld("released", false) : null);
     }
 
     @Override
-    public Runnable follow(String lock, Runnable onChange) {
-        SidecarEvents events = events(locks(lock), () -> true, data -> onChange.run());
+    public Runnable subscribeToLock(String lock, Runnable onChange) {
+        SidecarEventStream events = newEventStream(lockPath(lock), () -> true, data -> onChange.run());
         events.start();
         return events::close;
     }
 
     @Override
-    public Runnable campaign(String lock, Runnable onChange) {
+    public Runnable startCampaign(String lock, Runnable onChange) {
         WorkerState own = Objects.requireNonNull(worker);
-        ProcessPolls joined = ofPod.join(lock, own);
-        SidecarEvents dedicated = events(locks(lock), () -> !joined.isShared(), data -> onChange.run());
-        campaign = new Campaign(own, joined, dedicated);
+        PollBatcher joined = rootSidecar.joinPollBatcher(lock, own);
+        SidecarEventStream dedicatedStream = newEventStream(lockPath(lock), () -> !joined.isBatching(), data -> onChange.run());
+        campaign = new Campaign(own, joined, dedicatedStream);
         return () -> {
-            dedicated.close();
+            dedicatedStream.close();
             joined.leave(lock, own);
         };
     }
 
-    private synchronized ProcessPolls join(String lock, WorkerState joining) {
-        ProcessPolls present = process;
+    private synchronized PollBatcher joinPollBatcher(String lock, WorkerState joining) {
+        PollBatcher present = pollBatcher;
         while (present == null || !present.join(lock, joining)) {
-            present = new ProcessPolls(new HttpProcessCalls());
+            present = new PollBatcher(new HttpProcessEndpoints());
         }
-        process = present;
+        pollBatcher = present;
         return present;
     }
 
-    private final class HttpProcessCalls implements ProcessPolls.ProcessCalls {
+    private final class HttpProcessEndpoints implements PollBatcher.ProcessEndpoints {
         private final String path = "/v1/processes/" + UUID.randomUUID();
 
         @Override
-        public Runnable follow(BooleanSupplier isWanted, Consumer<String> onEvent) {
-            SidecarEvents events = events(path, isWanted, onEvent);
+        public Runnable subscribe(BooleanSupplier isWanted, Consumer<String> onEvent) {
+            SidecarEventStream events = newEventStream(path, isWanted, onEvent);
             events.start();
             return events::close;
         }
 
         @Override
-        public CompletableFuture<Value> poll(String json) {
-            return call(post(path + "/polls", json).timeout(TIMEOUT), (status, body) -> status == 200 ? body : null);
+        public CompletableFuture<Value> sendBatch(String json) {
+            return sendAsync(newPostRequest(path + "/polls", json).timeout(REQUEST_TIMEOUT), (status, body) -> status == 200 ? body : null);
         }
     }
 
-    private SidecarEvents events(String path, BooleanSupplier isWanted, Consumer<String> onEvent) {
-        return new SidecarEvents(client.get(), request(path + "/events").build(), isWanted, onEvent);
+    private SidecarEventStream newEventStream(String path, BooleanSupplier isWanted, Consumer<String> onEvent) {
+        return new SidecarEventStream(client.get(), newRequest(path + "/events").build(), isWanted, onEvent);
     }
 
     /**
@@ -319,12 +319,12 @@ final class HttpSidecar implements Sidecar {
      * a poll.
      */
     @Override
-    public CompletableFuture<Answer> shards(String lock, boolean wantsMore) {
-        return call(request(locks(lock) + (wantsMore ? "" : "?more=false")).timeout(TIMEOUT), (status, body) -> {
+    public CompletableFuture<Response> pollShards(String lock, boolean wantsMore) {
+        return sendAsync(newRequest(lockPath(lock) + (wantsMore ? "" : "?more=false")).timeout(REQUEST_TIMEOUT), (status, body) -> {
             String mode = body.text("mode");
             if (status == 200 && mode.equals("Shards")) {
-                onPoll(lock, body);
-                return share(body);
+                updateWorkerFromPoll(lock, body);
+                return parseShardAssignment(body);
             }
             // The lock has another mode. A lock without shards rejects the query parameter "more" with 400.
             if ((status == 200 && !mode.isEmpty()) || (status == 400 && !wantsMore)) {
@@ -337,23 +337,23 @@ final class HttpSidecar implements Sidecar {
     }
 
     @Override
-    public CompletableFuture<Answer> resign(String lock, Held shard) {
+    public CompletableFuture<Response> resignShard(String lock, Held shard) {
         String json = "{\"shard\":" + shard.slot() + ",\"fencingToken\":" + shard.fencingToken() + "}";
-        return call(
-                post(locks(lock) + "/resign", json).timeout(TIMEOUT),
+        return sendAsync(
+                newPostRequest(lockPath(lock) + "/resign", json).timeout(REQUEST_TIMEOUT),
                 (status, body) -> status < 300 ? new NotHeld("released", false) : null);
     }
 
     @Override
-    public CompletableFuture<Answer> leave(String lock) {
-        return call(
-                post(locks(lock) + "/resign", "{}").timeout(TIMEOUT),
-                (status, body) -> status < 300 ? share(body) : null);
+    public CompletableFuture<Response> leaveShardedLock(String lock) {
+        return sendAsync(
+                newPostRequest(lockPath(lock) + "/resign", "{}").timeout(REQUEST_TIMEOUT),
+                (status, body) -> status < 300 ? parseShardAssignment(body) : null);
     }
 
     @Override
-    public CompletableFuture<Map<String, String>> states() {
-        return call(request("/v1/locks").timeout(TIMEOUT), (status, body) -> {
+    public CompletableFuture<Map<String, String>> lockStates() {
+        return sendAsync(newRequest("/v1/locks").timeout(REQUEST_TIMEOUT), (status, body) -> {
             if (status != 200) {
                 return null;
             }
@@ -365,14 +365,14 @@ final class HttpSidecar implements Sidecar {
 
     @Override
     public CompletableFuture<Boolean> ping() {
-        return call(request("/v1.0/healthz/outbound").timeout(TIMEOUT), (status, body) -> true);
+        return sendAsync(newRequest("/v1.0/healthz/outbound").timeout(REQUEST_TIMEOUT), (status, body) -> true);
     }
 
-    private HttpRequest.Builder request(String path) {
+    private HttpRequest.Builder newRequest(String path) {
         HttpRequest.Builder request = HttpRequest.newBuilder(address.resolve(path));
         if (worker != null) {
             request.header("Holdfast-Worker", worker.id());
-            String tokens = worker.tokens().stream().map(String::valueOf).collect(Collectors.joining(","));
+            String tokens = worker.openFencingTokens().stream().map(String::valueOf).collect(Collectors.joining(","));
             if (!tokens.isEmpty()) {
                 request.header("Holdfast-Tokens", tokens);
             }
@@ -380,13 +380,13 @@ final class HttpSidecar implements Sidecar {
         return request;
     }
 
-    private void onPoll(String lock, Value response) {
+    private void updateWorkerFromPoll(String lock, Value response) {
         if (worker != null) {
-            worker.onPoll(Duration.ofMillis(response.number("pollAfterMs")));
-            worker.onSettings(
+            worker.setPollInterval(Duration.ofMillis(response.number("pollAfterMs")));
+            worker.setLockSettings(
                     Duration.ofMillis(response.number("leaseDurationMs")),
                     Duration.ofMillis(response.number("handOverTimeoutMs")));
-            if (worker.isIgnored() && !hasWarned.getAndSet(true)) {
+            if (worker.isIdIgnoredBySidecar() && !hasWarnedOfOldSidecar.getAndSet(true)) {
                 LOG.log(
                         Level.WARNING,
                         "{0}: the sidecar is too old to tell processes apart, so run this work in only one process of"
@@ -396,26 +396,26 @@ final class HttpSidecar implements Sidecar {
         }
     }
 
-    private HttpRequest.Builder post(String path, String json) {
-        return request(path).header("Content-Type", "application/json").POST(BodyPublishers.ofString(json));
+    private HttpRequest.Builder newPostRequest(String path, String json) {
+        return newRequest(path).header("Content-Type", "application/json").POST(BodyPublishers.ofString(json));
     }
 
     /** Parses a response, or returns null for an unexpected status. It may throw a {@link HoldfastException}. */
-    private interface Reader<T> {
+    private interface ResponseParser<T> {
         @Nullable
-        T read(int status, Value body);
+        T parse(int status, Value body);
     }
 
-    private <T> CompletableFuture<T> call(HttpRequest.Builder request, Reader<T> reader) {
-        return call(request, reader, late -> {});
+    private <T> CompletableFuture<T> sendAsync(HttpRequest.Builder request, ResponseParser<T> responseParser) {
+        return sendAsync(request, responseParser, late -> {});
     }
 
     /**
      * Sends a request asynchronously. Cancelling the result closes the connection.
      *
-     * @param onLate receives a response that arrives after the result was cancelled or has failed
+     * @param onLateResponse receives a response that arrives after the result was cancelled or has failed
      */
-    private <T> CompletableFuture<T> call(HttpRequest.Builder request, Reader<T> reader, Consumer<T> onLate) {
+    private <T> CompletableFuture<T> sendAsync(HttpRequest.Builder request, ResponseParser<T> responseParser, Consumer<T> onLateResponse) {
         CompletableFuture<T> result = new CompletableFuture<>();
         // Parses the response on the HTTP client's own thread. Callbacks on the future of sendAsync would run in the
         // common pool, which the application may keep busy for longer than a lease.
@@ -423,11 +423,11 @@ final class HttpSidecar implements Sidecar {
                 head -> BodySubscribers.mapping(BodySubscribers.ofString(StandardCharsets.UTF_8), body -> {
                     try {
                         Value json = JsonReader.read(body);
-                        T known = reader.read(head.statusCode(), json);
-                        if (known == null) {
-                            result.completeExceptionally(refusal(head.statusCode(), json));
-                        } else if (!result.complete(known)) {
-                            onLate.accept(known);
+                        T parsed = responseParser.parse(head.statusCode(), json);
+                        if (parsed == null) {
+                            result.completeExceptionally(toException(head.statusCode(), json));
+                        } else if (!result.complete(parsed)) {
+                            onLateResponse.accept(parsed);
                         }
                     } catch (HoldfastException refused) {
                         result.completeExceptionally(refused);
@@ -453,7 +453,7 @@ final class HttpSidecar implements Sidecar {
         return result;
     }
 
-    private Exception refusal(int status, Value body) {
+    private Exception toException(int status, Value body) {
         String detail = body.text("detail");
         String why = detail.isEmpty() ? address + " returned " + status + ", so it is not a Holdfast sidecar" : detail;
         // Sidecars up to 0.0.4 send no error code, so the detail text is checked too.
@@ -465,11 +465,11 @@ final class HttpSidecar implements Sidecar {
             return new HoldfastException(
                     "the sidecar is too old for this call; upgrade Holdfast, and restart the pod", null);
         }
-        boolean mayPass = status == 429 || status == 503;
-        return mayPass ? new IOException(why) : new HoldfastException(why, null);
+        boolean isRetryable = status == 429 || status == 503;
+        return isRetryable ? new IOException(why) : new HoldfastException(why, null);
     }
 
-    private static Held held(Value json) {
+    private static Held parseHeld(Value json) {
         Value tokens = json.get("fencingTokens");
         return new Held(
                 json.text("leaseId"),
@@ -483,16 +483,16 @@ final class HttpSidecar implements Sidecar {
                 Duration.ofMillis(json.number("maxHoldMs")));
     }
 
-    private static Ended ended(Value json) {
-        return new Ended(
+    private static LeaseEnded parseLeaseEnded(Value json) {
+        return new LeaseEnded(
                 switch (json.text("reason")) {
-                    case "max-hold" -> Ended.Reason.MAX_HOLD;
-                    case "" -> Ended.Reason.UNKNOWN;
-                    default -> Ended.Reason.OTHER;
+                    case "max-hold" -> LeaseEnded.Reason.MAX_HOLD;
+                    case "" -> LeaseEnded.Reason.UNKNOWN;
+                    default -> LeaseEnded.Reason.OTHER;
                 });
     }
 
-    private static NotHeld notHeld(Value json) {
+    private static NotHeld parseNotHeld(Value json) {
         boolean isKept = json.number("keptForMs") > 0;
         return new NotHeld(
                 json.text("detail"),
@@ -501,29 +501,29 @@ final class HttpSidecar implements Sidecar {
                 Duration.ofMillis(json.number("retryAfterMs")));
     }
 
-    private static Share share(Value json) {
-        Map<Integer, Part> shards = new TreeMap<>();
+    private static ShardAssignment parseShardAssignment(Value json) {
+        Map<Integer, AssignedShard> shards = new TreeMap<>();
         for (String list : List.of("shards", "leaving")) {
             for (Value shard : json.get(list).items()) {
                 int slot = (int) shard.number("shard");
                 Duration validFor = Duration.ofMillis(shard.number("validForMs"));
                 Held held = new Held(
                         "", shard.number("fencingToken"), slot, Duration.ZERO, validFor, list.equals("leaving"));
-                shards.put(slot, new Part(held, shard.text("shardSelector")));
+                shards.put(slot, new AssignedShard(held, shard.text("shardSelector")));
             }
         }
-        return new Share((int) json.number("of"), shards, json.text("message"));
+        return new ShardAssignment((int) json.number("of"), shards, json.text("message"));
     }
 
-    private static String locks(String lock) {
-        return "/v1/locks/" + encoded(lock);
+    private static String lockPath(String lock) {
+        return "/v1/locks/" + urlEncode(lock);
     }
 
-    private static String encoded(String text) {
+    private static String urlEncode(String text) {
         return URLEncoder.encode(text, StandardCharsets.UTF_8).replace("+", "%20");
     }
 
-    static String quoted(String text) {
+    static String toJsonString(String text) {
         return text.chars()
                 .mapToObj(each -> each < ' ' || each == '"' || each == '\\'
                         ? "\\u%04x".formatted(each)

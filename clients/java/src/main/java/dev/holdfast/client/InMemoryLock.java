@@ -1,11 +1,11 @@
 package dev.holdfast.client;
 
-import static dev.holdfast.client.InMemoryLocks.PROMISE;
+import static dev.holdfast.client.InMemoryLocks.LEASE_DURATION;
 
-import dev.holdfast.client.Sidecar.Answer;
-import dev.holdfast.client.Sidecar.Answer.Held;
-import dev.holdfast.client.Sidecar.Answer.NotHeld;
-import dev.holdfast.client.Sidecar.Wait;
+import dev.holdfast.client.Sidecar.Response;
+import dev.holdfast.client.Sidecar.Response.Held;
+import dev.holdfast.client.Sidecar.Response.NotHeld;
+import dev.holdfast.client.Sidecar.WaitOptions;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -22,120 +22,120 @@ import org.jspecify.annotations.Nullable;
 final class InMemoryLock {
 
     private final Queue<Waiter> waiters = new ArrayDeque<>();
-    private volatile Runnable listener = () -> {};
-    private @Nullable Held held;
+    private volatile Runnable handOverListener = () -> {};
+    private @Nullable Held currentGrant;
 
     /**
      * The last fencing token that was issued. Like a real one, it starts at the time in microseconds, and so above the
      * tokens of earlier tests, which a database may have stored.
      */
-    private long lastToken = ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now());
+    private long lastFencingToken = ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now());
 
     // These three deadlines are readings of System.nanoTime.
-    private long keptUntil = System.nanoTime();
-    private long expiresAt;
-    private long handOverEnd;
+    private long keptUntilNanos = System.nanoTime();
+    private long expiresAtNanos;
+    private long handOverDeadlineNanos;
 
-    private record Waiter(String leaseId, Wait terms, long since, CompletableFuture<Answer> answer) {}
+    private record Waiter(String leaseId, WaitOptions options, long waitingSinceNanos, CompletableFuture<Response> answer) {}
 
     /**
      * Queues a caller, and returns its grant, or its refusal after the wait.
      *
      * @param leaseId empty for a leadership
      */
-    synchronized CompletableFuture<Answer> acquire(String leaseId, Wait wait) {
-        CompletableFuture<Answer> answer = new CompletableFuture<>();
-        waiters.add(new Waiter(leaseId, wait, System.nanoTime(), answer));
-        serve();
-        NotHeld refusal = new NotHeld("another pod holds it", isKept());
+    synchronized CompletableFuture<Response> acquire(String leaseId, WaitOptions waitOptions) {
+        CompletableFuture<Response> answer = new CompletableFuture<>();
+        waiters.add(new Waiter(leaseId, waitOptions, System.nanoTime(), answer));
+        grantToNextWaiter();
+        NotHeld refusal = new NotHeld("another pod holds it", isKeptAfterRelease());
         // Without a wait, a real sidecar refuses at the holder's next renewal, within a third of the lease.
-        Duration longest = wait.waitFor().equals(Wait.VANISHED) && !isKept() ? PROMISE.dividedBy(3) : wait.longest();
-        if (longest.isZero()) {
+        Duration maxWait = waitOptions.waitFor().equals(WaitOptions.WAIT_FOR_VANISHED) && !isKeptAfterRelease() ? LEASE_DURATION.dividedBy(3) : waitOptions.maxWait();
+        if (maxWait.isZero()) {
             answer.complete(refusal);
         }
-        return answer.completeOnTimeout(refusal, longest.toMillis(), TimeUnit.MILLISECONDS);
+        return answer.completeOnTimeout(refusal, maxWait.toMillis(), TimeUnit.MILLISECONDS);
     }
 
     /** Grants the lock, if it is free, to the first caller that is still waiting. */
-    private synchronized void serve() {
-        while (held == null && !isKept() && !waiters.isEmpty()) {
+    private synchronized void grantToNextWaiter() {
+        while (currentGrant == null && !isKeptAfterRelease() && !waiters.isEmpty()) {
             Waiter next = waiters.remove();
-            Duration waited = Duration.ofNanos(System.nanoTime() - next.since());
-            Held offer = new Held(next.leaseId(), lastToken + 1, 0, waited, PROMISE, false);
+            Duration waited = Duration.ofNanos(System.nanoTime() - next.waitingSinceNanos());
+            Held offer = new Held(next.leaseId(), lastFencingToken + 1, 0, waited, LEASE_DURATION, false);
             if (next.answer().complete(offer)) {
-                held = offer;
-                lastToken++;
-                expiresAt = System.nanoTime() + PROMISE.toNanos();
-                watchExpiry(offer);
+                currentGrant = offer;
+                lastFencingToken++;
+                expiresAtNanos = System.nanoTime() + LEASE_DURATION.toNanos();
+                releaseWhenExpired(offer);
             }
         }
     }
 
-    private synchronized void watchExpiry(Held of) {
-        if (holding(of) == null) {
+    private synchronized void releaseWhenExpired(Held grant) {
+        if (currentGrantMatching(grant) == null) {
             return;
         }
-        long left = expiresAt - System.nanoTime();
+        long left = expiresAtNanos - System.nanoTime();
         if (left > 0) {
-            after(left, () -> watchExpiry(of));
+            schedule(left, () -> releaseWhenExpired(grant));
         } else {
-            release(of, Duration.ZERO);
+            release(grant, Duration.ZERO);
         }
     }
 
-    private static void after(long nanos, Runnable task) {
+    private static void schedule(long nanos, Runnable task) {
         CompletableFuture.delayedExecutor(nanos, TimeUnit.NANOSECONDS).execute(task);
     }
 
-    private boolean isKept() {
-        return keptUntil - System.nanoTime() > 0;
+    private boolean isKeptAfterRelease() {
+        return keptUntilNanos - System.nanoTime() > 0;
     }
 
-    private @Nullable Held holding(Held of) {
-        return held != null && held.fencingToken() == of.fencingToken() ? held : null;
+    private @Nullable Held currentGrantMatching(Held grant) {
+        return currentGrant != null && currentGrant.fencingToken() == grant.fencingToken() ? currentGrant : null;
     }
 
-    synchronized Answer renew(Held of) {
-        Held now = holding(of);
-        if (now == null) {
+    synchronized Response renew(Held grant) {
+        Held current = currentGrantMatching(grant);
+        if (current == null) {
             return new NotHeld("it was released", false);
         }
-        long asked = System.nanoTime();
-        long validFor = now.isHandingOver() ? Math.min(PROMISE.toNanos(), handOverEnd - asked) : PROMISE.toNanos();
-        expiresAt = asked + validFor;
+        long nowNanos = System.nanoTime();
+        long validFor = current.isHandingOver() ? Math.min(LEASE_DURATION.toNanos(), handOverDeadlineNanos - nowNanos) : LEASE_DURATION.toNanos();
+        expiresAtNanos = nowNanos + validFor;
         return new Held(
-                of.leaseId(), of.fencingToken(), 0, Duration.ZERO, Duration.ofNanos(validFor), now.isHandingOver());
+                grant.leaseId(), grant.fencingToken(), 0, Duration.ZERO, Duration.ofNanos(validFor), current.isHandingOver());
     }
 
-    synchronized void release(Held of, Duration keepFor) {
-        if (holding(of) == null) {
+    synchronized void release(Held grant, Duration keepFor) {
+        if (currentGrantMatching(grant) == null) {
             return;
         }
-        held = null;
+        currentGrant = null;
         if (!keepFor.isZero()) {
-            keptUntil = System.nanoTime() + keepFor.toNanos();
-            after(keepFor.toNanos(), this::serve);
+            keptUntilNanos = System.nanoTime() + keepFor.toNanos();
+            schedule(keepFor.toNanos(), this::grantToNextWaiter);
             waiters.stream()
-                    .filter(waiter -> waiter.terms().onlyForVanished())
+                    .filter(waiter -> waiter.options().hasWaitFor())
                     .forEach(waiter -> waiter.answer().complete(new NotHeld("it was released with keepFor", true)));
         }
-        serve();
+        grantToNextWaiter();
     }
 
     /** Runs {@code onChange} at the next hand-over. */
-    void listen(Runnable onChange) {
-        listener = onChange;
+    void setHandOverListener(Runnable onChange) {
+        handOverListener = onChange;
     }
 
     void handOver() {
         synchronized (this) {
-            if (held != null && !held.isHandingOver()) {
-                handOverEnd = held.leaseId().isEmpty()
+            if (currentGrant != null && !currentGrant.isHandingOver()) {
+                handOverDeadlineNanos = currentGrant.leaseId().isEmpty()
                         ? System.nanoTime() + WorkerState.DEFAULT_HAND_OVER_TIMEOUT.toNanos()
-                        : expiresAt;
-                held = new Held(held.leaseId(), held.fencingToken(), 0, Duration.ZERO, PROMISE, true);
+                        : expiresAtNanos;
+                currentGrant = new Held(currentGrant.leaseId(), currentGrant.fencingToken(), 0, Duration.ZERO, LEASE_DURATION, true);
             }
         }
-        listener.run();
+        handOverListener.run();
     }
 }

@@ -1,9 +1,9 @@
 package dev.holdfast.client;
 
-import dev.holdfast.client.Sidecar.Answer;
-import dev.holdfast.client.Sidecar.Answer.Held;
-import dev.holdfast.client.Sidecar.Answer.NotHeld;
-import dev.holdfast.client.Sidecar.Wait;
+import dev.holdfast.client.Sidecar.Response;
+import dev.holdfast.client.Sidecar.Response.Held;
+import dev.holdfast.client.Sidecar.Response.NotHeld;
+import dev.holdfast.client.Sidecar.WaitOptions;
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
@@ -27,17 +27,17 @@ import java.util.concurrent.ConcurrentHashMap;
 public final class InMemoryLocks {
 
     /** The validity of each grant. It equals a sidecar's default lease, so that a slow test does not lose its lock. */
-    static final Duration PROMISE = Duration.ofSeconds(10);
+    static final Duration LEASE_DURATION = Duration.ofSeconds(10);
 
     private static final Logger LOG = System.getLogger(InMemoryLocks.class.getName());
-    private static final int MOST_KEYS = 16;
+    private static final int MAX_KEYS_PER_CALL = 16;
 
     /** For each lock, whether it was first used for a leader rather than for keys. It serves to warn of mixed use. */
-    private final Map<String, Boolean> hasLeader = new ConcurrentHashMap<>();
+    private final Map<String, Boolean> isLeaderModeByLock = new ConcurrentHashMap<>();
 
-    private final Map<Name, InMemoryLock> entries = new ConcurrentHashMap<>();
+    private final Map<LockAndKey, InMemoryLock> locksByKey = new ConcurrentHashMap<>();
 
-    private final Map<String, InMemoryShards> sharded = new ConcurrentHashMap<>();
+    private final Map<String, InMemoryShards> shardsByLock = new ConcurrentHashMap<>();
 
     /**
      * Declares a lock of mode Shards. The clients that run work for it divide its shards evenly, and at once.
@@ -46,14 +46,14 @@ public final class InMemoryLocks {
      * @throws IllegalArgumentException for another number, or if the lock is already declared
      */
     public void declareShards(String lock, int shards) {
-        if (sharded.putIfAbsent(lock, new InMemoryShards(shards)) != null) {
+        if (shardsByLock.putIfAbsent(lock, new InMemoryShards(shards)) != null) {
             throw new IllegalArgumentException(lock + " already has shards; declare each lock once");
         }
     }
 
     /** Creates a client that behaves as if it ran in its own pod. */
     public Holdfast pod() {
-        return new Holdfast(new Pod());
+        return new Holdfast(new InMemorySidecar());
     }
 
     /**
@@ -61,37 +61,37 @@ public final class InMemoryLocks {
      * interrupted. When it has ended, others can hold the lock.
      */
     public void handOver(String lock) {
-        if (sharded.containsKey(lock)) {
+        if (shardsByLock.containsKey(lock)) {
             shardsOf(lock).handOver();
         }
-        entries.forEach((name, entry) -> {
-            if (name.lock().equals(lock)) {
+        locksByKey.forEach((lockAndKey, entry) -> {
+            if (lockAndKey.lock().equals(lock)) {
                 entry.handOver();
             }
         });
     }
 
     private InMemoryShards shardsOf(String lock) {
-        InMemoryShards shards = sharded.get(lock);
+        InMemoryShards shards = shardsByLock.get(lock);
         if (shards == null) {
             throw new HoldfastException(lock + " has no shards; call declareShards(\"" + lock + "\", 16) first", null);
         }
         return shards;
     }
 
-    private InMemoryLock entry(String lock, String key) {
-        if (sharded.containsKey(lock)) {
+    private InMemoryLock lockFor(String lock, String key) {
+        if (shardsByLock.containsKey(lock)) {
             throw new HoldfastException(
                     lock + " has mode Shards, and no leader or keys; call shards(\"" + lock + "\")", null);
         }
-        Boolean first = hasLeader.putIfAbsent(lock, key.isEmpty());
-        if (first != null && first != key.isEmpty() && !entries.containsKey(new Name(lock, key))) {
+        Boolean first = isLeaderModeByLock.putIfAbsent(lock, key.isEmpty());
+        if (first != null && first != key.isEmpty() && !locksByKey.containsKey(new LockAndKey(lock, key))) {
             LOG.log(
                     Level.WARNING,
                     "{0} is used for a leader and for keys, which a sidecar refuses; use two locks",
                     lock);
         }
-        return entries.computeIfAbsent(new Name(lock, key), name -> new InMemoryLock());
+        return locksByKey.computeIfAbsent(new LockAndKey(lock, key), lockAndKey -> new InMemoryLock());
     }
 
     /**
@@ -99,68 +99,68 @@ public final class InMemoryLocks {
      *
      * @param key the empty string for a leadership
      */
-    private record Name(String lock, String key) {}
+    private record LockAndKey(String lock, String key) {}
 
-    private final class Pod implements Sidecar {
+    private final class InMemorySidecar implements Sidecar {
 
         @Override
-        public CompletableFuture<Answer> acquire(String lock, String key, Wait wait) {
-            return entry(lock, key).acquire(key, wait);
+        public CompletableFuture<Response> acquire(String lock, String key, WaitOptions waitOptions) {
+            return lockFor(lock, key).acquire(key, waitOptions);
         }
 
         @Override
-        public CompletableFuture<Answer> acquireAll(String lock, List<String> keys, Wait wait) {
-            if (keys.isEmpty() || keys.size() > MOST_KEYS) {
+        public CompletableFuture<Response> acquireAll(String lock, List<String> keys, WaitOptions waitOptions) {
+            if (keys.isEmpty() || keys.size() > MAX_KEYS_PER_CALL) {
                 throw new HoldfastException(
-                        "the request names " + keys.size() + " keys; allowed: 1 to " + MOST_KEYS, null);
+                        "the request names " + keys.size() + " keys; allowed: 1 to " + MAX_KEYS_PER_CALL, null);
             }
-            CompletableFuture<Answer> all = new CompletableFuture<>();
-            acquireRest(lock, keys.stream().sorted().toList(), new HashMap<>(), wait, System.nanoTime(), all);
+            CompletableFuture<Response> all = new CompletableFuture<>();
+            acquireRemainingKeys(lock, keys.stream().sorted().toList(), new HashMap<>(), waitOptions, System.nanoTime(), all);
             return all;
         }
 
-        private void acquireRest(
+        private void acquireRemainingKeys(
                 String lock,
                 List<String> keys,
                 Map<String, Long> tokens,
-                Wait wait,
-                long begun,
-                CompletableFuture<Answer> all) {
-            Duration waited = Duration.ofNanos(System.nanoTime() - begun);
+                WaitOptions waitOptions,
+                long startedAtNanos,
+                CompletableFuture<Response> all) {
+            Duration waited = Duration.ofNanos(System.nanoTime() - startedAtNanos);
             if (tokens.size() == keys.size()) {
-                all.complete(new Held(wait.requestId(), 0, 0, waited, PROMISE, false, false, tokens, Duration.ZERO));
+                all.complete(new Held(waitOptions.requestId(), 0, 0, waited, LEASE_DURATION, false, false, tokens, Duration.ZERO));
                 return;
             }
             String key = keys.get(tokens.size());
-            CompletableFuture<Answer> next =
-                    entry(lock, key).acquire(key, Wait.atMost(wait.longest().minus(waited)));
-            all.whenComplete((answer, failure) -> {
-                if (!(answer instanceof Held) && !next.cancel(false) && next.join() instanceof Held held) {
+            CompletableFuture<Response> next =
+                    lockFor(lock, key).acquire(key, WaitOptions.atMost(waitOptions.maxWait().minus(waited)));
+            all.whenComplete((response, failure) -> {
+                if (!(response instanceof Held) && !next.cancel(false) && next.join() instanceof Held held) {
                     release(lock, held, Duration.ZERO);
                 }
             });
             // Continue asynchronously, because a lock completes its waiters while it holds its monitor.
-            next.thenAcceptAsync(answer -> {
-                if (answer instanceof Held held) {
+            next.thenAcceptAsync(response -> {
+                if (response instanceof Held held) {
                     tokens.put(key, held.fencingToken());
-                    acquireRest(lock, keys, tokens, wait, begun, all);
+                    acquireRemainingKeys(lock, keys, tokens, waitOptions, startedAtNanos, all);
                 } else {
-                    all.complete(answer);
+                    all.complete(response);
                 }
             });
         }
 
         /** Splits a multi-key grant into one grant for each key. Returns any other grant as the only element. */
-        private List<Held> parts(Held held) {
+        private List<Held> splitByKey(Held held) {
             return held.fencingTokens().isEmpty()
                     ? List.of(held)
                     : held.fencingTokens().entrySet().stream()
-                            .map(key -> new Held(key.getKey(), key.getValue(), 0, Duration.ZERO, PROMISE, false))
+                            .map(key -> new Held(key.getKey(), key.getValue(), 0, Duration.ZERO, LEASE_DURATION, false))
                             .toList();
         }
 
         @Override
-        public boolean waitsForWork(WorkerState worker) {
+        public boolean delaysHandOverForWork(WorkerState worker) {
             return true;
         }
 
@@ -170,66 +170,66 @@ public final class InMemoryLocks {
         }
 
         @Override
-        public CompletableFuture<Answer> lead(String lock, Duration timeout) {
-            return entry(lock, "").acquire("", Wait.atMost(timeout));
+        public CompletableFuture<Response> pollLeadership(String lock, Duration timeout) {
+            return lockFor(lock, "").acquire("", WaitOptions.atMost(timeout));
         }
 
         @Override
-        public CompletableFuture<Answer> renew(String lock, Held held) {
-            Held first = parts(held).get(0); // The first key stands for all, because a lock's keys hand over together.
-            Answer answer = entry(lock, first.leaseId()).renew(first);
+        public CompletableFuture<Response> renew(String lock, Held held) {
+            Held first = splitByKey(held).get(0); // The first key stands for all, because a lock's keys hand over together.
+            Response response = lockFor(lock, first.leaseId()).renew(first);
             return CompletableFuture.completedFuture(
-                    answer instanceof Held now
+                    response instanceof Held renewed
                             ? new Held(
                                     held.leaseId(),
                                     held.fencingToken(),
                                     0,
                                     Duration.ZERO,
-                                    now.validFor(),
-                                    now.isHandingOver())
-                            : answer);
+                                    renewed.validFor(),
+                                    renewed.isHandingOver())
+                            : response);
         }
 
         @Override
-        public CompletableFuture<Answer> release(String lock, Held held, Duration keepFor) {
+        public CompletableFuture<Response> release(String lock, Held held, Duration keepFor) {
             // keepFor does not apply to a leadership.
             Duration kept = held.leaseId().isEmpty() ? Duration.ZERO : keepFor;
-            parts(held).forEach(part -> entry(lock, part.leaseId()).release(part, kept));
+            splitByKey(held).forEach(part -> lockFor(lock, part.leaseId()).release(part, kept));
             return CompletableFuture.completedFuture(new NotHeld("it was released", false));
         }
 
         @Override
-        public CompletableFuture<Answer> shards(String lock, boolean wantsMore) {
-            return CompletableFuture.completedFuture(shardsOf(lock).ask(this, wantsMore));
+        public CompletableFuture<Response> pollShards(String lock, boolean wantsMore) {
+            return CompletableFuture.completedFuture(shardsOf(lock).poll(this, wantsMore));
         }
 
         @Override
-        public Runnable follow(String lock, Runnable onChange) {
-            if (sharded.containsKey(lock)) {
+        public Runnable subscribeToLock(String lock, Runnable onChange) {
+            if (shardsByLock.containsKey(lock)) {
                 shardsOf(lock).join(this, onChange);
             }
             return () -> {};
         }
 
         @Override
-        public CompletableFuture<Answer> resign(String lock, Held shard) {
+        public CompletableFuture<Response> resignShard(String lock, Held shard) {
             shardsOf(lock).resign(shard);
             return CompletableFuture.completedFuture(new NotHeld("it was released", false));
         }
 
         @Override
-        public CompletableFuture<Answer> leave(String lock) {
+        public CompletableFuture<Response> leaveShardedLock(String lock) {
             return CompletableFuture.completedFuture(shardsOf(lock).leave(this));
         }
 
         @Override
-        public CompletableFuture<Map<String, String>> states() {
+        public CompletableFuture<Map<String, String>> lockStates() {
             return CompletableFuture.completedFuture(Map.of());
         }
 
         @Override
-        public Runnable listen(String lock, Held held, Runnable onChange) {
-            entry(lock, parts(held).get(0).leaseId()).listen(onChange);
+        public Runnable subscribeToLease(String lock, Held held, Runnable onChange) {
+            lockFor(lock, splitByKey(held).get(0).leaseId()).setHandOverListener(onChange);
             return () -> {};
         }
     }

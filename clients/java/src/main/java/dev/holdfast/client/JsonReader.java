@@ -20,15 +20,15 @@ final class JsonReader {
      * Matches the next JSON token, and skips commas and colons. Group 1 is the content of a string, and group 2 any
      * other token.
      */
-    private static final Pattern TOKEN =
+    private static final Pattern TOKEN_PATTERN =
             Pattern.compile("\\G[\\s,:]*+(?:\"((?:[^\"\\\\]++|\\\\.)*+)\"|([\\[\\]{}]|[\\w.+-]++))");
 
-    private static final Pattern ESCAPE = Pattern.compile("\\\\(u\\p{XDigit}{4}|.)");
+    private static final Pattern ESCAPE_PATTERN = Pattern.compile("\\\\(u\\p{XDigit}{4}|.)");
 
-    private final Matcher tokens;
+    private final Matcher tokenMatcher;
 
     private JsonReader(String text) {
-        tokens = TOKEN.matcher(text);
+        tokenMatcher = TOKEN_PATTERN.matcher(text);
     }
 
     /**
@@ -60,40 +60,40 @@ final class JsonReader {
 
     /** Parses a text. It never throws: a text that is not JSON yields a value without fields. */
     static Value read(String text) {
-        return Objects.requireNonNullElse(new JsonReader(text).next(), Value.ABSENT);
+        return Objects.requireNonNullElse(new JsonReader(text).readValue(), Value.ABSENT);
     }
 
     /** Parses the next value. Returns null at the end of an array, an object or the text. */
-    private @Nullable Value next() {
-        if (!tokens.find()) {
+    private @Nullable Value readValue() {
+        if (!tokenMatcher.find()) {
             return null;
         }
-        String string = tokens.group(1);
+        String string = tokenMatcher.group(1);
         if (string != null) {
             return new Value(
-                    string.indexOf('\\') < 0 ? string : ESCAPE.matcher(string).replaceAll(JsonReader::unescape),
+                    string.indexOf('\\') < 0 ? string : ESCAPE_PATTERN.matcher(string).replaceAll(JsonReader::unescape),
                     List.of(),
                     Map.of());
         }
-        return switch (tokens.group(2)) {
+        return switch (tokenMatcher.group(2)) {
             case "]", "}" -> null;
             case "null" -> Value.ABSENT;
-            case "[" -> new Value("", items(), Map.of());
+            case "[" -> new Value("", readItems(), Map.of());
             case "{" -> {
-                List<Value> items = items();
+                List<Value> items = readItems();
                 Map<String, Value> fields = new HashMap<>();
                 for (int i = 1; i < items.size(); i += 2) {
                     fields.put(items.get(i - 1).text(), items.get(i));
                 }
                 yield new Value("", List.of(), fields);
             }
-            default -> new Value(tokens.group(2), List.of(), Map.of());
+            default -> new Value(tokenMatcher.group(2), List.of(), Map.of());
         };
     }
 
-    private List<Value> items() {
+    private List<Value> readItems() {
         List<Value> items = new ArrayList<>();
-        for (Value item = next(); item != null; item = next()) {
+        for (Value item = readValue(); item != null; item = readValue()) {
             items.add(item);
         }
         return items;
@@ -102,9 +102,9 @@ final class JsonReader {
     private static String unescape(MatchResult escape) {
         String code = escape.group(1);
         int control = "bfnrt".indexOf(code);
-        char meant = code.length() > 1
+        char decoded = code.length() > 1
                 ? (char) Integer.parseInt(code.substring(1), 16)
                 : control < 0 ? code.charAt(0) : "\b\f\n\r\t".charAt(control);
-        return Matcher.quoteReplacement(String.valueOf(meant));
+        return Matcher.quoteReplacement(String.valueOf(decoded));
     }
 }

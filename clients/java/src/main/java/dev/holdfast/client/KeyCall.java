@@ -1,13 +1,13 @@
 package dev.holdfast.client;
 
-import dev.holdfast.client.Holdfast.TimedAnswer;
-import dev.holdfast.client.KeyLines.Kind;
-import dev.holdfast.client.KeyLines.LastRefusal;
+import dev.holdfast.client.Holdfast.TimedResponse;
+import dev.holdfast.client.KeyQueues.QueueKind;
+import dev.holdfast.client.KeyQueues.TimedRefusal;
 import dev.holdfast.client.QueuedCall.Result;
-import dev.holdfast.client.Sidecar.Answer;
-import dev.holdfast.client.Sidecar.Answer.Held;
-import dev.holdfast.client.Sidecar.Answer.NotHeld;
-import dev.holdfast.client.Sidecar.Wait;
+import dev.holdfast.client.Sidecar.Response;
+import dev.holdfast.client.Sidecar.Response.Held;
+import dev.holdfast.client.Sidecar.Response.NotHeld;
+import dev.holdfast.client.Sidecar.WaitOptions;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -25,79 +25,79 @@ import java.util.function.Function;
  */
 final class KeyCall {
 
-    private static final Duration LONGEST_WAIT = Duration.ofMinutes(5);
+    private static final Duration MAX_REQUEST_WAIT = Duration.ofMinutes(5);
     private static final Duration PING_TIMEOUT = Duration.ofSeconds(5);
 
     /** How often a call with a timeout pings the sidecar while a response is outstanding. */
-    private static final Duration GRACE = Duration.ofMillis(500);
+    private static final Duration TIMED_CALL_PING_INTERVAL = Duration.ofMillis(500);
 
     /** How long a call with a timeout waits for the response to a ping. */
-    private static final Duration SHORT_PING_TIMEOUT = Duration.ofSeconds(2);
+    private static final Duration TIMED_CALL_PING_TIMEOUT = Duration.ofSeconds(2);
 
-    private static final Duration LATE_RELEASE_TIMEOUT = Duration.ofSeconds(1);
+    private static final Duration EXPIRED_GRANT_RELEASE_TIMEOUT = Duration.ofSeconds(1);
 
     /** After its wait, a call fails when this many leases had already expired or were handing over on arrival. */
-    private static final int MOST_LATE_ANSWERS = 3;
+    private static final int MAX_EXPIRED_GRANTS = 3;
 
     /**
      * A synthetic response for a call whose own timeout has passed. It is no refusal, so other calls must not share it.
      */
-    private static final NotHeld TIMED_OUT = new NotHeld("the timeout has passed", false);
+    private static final NotHeld TIMED_OUT_RESPONSE = new NotHeld("the timeout has passed", false);
 
     private final Holdfast holdfast;
     private final Sidecar sidecar;
     private final String lock;
-    private final String name;
+    private final String leaseName;
     private final List<String> keys;
-    private final Function<Wait, CompletableFuture<Answer>> sender;
+    private final Function<WaitOptions, CompletableFuture<Response>> sender;
     private final TimeSource clock;
-    private final long begun;
-    private Duration wait = Duration.ZERO;
+    private final long startedAtNanos;
+    private Duration maxWait = Duration.ZERO;
 
-    /** Whether {@link #wait} is a hard timeout, which also limits retries and the wait for an overdue response. */
-    private boolean hasTimeout;
+    /** Whether {@link #maxWait} is a hard timeout, which also limits retries and the wait for an overdue response. */
+    private boolean hasHardTimeout;
 
     /**
      * Creates a call, whose wait starts now.
      *
-     * @param name the name of the resulting lease
+     * @param leaseName the name of the resulting lease
      * @param sender sends one acquire request for the keys
      */
     KeyCall(
             Holdfast holdfast,
             Sidecar sidecar,
             String lock,
-            String name,
+            String leaseName,
             List<String> keys,
-            Function<Wait, CompletableFuture<Answer>> sender) {
+            Function<WaitOptions, CompletableFuture<Response>> sender) {
         this.holdfast = holdfast;
         this.sidecar = sidecar;
         this.lock = lock;
-        this.name = name;
+        this.leaseName = leaseName;
         this.keys = keys.stream().map(key -> lock + '/' + key).sorted().toList();
         this.sender = sender;
         this.clock = holdfast.clock;
-        this.begun = clock.nanoTime();
+        this.startedAtNanos = clock.nanoTime();
     }
 
     /** Acquires one key, and waits for at most this long while another process holds it. */
-    Optional<Lease> acquire(Duration longest) throws InterruptedException {
-        return acquire(Kind.WAIT, longest);
+    Optional<Lease> acquire(Duration requestedWait) throws InterruptedException {
+        return acquire(QueueKind.TIMED_WAIT, requestedWait);
     }
 
     /** Acquires all keys or none, and waits for at most this long while other processes hold any of them. */
-    Optional<Lease> acquireAll(Duration longest) throws InterruptedException {
-        return acquire(Kind.GROUP, longest);
+    Optional<Lease> acquireAll(Duration requestedWait) throws InterruptedException {
+        return acquire(QueueKind.MULTI_KEY, requestedWait);
     }
 
-    private Optional<Lease> acquire(Kind kind, Duration longest) throws InterruptedException {
-        wait = longest.isNegative() ? Duration.ZERO : longest;
-        return queued().await(kind, wait, () -> repeat(() -> send(Wait.atMost(left())), false), this::withoutWait)
+    private Optional<Lease> acquire(QueueKind kind, Duration requestedWait) throws InterruptedException {
+        maxWait = requestedWait.isNegative() ? Duration.ZERO : requestedWait;
+        return newQueuedCall().sendThroughQueues(kind, maxWait, () -> acquireWithRetries(() -> sendNewRequest(WaitOptions.atMost(nextRequestWait())), false), this::acquireWithoutWaiting)
                 .lease();
     }
 
-    private Result withoutWait() throws InterruptedException {
-        return repeat(() -> send(Wait.atMost(Duration.ZERO)), true);
+    private Result acquireWithoutWaiting() throws InterruptedException {
+        return acquireWithRetries(() -> sendNewRequest(WaitOptions.atMost(Duration.ZERO)), true);
     }
 
     /**
@@ -105,7 +105,7 @@ final class KeyCall {
      * to have crashed.
      */
     Optional<Lease> acquireUnlessRenewed() throws InterruptedException {
-        return queued().await(Kind.WATCH, wait, () -> repeat(() -> send(Wait.forVanished()), true), this::withoutWait)
+        return newQueuedCall().sendThroughQueues(QueueKind.WATCH_HOLDER, maxWait, () -> acquireWithRetries(() -> sendNewRequest(WaitOptions.forVanishedHolder()), true), this::acquireWithoutWaiting)
                 .lease();
     }
 
@@ -113,34 +113,34 @@ final class KeyCall {
      * Makes one attempt like {@link #acquireUnlessRenewed}. If the lease has expired on arrival, the result is empty,
      * and the request is not repeated.
      */
-    Result watchOnce() throws InterruptedException {
-        return queued().await(
-                        Kind.WATCH,
-                        wait,
-                        () -> result(send(Wait.forVanished())),
-                        () -> result(send(Wait.atMost(Duration.ZERO))));
+    Result attemptUnlessRenewed() throws InterruptedException {
+        return newQueuedCall().sendThroughQueues(
+                        QueueKind.WATCH_HOLDER,
+                        maxWait,
+                        () -> toResult(sendNewRequest(WaitOptions.forVanishedHolder())),
+                        () -> toResult(sendNewRequest(WaitOptions.atMost(Duration.ZERO))));
     }
 
     /** Acquires one key only if it is free or its holder has crashed. It does not wait for a live holder. */
     Optional<Lease> tryAcquire() throws InterruptedException {
-        Requester requester = () -> {
-            TimedAnswer reply = send(Wait.forOverdue());
-            return reply.answer() instanceof Answer.UnknownWait ? tryOnOlderSidecar() : reply;
+        RequestSender requestSender = () -> {
+            TimedResponse reply = sendNewRequest(WaitOptions.forOverdueHolder());
+            return reply.response() instanceof Response.UnsupportedWaitFor ? tryOnOlderSidecar() : reply;
         };
-        return queued().tryNow(() -> repeat(requester, true)).lease();
+        return newQueuedCall().sendWithoutQueueing(() -> acquireWithRetries(requestSender, true)).lease();
     }
 
-    private QueuedCall queued() {
-        return new QueuedCall(holdfast, keys, begun, timeout());
+    private QueuedCall newQueuedCall() {
+        return new QueuedCall(holdfast, keys, startedAtNanos, retryTimeout());
     }
 
     /** Returns how long after its start the call stops retrying. */
-    private Duration timeout() {
-        return hasTimeout || wait.compareTo(Holdfast.PATIENCE) > 0 ? wait : Holdfast.PATIENCE;
+    private Duration retryTimeout() {
+        return hasHardTimeout || maxWait.compareTo(Holdfast.DEFAULT_RETRY_TIMEOUT) > 0 ? maxWait : Holdfast.DEFAULT_RETRY_TIMEOUT;
     }
 
     Optional<Lease> tryAcquire(Duration timeout) throws InterruptedException {
-        hasTimeout = true;
+        hasHardTimeout = true;
         return timeout.isZero() || timeout.isNegative() ? tryAcquire() : acquire(timeout);
     }
 
@@ -149,28 +149,28 @@ final class KeyCall {
      * holder releases it. That is detected by a grant that arrives before the holder's lease would have expired, and is
      * undone.
      */
-    private TimedAnswer tryOnOlderSidecar() throws InterruptedException {
-        TimedAnswer first = send(Wait.atMost(Duration.ZERO));
-        while (first.answer() instanceof NotHeld refused
+    private TimedResponse tryOnOlderSidecar() throws InterruptedException {
+        TimedResponse first = sendNewRequest(WaitOptions.atMost(Duration.ZERO));
+        while (first.response() instanceof NotHeld refused
                 && refused.isContended()
-                && clock.nanoTime() - begun < Holdfast.PATIENCE.toNanos()) {
-            Thread.sleep(ThreadLocalRandom.current().nextLong(Holdfast.RETRY.toMillis()));
-            first = send(Wait.atMost(Duration.ZERO));
+                && clock.nanoTime() - startedAtNanos < Holdfast.DEFAULT_RETRY_TIMEOUT.toNanos()) {
+            Thread.sleep(ThreadLocalRandom.current().nextLong(Holdfast.RETRY_DELAY.toMillis()));
+            first = sendNewRequest(WaitOptions.atMost(Duration.ZERO));
         }
-        if (!(first.answer() instanceof NotHeld refused) || refused.isKept() || refused.isContended()) {
+        if (!(first.response() instanceof NotHeld refused) || refused.isKeptAfterRelease() || refused.isContended()) {
             return first;
         }
-        TimedAnswer second = send(Wait.forVanished());
-        if (second.answer() instanceof Held held
-                && clock.nanoTime() - first.asked() < refused.retryAfter().toNanos()) {
-            holdfast.keyLease(lock, name, held, second.asked()).close();
+        TimedResponse second = sendNewRequest(WaitOptions.forVanishedHolder());
+        if (second.response() instanceof Held held
+                && clock.nanoTime() - first.sentAtNanos() < refused.retryAfter().toNanos()) {
+            holdfast.newRenewingLease(lock, leaseName, held, second.sentAtNanos()).close();
             return first;
         }
         return second;
     }
 
-    private interface Requester {
-        TimedAnswer request() throws InterruptedException;
+    private interface RequestSender {
+        TimedResponse request() throws InterruptedException;
     }
 
     /**
@@ -178,45 +178,45 @@ final class KeyCall {
      *
      * @param isRefusalFinal whether a refusal ends the call even before its wait is over
      */
-    private Result repeat(Requester requester, boolean isRefusalFinal) throws InterruptedException {
-        int lateAnswers = 0;
+    private Result acquireWithRetries(RequestSender requestSender, boolean isRefusalFinal) throws InterruptedException {
+        int expiredGrants = 0;
         while (true) {
-            TimedAnswer reply = requester.request();
-            Result result = result(reply);
-            boolean isWaitOver = isRefusalFinal || left().isZero();
-            if (result.lease().isPresent() || (isWaitOver && reply.answer() instanceof NotHeld)) {
+            TimedResponse reply = requestSender.request();
+            Result result = toResult(reply);
+            boolean isWaitOver = isRefusalFinal || nextRequestWait().isZero();
+            if (result.lease().isPresent() || (isWaitOver && reply.response() instanceof NotHeld)) {
                 return result;
             }
             // The key was granted, so no other process holds it. If this returned empty instead of throwing, no process
             // would do the work.
-            if (isWaitOver && ++lateAnswers == MOST_LATE_ANSWERS) {
+            if (isWaitOver && ++expiredGrants == MAX_EXPIRED_GRANTS) {
                 throw new HoldfastException(
-                        "each lease of " + name + " was over when the sidecar's answer came; raise"
+                        "each lease of " + leaseName + " was over when the sidecar's answer came; raise"
                                 + " leaseDuration, or give the pod more CPU",
                         null);
             }
         }
     }
 
-    private Result result(TimedAnswer reply) throws InterruptedException {
-        return reply.answer() instanceof NotHeld refused && !refused.equals(TIMED_OUT)
-                ? new Result(Optional.empty(), new LastRefusal(refused, reply.asked(), clock.nanoTime()))
-                : new Result(lease(reply), null);
+    private Result toResult(TimedResponse reply) throws InterruptedException {
+        return reply.response() instanceof NotHeld refused && !refused.equals(TIMED_OUT_RESPONSE)
+                ? new Result(Optional.empty(), new TimedRefusal(refused, reply.sentAtNanos(), clock.nanoTime()))
+                : new Result(createLeaseIfUsable(reply), null);
     }
 
     /**
      * Creates the lease for a grant. Returns empty for any other response, and releases a lease whose work would have
      * to stop at once.
      */
-    private Optional<Lease> lease(TimedAnswer reply) throws InterruptedException {
-        if (reply.answer() instanceof Held held) {
-            Lease lease = holdfast.keyLease(lock, name, held, reply.asked());
+    private Optional<Lease> createLeaseIfUsable(TimedResponse reply) throws InterruptedException {
+        if (reply.response() instanceof Held held) {
+            Lease lease = holdfast.newRenewingLease(lock, leaseName, held, reply.sentAtNanos());
             if (lease.isHeld() && !held.isHandingOver()) {
-                holdfast.announce(lease);
+                holdfast.notifyKeyListeners(lease);
                 return Optional.of(lease);
             }
             if (!lease.release(Duration.ZERO)) {
-                releaseLate(held);
+                releaseExpiredGrant(held);
             }
         }
         return Optional.empty();
@@ -226,53 +226,53 @@ final class KeyCall {
      * Releases a lease that has already expired in this client. If the request reached the sidecar late, the lease is
      * still valid there, and the sidecar would refuse the next request.
      */
-    private void releaseLate(Held held) throws InterruptedException {
+    private void releaseExpiredGrant(Held held) throws InterruptedException {
         try {
-            sidecar.release(lock, held, Duration.ZERO).get(LATE_RELEASE_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);
+            sidecar.release(lock, held, Duration.ZERO).get(EXPIRED_GRANT_RELEASE_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);
         } catch (ExecutionException | TimeoutException e) {
             // The lease expires by itself.
         }
     }
 
-    private TimedAnswer send(Wait terms) throws InterruptedException {
-        KeyRequest request = new KeyRequest(sender, terms);
+    private TimedResponse sendNewRequest(WaitOptions options) throws InterruptedException {
+        AcquireRequest request = new AcquireRequest(sender, options);
         try {
-            TimedAnswer reply = ask(request);
-            return reply.answer() instanceof Answer.KnownRequest ? ask(request) : reply;
+            TimedResponse reply = sendWithRetries(request);
+            return reply.response() instanceof Response.DuplicateRequest ? sendWithRetries(request) : reply;
         } catch (InterruptedException e) {
-            PodKeys.Reservation room = holdfast.podKeys.cancel(QueuedCall.size(keys));
-            request.abandon(this::release).whenComplete((none, failure) -> room.free());
+            PodKeyLimiter.KeyReservation reservation = holdfast.podKeyLimiter.trackCancellation(QueuedCall.cappedKeyCount(keys));
+            request.cancelRequest(this::release).whenComplete((none, failure) -> reservation.free());
             throw e;
         }
     }
 
-    private TimedAnswer ask(KeyRequest request) throws InterruptedException {
-        return holdfast.ask(
+    private TimedResponse sendWithRetries(AcquireRequest request) throws InterruptedException {
+        return holdfast.sendWithRetries(
                 lock,
                 request,
-                timeout().minusNanos(clock.nanoTime() - begun),
-                holdfast.podKeys::retryDelay,
-                this::await);
+                retryTimeout().minusNanos(clock.nanoTime() - startedAtNanos),
+                holdfast.podKeyLimiter::retryDelay,
+                this::awaitWithLivenessChecks);
     }
 
     /**
      * Waits for a response for as long as the sidecar responds to pings. A fixed timeout would not do, because after a
      * holder has crashed, the response may take minutes longer than the request's wait.
      */
-    private Answer await(CompletableFuture<Answer> call) throws InterruptedException, ExecutionException {
-        Duration period = hasTimeout ? GRACE : PING_TIMEOUT;
+    private Response awaitWithLivenessChecks(CompletableFuture<Response> call) throws InterruptedException, ExecutionException {
+        Duration period = hasHardTimeout ? TIMED_CALL_PING_INTERVAL : PING_TIMEOUT;
         // With a timeout, the first ping is sent early enough to time out when the wait ends.
-        Duration quiet = hasTimeout ? left().minus(SHORT_PING_TIMEOUT) : left();
-        for (Duration time = quiet.isNegative() ? period : quiet.plus(period); !isDone(call, time); time = period) {
+        Duration timeWithoutPings = hasHardTimeout ? nextRequestWait().minus(TIMED_CALL_PING_TIMEOUT) : nextRequestWait();
+        for (Duration time = timeWithoutPings.isNegative() ? period : timeWithoutPings.plus(period); !awaitCompletion(call, time); time = period) {
             CompletableFuture<?> any =
                     CompletableFuture.anyOf(call, sidecar.ping().exceptionally(failure -> false));
-            if (!isDone(any, hasTimeout ? SHORT_PING_TIMEOUT : PING_TIMEOUT) && call.cancel(true)) {
+            if (!awaitCompletion(any, hasHardTimeout ? TIMED_CALL_PING_TIMEOUT : PING_TIMEOUT) && call.cancel(true)) {
                 throw new ExecutionException(new IOException("the sidecar does not respond; see its log"));
             }
-            if (hasTimeout
-                    && wait.compareTo(Duration.ZERO) > 0
-                    && rest().isZero()
-                    && !isDone(call, GRACE.multipliedBy(2))) {
+            if (hasHardTimeout
+                    && maxWait.compareTo(Duration.ZERO) > 0
+                    && remainingWait().isZero()
+                    && !awaitCompletion(call, TIMED_CALL_PING_INTERVAL.multipliedBy(2))) {
                 // Leave the request running, and release its lease if one comes. After a cancellation, the next request
                 // would wait for the whole lockDelay again.
                 call.thenAccept(late -> {
@@ -280,13 +280,13 @@ final class KeyCall {
                         release(held);
                     }
                 });
-                return TIMED_OUT;
+                return TIMED_OUT_RESPONSE;
             }
         }
         return call.get();
     }
 
-    private static boolean isDone(CompletableFuture<?> future, Duration timeout)
+    private static boolean awaitCompletion(CompletableFuture<?> future, Duration timeout)
             throws InterruptedException, ExecutionException {
         try {
             future.get(timeout.toNanos(), TimeUnit.NANOSECONDS);
@@ -300,14 +300,14 @@ final class KeyCall {
         sidecar.release(lock, held, Duration.ZERO);
     }
 
-    private Duration rest() {
-        Duration rest = wait.minusNanos(clock.nanoTime() - begun);
+    private Duration remainingWait() {
+        Duration rest = maxWait.minusNanos(clock.nanoTime() - startedAtNanos);
         return rest.isNegative() ? Duration.ZERO : rest;
     }
 
     /** Returns the remaining wait, capped at the longest wait that the sidecar accepts in one request. */
-    private Duration left() {
-        Duration rest = rest();
-        return rest.compareTo(LONGEST_WAIT) < 0 ? rest : LONGEST_WAIT;
+    private Duration nextRequestWait() {
+        Duration rest = remainingWait();
+        return rest.compareTo(MAX_REQUEST_WAIT) < 0 ? rest : MAX_REQUEST_WAIT;
     }
 }

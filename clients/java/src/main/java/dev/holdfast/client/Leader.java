@@ -1,7 +1,7 @@
 package dev.holdfast.client;
 
-import dev.holdfast.client.Holdfast.TimedAnswer;
-import dev.holdfast.client.Sidecar.Answer.Held;
+import dev.holdfast.client.Holdfast.TimedResponse;
+import dev.holdfast.client.Sidecar.Response.Held;
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
@@ -17,33 +17,33 @@ public final class Leader {
      * How long the sidecar may hold a standby's poll open. Only an older sidecar does that; a current one responds at
      * once.
      */
-    private static final Duration LONGEST_RESPONSE = Duration.ofSeconds(30);
+    private static final Duration LONG_POLL_TIMEOUT = Duration.ofSeconds(30);
 
-    private static final Duration RETRY = Duration.ofMillis(100);
+    private static final Duration POLL_RETRY_DELAY = Duration.ofMillis(100);
 
     /** Work that returns faster than this causes a warning, because it has probably only started a background task. */
-    private static final Duration AT_ONCE = Duration.ofSeconds(1);
+    private static final Duration MIN_EXPECTED_WORK_DURATION = Duration.ofSeconds(1);
 
     private final String lock;
     private final Holdfast holdfast;
-    private final Sidecar ofPod;
+    private final Sidecar rootSidecar;
     private final AtomicBoolean isRunning = new AtomicBoolean();
 
     /**
      * The fencing token of the last term, so that no work starts twice under one token. Only the thread in {@link #run}
      * uses it.
      */
-    private long lastToken;
+    private long lastFencingToken;
 
-    private boolean hasWarned;
+    private boolean hasWarnedOfEarlyReturn;
 
     /** The worker of the current call of {@link #run}, or of the last one. */
-    private volatile WorkerState latest = new WorkerState();
+    private volatile WorkerState latestWorker = new WorkerState();
 
-    Leader(String lock, Holdfast holdfast, Sidecar ofPod) {
+    Leader(String lock, Holdfast holdfast, Sidecar rootSidecar) {
         this.lock = lock;
         this.holdfast = holdfast;
-        this.ofPod = ofPod;
+        this.rootSidecar = rootSidecar;
     }
 
     /**
@@ -63,9 +63,9 @@ public final class Leader {
         if (isRunning.getAndSet(true)) {
             throw new IllegalStateException("work for " + lock + " is already running; do both in the same run");
         }
-        try (Run run = new Run()) {
-            latest = run.worker;
-            while (!run.leadOnce(work)) {
+        try (LeaderRun run = new LeaderRun()) {
+            latestWorker = run.worker;
+            while (!run.pollAndRunIfLeading(work)) {
                 // The term has ended, so this waits for the next one.
             }
         } finally {
@@ -78,62 +78,62 @@ public final class Leader {
      * Without a report, that is 30 seconds. It never blocks.
      */
     public Duration handOverTimeout() {
-        return latest.handOverTimeout();
+        return latestWorker.handOverTimeout();
     }
 
     /** Returns the lock's {@code leaseDuration}, like {@link #handOverTimeout}. Without a report, that is 10 seconds. */
     public Duration leaseDuration() {
-        return latest.leaseDuration();
+        return latestWorker.leaseDuration();
     }
 
     /** Wakes the worker so that it polls at once. That lets a standby notice that the client is closed. */
-    void wake() {
-        latest.wake();
+    void wakeWorker() {
+        latestWorker.wake();
     }
 
     /** The state of one call of {@link #run}: its worker, and its connection to the sidecar. */
-    private final class Run implements AutoCloseable {
+    private final class LeaderRun implements AutoCloseable {
 
         private final WorkerState worker = new WorkerState();
-        private final Sidecar sidecar = ofPod.of(worker);
-        private final Runnable disconnect = sidecar.campaign(lock, worker::wake);
+        private final Sidecar sidecar = rootSidecar.forWorker(worker);
+        private final Runnable closeEventStream = sidecar.startCampaign(lock, worker::wake);
 
         /**
          * Polls once, and runs the work if this worker leads. Returns true if the work has returned by itself, and
          * false if the caller should poll again.
          */
-        <E extends Exception> boolean leadOnce(Work<E> work) throws E, InterruptedException {
+        <E extends Exception> boolean pollAndRunIfLeading(Work<E> work) throws E, InterruptedException {
             if (Thread.interrupted()) { // A poll that completes without blocking would miss the interrupt.
                 throw new InterruptedException();
             }
-            TimedAnswer reply = worker.poll(holdfast, lock, () -> sidecar.lead(lock, LONGEST_RESPONSE));
-            if (!(reply.answer() instanceof Held held)) {
-                worker.await(worker.pollAfter());
+            TimedResponse reply = worker.poll(holdfast, lock, () -> sidecar.pollLeadership(lock, LONG_POLL_TIMEOUT));
+            if (!(reply.response() instanceof Held held)) {
+                worker.sleepUnlessWoken(worker.pollInterval());
                 return false;
             }
             // Never work twice under one token: its resignation may still be in flight, and would release the lock
             // under the new work.
-            boolean isUsed = lastToken == held.fencingToken();
-            lastToken = held.fencingToken();
-            try (Lease lease = holdfast.newLease(lock, held, reply.asked(), any -> sidecar.release(lock, held, any))) {
-                return !isUsed && !held.isHandingOver() && lease.isHeld() && runUnder(lease, held, work);
+            boolean isTokenUsed = lastFencingToken == held.fencingToken();
+            lastFencingToken = held.fencingToken();
+            try (Lease lease = holdfast.newLease(lock, held, reply.sentAtNanos(), any -> sidecar.release(lock, held, any))) {
+                return !isTokenUsed && !held.isHandingOver() && lease.isHeld() && runTerm(lease, held, work);
             }
         }
 
-        private <E extends Exception> boolean runUnder(Lease lease, Held held, Work<E> work) throws E {
-            worker.add(lease);
+        private <E extends Exception> boolean runTerm(Lease lease, Held held, Work<E> work) throws E {
+            worker.addLease(lease);
             // The polls need their own thread, because the client's timer shuts down with the client, while the work
             // may still be stopping.
-            Thread polls = new Thread(() -> keepPolling(lease, held), "holdfast-poll-" + lock);
-            polls.setDaemon(true);
-            polls.start();
-            Runnable stopListening = sidecar.listen(lock, held, worker::wake);
+            Thread pollThread = new Thread(() -> pollDuringTerm(lease, held), "holdfast-poll-" + lock);
+            pollThread.setDaemon(true);
+            pollThread.start();
+            Runnable stopListening = sidecar.subscribeToLease(lock, held, worker::wake);
             WorkLogger logger = new WorkLogger(LOG, "the work of " + lock);
-            long begun = System.nanoTime();
+            long startedAtNanos = System.nanoTime();
             try {
                 lease.run(work, logger);
-                if (System.nanoTime() - begun < AT_ONCE.toNanos() && !hasWarned) {
-                    hasWarned = true;
+                if (System.nanoTime() - startedAtNanos < MIN_EXPECTED_WORK_DURATION.toNanos() && !hasWarnedOfEarlyReturn) {
+                    hasWarnedOfEarlyReturn = true;
                     LOG.log(
                             Level.WARNING,
                             "{0} has returned at once, so this process no longer leads; if it starts a scheduler or"
@@ -146,11 +146,11 @@ public final class Leader {
                 if (e.lease != lease) {
                     throw e; // The exception is about another lease, such as a key that the work has acquired.
                 }
-                logger.stopped(e);
+                logger.logStop(e);
                 return false;
             } catch (Exception e) {
                 // Log the exception too, because an executor would store it in a future that nobody may read.
-                if (!WorkLogger.isInterrupt(e)) {
+                if (!WorkLogger.isCausedByInterrupt(e)) {
                     LOG.log(
                             Level.WARNING,
                             () -> "this process no longer leads " + lock + ", because its work has thrown " + e);
@@ -158,7 +158,7 @@ public final class Leader {
                 throw e;
             } finally {
                 stopListening.run();
-                polls.interrupt();
+                pollThread.interrupt();
             }
         }
 
@@ -166,11 +166,11 @@ public final class Leader {
          * Polls during a term, to extend its lease. It continues while the work is stopping, because a hand-over waits
          * only for a worker that polls.
          */
-        private void keepPolling(Lease lease, Held held) {
+        private void pollDuringTerm(Lease lease, Held held) {
             try {
-                worker.await(lease.period(worker.pollAfter()));
-                while (lease.isHeld() || (!lease.isClosed() && sidecar.waitsForWork(worker))) {
-                    worker.await(poll(lease, held) ? lease.period(worker.pollAfter()) : RETRY);
+                worker.sleepUnlessWoken(lease.refreshInterval(worker.pollInterval()));
+                while (lease.isHeld() || (!lease.isClosed() && sidecar.delaysHandOverForWork(worker))) {
+                    worker.sleepUnlessWoken(poll(lease, held) ? lease.refreshInterval(worker.pollInterval()) : POLL_RETRY_DELAY);
                 }
             } catch (InterruptedException e) {
                 // The work has ended.
@@ -192,7 +192,7 @@ public final class Leader {
          */
         @Override
         public void close() {
-            disconnect.run();
+            closeEventStream.run();
         }
     }
 }

@@ -1,8 +1,8 @@
 package dev.holdfast.client;
 
-import dev.holdfast.client.Sidecar.Answer;
-import dev.holdfast.client.Sidecar.Answer.Held;
-import dev.holdfast.client.Sidecar.Answer.NotHeld;
+import dev.holdfast.client.Sidecar.Response;
+import dev.holdfast.client.Sidecar.Response.Held;
+import dev.holdfast.client.Sidecar.Response.NotHeld;
 import java.io.IOException;
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
@@ -34,7 +34,7 @@ public final class Lease implements AutoCloseable {
     private static final Logger LOG = System.getLogger(Lease.class.getName());
 
     /** Who first set the interrupt flag of the work's thread, as determined when the work had to stop. */
-    private enum Interrupter {
+    private enum InterruptSource {
         NOBODY,
         CLIENT,
         APPLICATION
@@ -43,23 +43,23 @@ public final class Lease implements AutoCloseable {
     private final String name;
 
     /** The response that granted this lease. */
-    private final Held first;
+    private final Held initialGrant;
 
-    private final Function<Duration, CompletableFuture<Answer>> releaser;
+    private final Function<Duration, CompletableFuture<Response>> releaser;
     private final ScheduledExecutorService timer;
-    private final Set<Lease> open;
+    private final Set<Lease> openLeases;
 
     /**
      * For a multi-key lease, the lease of each single key. Those are extended, lost and closed together with this one.
      */
-    private final List<Lease> members = new CopyOnWriteArrayList<>();
+    private final List<Lease> singleKeyLeases = new CopyOnWriteArrayList<>();
 
     /** The threads that have called {@link #validFor}. The leases of a multi-key call share one instance. */
-    private volatile ValidityReaders readers = new ValidityReaders();
+    private volatile ValidityReaders validityReaders = new ValidityReaders();
 
-    private final Thread acquirer = Thread.currentThread();
+    private final Thread acquiringThread = Thread.currentThread();
     private final AtomicBoolean isClosed = new AtomicBoolean();
-    private final CompletableFuture<Boolean> closed = new CompletableFuture<>();
+    private final CompletableFuture<Boolean> closedFuture = new CompletableFuture<>();
     private volatile Runnable stopListening = () -> {};
 
     /**
@@ -72,88 +72,88 @@ public final class Lease implements AutoCloseable {
     private volatile Duration maxHold;
 
     private volatile @Nullable Future<?> nextRenewal;
-    private volatile @Nullable Future<?> nextCheck;
+    private volatile @Nullable Future<?> nextDeadlineCheck;
 
     /** Completes with the reason when the work has to stop. */
-    private final CompletableFuture<String> lost = new CompletableFuture<>();
+    private final CompletableFuture<String> stopReasonFuture = new CompletableFuture<>();
 
     /** The thread that is running work under this lease, or null. */
-    private volatile @Nullable Thread worker;
+    private volatile @Nullable Thread workThread;
 
     /**
-     * Who has interrupted the work's thread. Guarded by {@link #open}, because the leases of nested work share one
+     * Who has interrupted the work's thread. Guarded by {@link #openLeases}, because the leases of nested work share one
      * thread's interrupt flag.
      */
-    private Interrupter interrupter = Interrupter.NOBODY;
+    private InterruptSource interruptSource = InterruptSource.NOBODY;
 
-    private volatile boolean isStoppedInOrder;
-    private volatile boolean hasFailed;
+    private volatile boolean wasStoppedGracefully;
+    private volatile boolean wasLostByFailure;
     private volatile boolean isClientClosed;
-    private volatile Runnable onClientClose = () -> stop("this client was closed");
-    private volatile Runnable beforeRelease = () -> {};
+    private volatile Runnable clientCloseAction = () -> stopGracefully("this client was closed");
+    private volatile Runnable beforeReleaseAction = () -> {};
 
     /** The {@link System#nanoTime} for which the next check of the deadline is scheduled. */
-    private volatile long checkAt = System.nanoTime();
+    private volatile long nextCheckAtNanos = System.nanoTime();
 
     /**
      * The total time by which deadline checks have run behind schedule since a renewal became overdue. A large value
      * means that this process was paused or starved of CPU.
      */
-    private volatile long stalled;
+    private volatile long accumulatedStallNanos;
 
     /** The {@link System#nanoTime} at which the validity ends. No other process can hold the lock before then. */
-    private volatile long deadline;
+    private volatile long deadlineNanos;
 
     /** The {@link System#nanoTime} at which the sidecar's last response arrived. */
-    private volatile long answeredAt = System.nanoTime();
+    private volatile long lastResponseAtNanos = System.nanoTime();
 
     /**
      * The longest validity that the sidecar has granted so far, from which renewal intervals and margins are derived.
      * The first grant alone would not do, because it is short if the lease was close to expiry at that time.
      */
-    private volatile Duration promise;
+    private volatile Duration longestValidity;
 
     /**
-     * Creates a lease that this process has acquired, and starts to watch its deadline. Call {@link #renewAt} next, or
-     * pass it the sidecar's responses with {@link #accept}.
+     * Creates a lease that this process has acquired, and starts to watch its deadline. Call {@link #startRenewing} next, or
+     * pass it the sidecar's responses with {@link #applyResponse}.
      *
-     * @param asked the {@link System#nanoTime} just before the request was sent
+     * @param sentAtNanos the {@link System#nanoTime} just before the request was sent
      * @param releaser sends the release, with its {@code keepFor}
-     * @param open the open leases of the client, which contain this one until it is closed
+     * @param openLeases the open leases of the client, which contain this one until it is closed
      */
     Lease(
             String name,
             Held answer,
-            long asked,
-            Function<Duration, CompletableFuture<Answer>> releaser,
+            long sentAtNanos,
+            Function<Duration, CompletableFuture<Response>> releaser,
             ScheduledExecutorService timer,
-            Set<Lease> open) {
+            Set<Lease> openLeases) {
         this.name = name;
-        this.first = answer;
+        this.initialGrant = answer;
         this.releaser = releaser;
         this.timer = timer;
-        this.open = open;
-        open.add(this);
+        this.openLeases = openLeases;
+        openLeases.add(this);
         maxHold = answer.maxHold();
-        promise = answer.validFor();
-        deadline = asked + answer.waited().plus(promise).toNanos();
-        scheduleCheck();
+        longestValidity = answer.validFor();
+        deadlineNanos = sentAtNanos + answer.waited().plus(longestValidity).toNanos();
+        scheduleDeadlineCheck();
     }
 
     /** Creates the lease of a single key of this multi-key lease, with that key's fencing token. */
-    synchronized Lease member(String key, String fence) {
-        long token = Objects.requireNonNull(first.fencingTokens().get(key));
+    synchronized Lease newSingleKeyLease(String key, String fence) {
+        long token = Objects.requireNonNull(initialGrant.fencingTokens().get(key));
         Lease member = new Lease(
                 fence,
-                new Held("", token, 0, Duration.ZERO, promise, false),
-                deadline - promise.toNanos(),
+                new Held("", token, 0, Duration.ZERO, longestValidity, false),
+                deadlineNanos - longestValidity.toNanos(),
                 keepFor -> CompletableFuture.failedFuture(
                         new HoldfastException("several keys are released only together", null)),
                 timer,
-                open);
-        member.readers = readers;
-        members.add(member);
-        lost.thenAccept(member::lose);
+                openLeases);
+        member.validityReaders = validityReaders;
+        singleKeyLeases.add(member);
+        stopReasonFuture.thenAccept(member::markLost);
         return member;
     }
 
@@ -161,30 +161,30 @@ public final class Lease implements AutoCloseable {
      * Returns whether the calling thread runs work under this lease and would deadlock if it acquired the key with this
      * fence name. A lock with several slots allows that.
      */
-    boolean blocksThisThread(String key) {
-        return worker == Thread.currentThread()
-                && !first.hasSlots()
-                && (name.equals(key) || members.stream().anyMatch(member -> member.name.equals(key)));
+    boolean wouldDeadlockCurrentThread(String key) {
+        return workThread == Thread.currentThread()
+                && !initialGrant.allowsSeveralHolders()
+                && (name.equals(key) || singleKeyLeases.stream().anyMatch(member -> member.name.equals(key)));
     }
 
-    boolean isKeyOfThisThread() {
-        return acquirer == Thread.currentThread() && !first.leaseId().isEmpty() && !lost.isDone();
+    boolean isKeyHeldByCurrentThread() {
+        return acquiringThread == Thread.currentThread() && !initialGrant.leaseId().isEmpty() && !stopReasonFuture.isDone();
     }
 
     /**
      * Runs the action when the lease is closed or lost, whichever comes first. The application may never close a lost
      * lease.
      */
-    void atEnd(Runnable action) {
-        closed.runAfterEither(lost, action);
+    void runWhenClosedOrLost(Runnable action) {
+        closedFuture.runAfterEither(stopReasonFuture, action);
     }
 
     /** Starts to renew the lease of a key. */
-    void renewAt(Sidecar sidecar, String lock) {
-        Supplier<CompletableFuture<Answer>> request = () -> sidecar.renew(lock, first);
-        maxHoldCheck = new MaxHoldCheck(sidecar, first);
-        stopListening = sidecar.listen(lock, first, () -> renew(request));
-        nextRenewal = after(period(), () -> keepRenewing(request));
+    void startRenewing(Sidecar sidecar, String lock) {
+        Supplier<CompletableFuture<Response>> request = () -> sidecar.renew(lock, initialGrant);
+        maxHoldCheck = new MaxHoldCheck(sidecar, initialGrant);
+        stopListening = sidecar.subscribeToLease(lock, initialGrant, () -> renew(request));
+        nextRenewal = schedule(refreshInterval(), () -> renewAndReschedule(request));
     }
 
     /**
@@ -192,12 +192,12 @@ public final class Lease implements AutoCloseable {
      * the resource can reject the delayed writes of a stalled holder.
      */
     public long fencingToken() {
-        return first.fencingToken();
+        return initialGrant.fencingToken();
     }
 
     /** Returns which of the lock's slots this lease has, from 0. It is 0 unless the lock allows several holders. */
     public int slot() {
-        return first.slot();
+        return initialGrant.slot();
     }
 
     /**
@@ -206,7 +206,7 @@ public final class Lease implements AutoCloseable {
      * @hidden Only for Holdfast's provider for ShedLock and its registry for Spring Integration.
      */
     public boolean allowsSeveralHolders() {
-        return first.hasSlots();
+        return initialGrant.allowsSeveralHolders();
     }
 
     /**
@@ -223,7 +223,7 @@ public final class Lease implements AutoCloseable {
 
     /** Returns whether the work may continue. */
     public boolean isHeld() {
-        return !isClosed.get() && !lost.isDone() && !timeToWork().isNegative();
+        return !isClosed.get() && !stopReasonFuture.isDone() && !timeUntilWorkMustStop().isNegative();
     }
 
     /**
@@ -233,27 +233,27 @@ public final class Lease implements AutoCloseable {
      */
     public boolean isHandingOver() {
         return !isClosed.get()
-                && isStoppedInOrder
-                && !hasFailed
-                && !timeToWork().isNegative();
+                && wasStoppedGracefully
+                && !wasLostByFailure
+                && !timeUntilWorkMustStop().isNegative();
     }
 
     /**
      * Replaces what {@link Holdfast#close} does to this key, for work that the loss of its lease would not stop.
-     * Instead of completing {@link #lost}, it runs the action, and the key is renewed until you close it. The action
+     * Instead of completing {@link #stopReasonFuture}, it runs the action, and the key is renewed until you close it. The action
      * runs on the thread that closes the client, and must not block.
      */
     public void onClientClose(Runnable action) {
-        onClientClose = action;
+        clientCloseAction = action;
     }
 
-    void clientClosed() {
+    void notifyClientClosed() {
         isClientClosed = true;
-        onClientClose.run();
+        clientCloseAction.run();
     }
 
-    void beforeRelease(Runnable action) {
-        beforeRelease = action;
+    void setBeforeReleaseAction(Runnable action) {
+        beforeReleaseAction = action;
     }
 
     /**
@@ -265,14 +265,14 @@ public final class Lease implements AutoCloseable {
      * extended, so the release waits for one validity at most.
      */
     public Duration validFor() {
-        return timeUntil(readers.add(deadline));
+        return timeUntil(validityReaders.registerCurrentThread(deadlineNanos));
     }
 
     /**
      * Returns the remaining validity like {@link #validFor}, but does not make the release wait for the calling thread.
      */
-    Duration left() {
-        return timeUntil(deadline);
+    Duration remainingValidity() {
+        return timeUntil(deadlineNanos);
     }
 
     private Duration timeUntil(long end) {
@@ -285,7 +285,7 @@ public final class Lease implements AutoCloseable {
      */
     public CompletionStage<String> lost() {
         // Runs callbacks on their own thread, because they may block, and the common pool may be busy.
-        return lost.thenApplyAsync(reason -> reason, next -> new Thread(next, "holdfast-lost").start());
+        return stopReasonFuture.thenApplyAsync(reason -> reason, next -> new Thread(next, "holdfast-lost").start());
     }
 
     /**
@@ -309,7 +309,7 @@ public final class Lease implements AutoCloseable {
         MaxHoldCheck check = maxHoldCheck;
         // If the sidecar still holds the lease, the local deadline is extended, because close would otherwise skip the
         // release.
-        return check != null && check.hasEndedLease(promise, this::extend);
+        return check != null && check.wasLeaseEndedByMaxHold(longestValidity, this::extendDeadline);
     }
 
     /**
@@ -332,24 +332,24 @@ public final class Lease implements AutoCloseable {
      */
     public boolean release(Duration keepFor) {
         if (!keepFor.isZero()) {
-            Holdfast.check(keepFor);
+            Holdfast.validateKeepFor(keepFor);
         }
-        if (!end()) {
+        if (!markClosed()) {
             return false;
         }
-        beforeRelease.run();
+        beforeReleaseAction.run();
         // Retry while the lease is valid: a restarted sidecar resumes the lease, so it must still learn of the release
         // and of keepFor.
-        long begun = System.nanoTime();
+        long startedAtNanos = System.nanoTime();
         // The first retry is immediate, because the sidecar may only have closed an idle connection.
-        Duration pause = Duration.ZERO;
-        for (long left = deadline - begun; left > 0; left = deadline - System.nanoTime()) {
+        Duration retryDelay = Duration.ZERO;
+        for (long left = deadlineNanos - startedAtNanos; left > 0; left = deadlineNanos - System.nanoTime()) {
             try {
                 // join ignores interrupts, which is intended: an interrupted thread must release its lease too.
                 releaser.apply(keepFor).orTimeout(left, TimeUnit.NANOSECONDS).join();
                 return true;
             } catch (CompletionException e) {
-                if (!(e.getCause() instanceof IOException) || System.nanoTime() - begun > Holdfast.PATIENCE.toNanos()) {
+                if (!(e.getCause() instanceof IOException) || System.nanoTime() - startedAtNanos > Holdfast.DEFAULT_RETRY_TIMEOUT.toNanos()) {
                     LOG.log(
                             Level.DEBUG,
                             () -> name + " could not be released, so it stays held until its lease expires",
@@ -358,9 +358,9 @@ public final class Lease implements AutoCloseable {
                 }
             }
             new CompletableFuture<Boolean>()
-                    .completeOnTimeout(true, pause.toNanos(), TimeUnit.NANOSECONDS)
+                    .completeOnTimeout(true, retryDelay.toNanos(), TimeUnit.NANOSECONDS)
                     .join();
-            pause = Holdfast.RETRY;
+            retryDelay = Holdfast.RETRY_DELAY;
         }
         return false;
     }
@@ -368,16 +368,16 @@ public final class Lease implements AutoCloseable {
     /**
      * Marks the lease as closed, and stops its renewals and deadline checks. Returns false if it was already closed.
      */
-    private boolean end() {
+    private boolean markClosed() {
         if (isClosed.getAndSet(true)) {
             return false;
         }
-        open.remove(this);
-        closed.complete(true);
+        openLeases.remove(this);
+        closedFuture.complete(true);
         stopListening.run();
         cancel(nextRenewal);
-        cancel(nextCheck);
-        members.forEach(Lease::end);
+        cancel(nextDeadlineCheck);
+        singleKeyLeases.forEach(Lease::markClosed);
         return true;
     }
 
@@ -392,17 +392,17 @@ public final class Lease implements AutoCloseable {
 
     <E extends Exception> void run(Work<E> work, WorkLogger logger) throws E {
         CompletableFuture<Boolean> ended = new CompletableFuture<>();
-        worker = Thread.currentThread();
-        lost().thenAccept(reason -> logger.warnUnlessItEnds(this, reason, ended));
-        lost.thenRun(this::interrupt);
-        boolean isCutShort = false;
+        workThread = Thread.currentThread();
+        lost().thenAccept(reason -> logger.warnIfWorkOutlivesLease(this, reason, ended));
+        stopReasonFuture.thenRun(this::interruptWorkThread);
+        boolean wasInterrupted = false;
         try {
             work.run(this);
         } catch (Exception e) {
             // Detach the thread first, because until then an interrupt by the application would count as the client's.
-            Interrupter cause = endInterrupt();
-            isCutShort = WorkLogger.isInterrupt(e);
-            if (cause == Interrupter.APPLICATION && isCutShort && !(e instanceof LeaseLostException)) {
+            InterruptSource cause = detachWorkThread();
+            wasInterrupted = WorkLogger.isCausedByInterrupt(e);
+            if (cause == InterruptSource.APPLICATION && wasInterrupted && !(e instanceof LeaseLostException)) {
                 // Restore the application's interrupt, because a LeaseLostException is about to replace the exception
                 // that reported it.
                 Thread.currentThread().interrupt();
@@ -410,25 +410,25 @@ public final class Lease implements AutoCloseable {
             requireHeld(e);
             throw e;
         } finally {
-            endInterrupt();
+            detachWorkThread();
             ended.complete(true);
-            if (isCutShort || lost.isDone()) {
-                readers.await(deadline);
+            if (wasInterrupted || stopReasonFuture.isDone()) {
+                validityReaders.awaitReaders(deadlineNanos);
             }
         }
         requireHeld(null);
     }
 
-    private void interrupt() {
-        synchronized (open) {
-            Thread thread = worker;
+    private void interruptWorkThread() {
+        synchronized (openLeases) {
+            Thread thread = workThread;
             if (thread != null) {
-                if (interrupter == Interrupter.NOBODY) {
-                    boolean isForeign = thread.isInterrupted()
-                            && open.stream()
+                if (interruptSource == InterruptSource.NOBODY) {
+                    boolean isFromApplication = thread.isInterrupted()
+                            && openLeases.stream()
                                     .noneMatch(
-                                            other -> other.worker == thread && other.interrupter == Interrupter.CLIENT);
-                    interrupter = isForeign ? Interrupter.APPLICATION : Interrupter.CLIENT;
+                                            other -> other.workThread == thread && other.interruptSource == InterruptSource.CLIENT);
+                    interruptSource = isFromApplication ? InterruptSource.APPLICATION : InterruptSource.CLIENT;
                 }
                 thread.interrupt();
             }
@@ -439,18 +439,18 @@ public final class Lease implements AutoCloseable {
      * Detaches the work's thread from this lease, and clears its interrupt flag if the client has set it. Returns who
      * had interrupted the thread.
      */
-    private Interrupter endInterrupt() {
+    private InterruptSource detachWorkThread() {
         Thread current = Thread.currentThread();
-        synchronized (open) {
-            worker = null;
-            Interrupter cause = interrupter;
-            interrupter = Interrupter.NOBODY;
-            if (cause == Interrupter.CLIENT) {
+        synchronized (openLeases) {
+            workThread = null;
+            InterruptSource cause = interruptSource;
+            interruptSource = InterruptSource.NOBODY;
+            if (cause == InterruptSource.CLIENT) {
                 Thread.interrupted();
                 // Keeps the interrupt if the thread also runs outer work, and that has lost its lease too.
-                open.stream()
-                        .filter(other -> other.worker == current && other.lost.isDone())
-                        .forEach(Lease::interrupt);
+                openLeases.stream()
+                        .filter(other -> other.workThread == current && other.stopReasonFuture.isDone())
+                        .forEach(Lease::interruptWorkThread);
             }
             return cause;
         }
@@ -458,22 +458,22 @@ public final class Lease implements AutoCloseable {
 
     private void requireHeld(@Nullable Exception thrown) {
         if (!isClosed.get() && !isHeld()) {
-            String reason = lost.getNow(whyExpired());
+            String reason = stopReasonFuture.getNow(describeExpiry());
             throw new LeaseLostException(this, name + " was lost before its work had ended: " + reason, thrown);
         }
     }
 
     /** Sends one renewal or poll, and applies its response to this lease. */
-    CompletableFuture<Answer> renew(Supplier<CompletableFuture<Answer>> request) {
-        long asked = System.nanoTime();
-        return request.get().whenComplete((answer, failure) -> {
+    CompletableFuture<Response> renew(Supplier<CompletableFuture<Response>> request) {
+        long sentAtNanos = System.nanoTime();
+        return request.get().whenComplete((response, failure) -> {
             if (failure == null) {
-                if (answer instanceof Held held) {
+                if (response instanceof Held held) {
                     maxHold = held.maxHold();
                 }
-                accept(answer, asked);
+                applyResponse(response, sentAtNanos);
             } else if (failure instanceof HoldfastException refused) {
-                lose(String.valueOf(refused.getMessage()));
+                markLost(String.valueOf(refused.getMessage()));
             }
         });
     }
@@ -481,73 +481,73 @@ public final class Lease implements AutoCloseable {
     /**
      * Applies a response of the sidecar, which extends this lease, starts its hand-over, or marks it as lost.
      *
-     * @param asked the {@link System#nanoTime} just before the request was sent
+     * @param sentAtNanos the {@link System#nanoTime} just before the request was sent
      */
-    void accept(Answer answer, long asked) {
-        if (timeToWork().isNegative()) {
-            lose(whyExpired()); // Check the local deadline first, so that a stall is reported as the cause.
+    void applyResponse(Response response, long sentAtNanos) {
+        if (timeUntilWorkMustStop().isNegative()) {
+            markLost(describeExpiry()); // Check the local deadline first, so that a stall is reported as the cause.
         }
-        answeredAt = System.nanoTime();
-        if (answer instanceof Held held && held.fencingToken() == fencingToken()) {
-            extend(asked, held.validFor());
+        lastResponseAtNanos = System.nanoTime();
+        if (response instanceof Held held && held.fencingToken() == fencingToken()) {
+            extendDeadline(sentAtNanos, held.validFor());
             if (held.isHandingOver()) {
-                stop("this pod is handing over");
+                stopGracefully("this pod is handing over");
             }
-        } else if (answer instanceof NotHeld refused) {
-            lose(refused.why());
+        } else if (response instanceof NotHeld refused) {
+            markLost(refused.reason());
         } else {
-            lose("this pod has lost it, and then acquired it again with a new token");
+            markLost("this pod has lost it, and then acquired it again with a new token");
         }
     }
 
     /** Extends the deadline. It never moves back, because a validity that was granted earlier still holds. */
-    private synchronized void extend(long asked, Duration validFor) {
-        members.forEach(member -> member.extend(asked, validFor));
-        readers.removeExpired();
-        long until = asked + validFor.toNanos();
-        if (until - deadline > 0) {
-            deadline = until;
-            promise = validFor.compareTo(promise) > 0 ? validFor : promise;
+    private synchronized void extendDeadline(long sentAtNanos, Duration validFor) {
+        singleKeyLeases.forEach(member -> member.extendDeadline(sentAtNanos, validFor));
+        validityReaders.removeExpired();
+        long until = sentAtNanos + validFor.toNanos();
+        if (until - deadlineNanos > 0) {
+            deadlineNanos = until;
+            longestValidity = validFor.compareTo(longestValidity) > 0 ? validFor : longestValidity;
         }
     }
 
     /** Marks the lease as lost through a failure, and tells its work to stop, unless the lease is already closed. */
-    void lose(String reason) {
-        hasFailed = true;
-        endWork(reason);
+    void markLost(String reason) {
+        wasLostByFailure = true;
+        signalWorkToStop(reason);
     }
 
-    private void endWork(String reason) {
+    private void signalWorkToStop(String reason) {
         if (!isClosed.get()) {
-            lost.complete(reason);
+            stopReasonFuture.complete(reason);
         }
     }
 
     /** Tells the work to stop for a reason that is no failure, such as a hand-over or the closing of the client. */
-    void stop(String reason) {
-        if (!lost.isDone()) {
-            isStoppedInOrder = true;
+    void stopGracefully(String reason) {
+        if (!stopReasonFuture.isDone()) {
+            wasStoppedGracefully = true;
         }
-        endWork(reason);
+        signalWorkToStop(reason);
     }
 
-    boolean isStoppedInOrder() {
-        return isStoppedInOrder;
+    boolean wasStoppedGracefully() {
+        return wasStoppedGracefully;
     }
 
-    private void keepRenewing(Supplier<CompletableFuture<Answer>> request) {
-        if (isHeld() || (isClientClosed && worker != null && isHandingOver())) {
+    private void renewAndReschedule(Supplier<CompletableFuture<Response>> request) {
+        if (isHeld() || (isClientClosed && workThread != null && isHandingOver())) {
             renew(request)
-                    .whenComplete((answer, failure) -> nextRenewal =
-                            after(failure == null ? period() : period().dividedBy(10), () -> keepRenewing(request)));
+                    .whenComplete((response, failure) -> nextRenewal =
+                            schedule(failure == null ? refreshInterval() : refreshInterval().dividedBy(10), () -> renewAndReschedule(request)));
         }
     }
 
-    private void watchDeadline() {
-        if (timeToWork().isNegative()) {
-            lose(whyExpired());
-        } else if (!isClosed.get() && !lost.isDone()) {
-            scheduleCheck();
+    private void checkDeadline() {
+        if (timeUntilWorkMustStop().isNegative()) {
+            markLost(describeExpiry());
+        } else if (!isClosed.get() && !stopReasonFuture.isDone()) {
+            scheduleDeadlineCheck();
         }
     }
 
@@ -555,34 +555,34 @@ public final class Lease implements AutoCloseable {
      * Schedules the next check of the deadline. Once a renewal is overdue, the checks are frequent, because their
      * delays measure how long this process was stalled.
      */
-    private void scheduleCheck() {
-        long left = timeToWork().toNanos();
-        long untilOverdue = left - promise.toNanos() / 2;
-        long delay = untilOverdue > 0 ? untilOverdue : Math.min(left, promise.toNanos() / 20);
-        stalled = untilOverdue > 0 ? 0 : stall();
-        checkAt = System.nanoTime() + delay;
-        nextCheck = after(Duration.ofNanos(delay), this::watchDeadline);
+    private void scheduleDeadlineCheck() {
+        long left = timeUntilWorkMustStop().toNanos();
+        long untilOverdue = left - longestValidity.toNanos() / 2;
+        long delay = untilOverdue > 0 ? untilOverdue : Math.min(left, longestValidity.toNanos() / 20);
+        accumulatedStallNanos = untilOverdue > 0 ? 0 : totalStallNanos();
+        nextCheckAtNanos = System.nanoTime() + delay;
+        nextDeadlineCheck = schedule(Duration.ofNanos(delay), this::checkDeadline);
     }
 
-    private long stall() {
-        return stalled + Math.max(0, System.nanoTime() - checkAt);
+    private long totalStallNanos() {
+        return accumulatedStallNanos + Math.max(0, System.nanoTime() - nextCheckAtNanos);
     }
 
-    private String whyExpired() {
-        if (stall() > promise.toNanos() / 4) {
-            return "this process was blocked or paused for at least " + TimeUnit.NANOSECONDS.toMillis(stall())
+    private String describeExpiry() {
+        if (totalStallNanos() > longestValidity.toNanos() / 4) {
+            return "this process was blocked or paused for at least " + TimeUnit.NANOSECONDS.toMillis(totalStallNanos())
                     + " ms, so it could not renew the lease; give it more CPU, or shorten its garbage collections";
         }
         // A healthy sidecar responds once in each renewal interval. Half of the validity allows for one renewal in
         // flight.
-        boolean isAnswered = System.nanoTime() - answeredAt < promise.toNanos() / 2;
-        return isAnswered
+        boolean isSidecarResponsive = System.nanoTime() - lastResponseAtNanos < longestValidity.toNanos() / 2;
+        return isSidecarResponsive
                 ? "the sidecar was slow, too few Redis nodes answered in time, or the lock's maxHold is over"
                 : "the sidecar did not answer in time";
     }
 
-    private Duration period() {
-        return period(Duration.ZERO);
+    private Duration refreshInterval() {
+        return refreshInterval(Duration.ZERO);
     }
 
     /**
@@ -590,24 +590,24 @@ public final class Lease implements AutoCloseable {
      *
      * @param pollAfter the interval that the sidecar has requested; zero for a key, or if an older sidecar reports none
      */
-    Duration period(Duration pollAfter) {
+    Duration refreshInterval(Duration pollAfter) {
         long usual =
-                pollAfter.isZero() ? promise.toNanos() / (first.leaseId().isEmpty() ? 10 : 3) : pollAfter.toNanos();
+                pollAfter.isZero() ? longestValidity.toNanos() / (initialGrant.leaseId().isEmpty() ? 10 : 3) : pollAfter.toNanos();
         // Renew earlier after a slow response, which has already used up a part of its validity.
-        return Duration.ofNanos(Math.min(usual, Math.max(timeToWork().toNanos() / 2, usual / 10)));
+        return Duration.ofNanos(Math.min(usual, Math.max(timeUntilWorkMustStop().toNanos() / 2, usual / 10)));
     }
 
     /**
      * Returns the time until the work has to stop, unless the sidecar extends the lease. The last tenth of a lease is
      * reserved for stopping.
      */
-    private Duration timeToWork() {
+    private Duration timeUntilWorkMustStop() {
         // Read the validity before the deadline, because extend writes them in the opposite order.
-        Duration reserve = promise.dividedBy(10);
-        return Duration.ofNanos(deadline - System.nanoTime()).minus(reserve);
+        Duration reserve = longestValidity.dividedBy(10);
+        return Duration.ofNanos(deadlineNanos - System.nanoTime()).minus(reserve);
     }
 
-    private Future<?> after(Duration delay, Runnable task) {
+    private Future<?> schedule(Duration delay, Runnable task) {
         return timer.schedule(task, delay.toNanos() + 1, TimeUnit.NANOSECONDS);
     }
 

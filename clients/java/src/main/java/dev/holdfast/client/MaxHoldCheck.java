@@ -1,8 +1,8 @@
 package dev.holdfast.client;
 
-import dev.holdfast.client.Sidecar.Answer;
-import dev.holdfast.client.Sidecar.Answer.Ended;
-import dev.holdfast.client.Sidecar.Answer.Held;
+import dev.holdfast.client.Sidecar.Response;
+import dev.holdfast.client.Sidecar.Response.LeaseEnded;
+import dev.holdfast.client.Sidecar.Response.Held;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -13,9 +13,9 @@ import java.util.function.BiConsumer;
  * Determines whether the lock's {@code maxHold} limit is the reason why a key was lost. The client treats a lease as
  * lost shortly before it expires, and the sidecar reports the reason only afterwards, so the check waits for that.
  *
- * @param key the sidecar's response that granted the key
+ * @param grant the sidecar's response that granted the key
  */
-record MaxHoldCheck(Sidecar sidecar, Held key) {
+record MaxHoldCheck(Sidecar sidecar, Held grant) {
 
     /**
      * How often to repeat the query for a lease that has ended without a reason, because the sidecar's expiry timer may
@@ -30,26 +30,26 @@ record MaxHoldCheck(Sidecar sidecar, Held key) {
      * @param onStillHeld gets the {@code nanoTime} of a query that found the lease held, and the remaining validity
      * @throws HoldfastException if the sidecar does not respond
      */
-    boolean hasEndedLease(Duration fullValidity, BiConsumer<Long, Duration> onStillHeld) throws InterruptedException {
+    boolean wasLeaseEndedByMaxHold(Duration fullValidity, BiConsumer<Long, Duration> onStillHeld) throws InterruptedException {
         int retries = 0;
         while (true) {
             long requestedNanos = System.nanoTime();
-            Answer answer = await(sidecar.inspect(key));
-            if (answer instanceof Held held) {
+            Response response = await(sidecar.inspectLease(grant));
+            if (response instanceof Held held) {
                 onStillHeld.accept(requestedNanos, held.validFor());
                 if (held.validFor().compareTo(fullValidity.dividedBy(2)) > 0) {
                     return false; // A delayed renewal has reached the sidecar, so the lease continues.
                 }
-                Thread.sleep(held.validFor().plus(Holdfast.RETRY).toMillis());
-            } else if (answer.equals(new Ended(Ended.Reason.UNKNOWN)) && retries++ < MAX_REASON_RETRIES) {
-                Thread.sleep(Holdfast.RETRY.toMillis());
+                Thread.sleep(held.validFor().plus(Holdfast.RETRY_DELAY).toMillis());
+            } else if (response.equals(new LeaseEnded(LeaseEnded.Reason.UNKNOWN)) && retries++ < MAX_REASON_RETRIES) {
+                Thread.sleep(Holdfast.RETRY_DELAY.toMillis());
             } else {
-                return answer.equals(new Ended(Ended.Reason.MAX_HOLD));
+                return response.equals(new LeaseEnded(LeaseEnded.Reason.MAX_HOLD));
             }
         }
     }
 
-    private static Answer await(CompletableFuture<Answer> call) throws InterruptedException {
+    private static Response await(CompletableFuture<Response> call) throws InterruptedException {
         try {
             return call.get();
         } catch (ExecutionException e) {

@@ -1,9 +1,9 @@
 package dev.holdfast.client;
 
-import dev.holdfast.client.KeyLines.Failure;
-import dev.holdfast.client.KeyLines.KeyLine;
-import dev.holdfast.client.KeyLines.Kind;
-import dev.holdfast.client.KeyLines.LastRefusal;
+import dev.holdfast.client.KeyQueues.TimedFailure;
+import dev.holdfast.client.KeyQueues.KeyQueue;
+import dev.holdfast.client.KeyQueues.QueueKind;
+import dev.holdfast.client.KeyQueues.TimedRefusal;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -23,9 +23,9 @@ import org.jspecify.annotations.Nullable;
  * <p><b>Steps.</b> A call passes three gates. A try passes only the second.
  *
  * <ol>
- *   <li><i>Key queues</i> ({@link KeyLines}). The call takes a permit from the FIFO queue of each of its keys, and
+ *   <li><i>Key queues</i> ({@link KeyQueues}). The call takes a permit from the FIFO queue of each of its keys, and
  *       keeps it until the sidecar has granted or refused the keys.
- *   <li><i>Pod limit</i> ({@link PodKeys}). It reserves its number of keys until it fails, or until its lease is closed
+ *   <li><i>Pod limit</i> ({@link PodKeyLimiter}). It reserves its number of keys until it fails, or until its lease is closed
  *       or lost.
  *   <li><i>Probe.</i> If many calls are in flight, it first sends a non-waiting request, of which only a limited number
  *       run at once. The waiting request follows a refusal. It costs the sidecar almost nothing while the key is held.
@@ -56,13 +56,13 @@ import org.jspecify.annotations.Nullable;
 final class QueuedCall {
 
     /** The sidecar rejects a call with more keys. Such a call reserves only this many, so that it gets that error. */
-    private static final int MOST_KEYS = 16;
+    private static final int MAX_KEYS_PER_CALL = 16;
 
     /** A final attempt may share the refusal of a request that was sent at most this long before its own wait ended. */
-    private static final long SHARED_FOR = Duration.ofMillis(100).toNanos();
+    private static final long MAX_SHARED_REFUSAL_AGE_NANOS = Duration.ofMillis(100).toNanos();
 
     /** A probe or a final attempt waits at least this long for its permit, even after the call's timeout. */
-    private static final Duration LEAST_FOR_LAST_REQUEST = Duration.ofSeconds(1);
+    private static final Duration MIN_PERMIT_TIMEOUT = Duration.ofSeconds(1);
 
     /**
      * The outcome of a call.
@@ -70,61 +70,61 @@ final class QueuedCall {
      * @param lease empty if the call has not acquired its keys
      * @param refusal null unless the sidecar has refused the keys
      */
-    record Result(Optional<Lease> lease, @Nullable LastRefusal refusal) {}
+    record Result(Optional<Lease> lease, @Nullable TimedRefusal refusal) {}
 
     /** Sends the call to the sidecar, with all retries. */
-    interface Sender {
+    interface AcquireAttempt {
         Result send() throws InterruptedException;
     }
 
     private final TimeSource clock;
-    private final KeyLines lines;
-    private final PodKeys podKeys;
+    private final KeyQueues keyQueues;
+    private final PodKeyLimiter podKeyLimiter;
     private final List<String> keys;
-    private final boolean isNested;
-    private final long begun;
+    private final boolean holdsOtherKey;
+    private final long startedAtNanos;
     private final Duration timeout;
 
     /**
      * Creates the call on the thread that will run it.
      *
      * @param keys each prefixed with its lock's name, and sorted, so that multi-key calls cannot deadlock on permits
-     * @param begun the {@link System#nanoTime} at which the call began
+     * @param startedAtNanos the {@link System#nanoTime} at which the call began
      * @param timeout how long after its start the call fails as unavailable
      */
-    QueuedCall(Holdfast holdfast, List<String> keys, long begun, Duration timeout) {
+    QueuedCall(Holdfast holdfast, List<String> keys, long startedAtNanos, Duration timeout) {
         this.clock = holdfast.clock;
-        this.lines = holdfast.lines;
-        this.podKeys = holdfast.podKeys;
-        this.isNested = holdfast.hasKeyOfThisThread();
+        this.keyQueues = holdfast.keyQueues;
+        this.podKeyLimiter = holdfast.podKeyLimiter;
+        this.holdsOtherKey = holdfast.currentThreadHoldsAnyKey();
         this.keys = keys;
-        this.begun = begun;
+        this.startedAtNanos = startedAtNanos;
         this.timeout = timeout;
     }
 
-    static int size(List<String> keys) {
-        return Math.min(keys.size(), MOST_KEYS);
+    static int cappedKeyCount(List<String> keys) {
+        return Math.min(keys.size(), MAX_KEYS_PER_CALL);
     }
 
     /** Sends a try, which skips the key queues and the probe, and has priority at the pod limit. */
-    Result tryNow(Sender sender) throws InterruptedException {
-        return send(sender, true);
+    Result sendWithoutQueueing(AcquireAttempt attempt) throws InterruptedException {
+        return reserveKeysAndSend(attempt, true);
     }
 
     /**
      * Waits for the permits of the call's key queues, and then sends it. If its wait ends first, makes a final attempt.
      *
-     * @param wait how long after its start the call leaves the queues. It does not apply to {@link Kind#WATCH}.
-     * @param sender sends the waiting request
-     * @param withoutWait sends a non-waiting request, and does not repeat it after a refusal
+     * @param wait how long after its start the call leaves the queues. It does not apply to {@link QueueKind#WATCH_HOLDER}.
+     * @param attempt sends the waiting request
+     * @param nonWaitingAttempt sends a non-waiting request, and does not repeat it after a refusal
      */
-    Result await(Kind kind, Duration wait, Sender sender, Sender withoutWait) throws InterruptedException {
+    Result sendThroughQueues(QueueKind kind, Duration wait, AcquireAttempt attempt, AcquireAttempt nonWaitingAttempt) throws InterruptedException {
         // Every call joins the final-attempt queue at once, so that the queue and its last refusal live as long as any
         // call for these keys.
-        try (KeyLine expired = join(Kind.EXPIRED, String.join("\n", keys))) {
-            Sender waiting = () -> ask(sender, withoutWait, false);
-            Result result = kind == Kind.WATCH ? watch(waiting) : enter(kind, keys, wait, waiting);
-            return result != null ? result : afterWait(expired, () -> ask(withoutWait, withoutWait, true));
+        try (KeyQueue finalQueue = joinQueue(QueueKind.FINAL_ATTEMPT, String.join("\n", keys))) {
+            AcquireAttempt waiting = () -> sendWithProbe(attempt, nonWaitingAttempt, false);
+            Result result = kind == QueueKind.WATCH_HOLDER ? sendUnlessAlreadyRefused(waiting) : acquirePermitsAndSend(kind, keys, wait, waiting);
+            return result != null ? result : makeFinalAttempt(finalQueue, () -> sendWithProbe(nonWaitingAttempt, nonWaitingAttempt, true));
         }
     }
 
@@ -133,58 +133,58 @@ final class QueuedCall {
      * request only after a refusal. Probes are limited, so that renewals and releases never queue behind many
      * acquisitions.
      *
-     * @param isLast whether this is a final attempt, for which the refusal of the probe is the result
+     * @param isFinalAttempt whether this is a final attempt, for which the refusal of the probe is the result
      */
-    private Result ask(Sender sender, Sender withoutWait, boolean isLast) throws InterruptedException {
+    private Result sendWithProbe(AcquireAttempt attempt, AcquireAttempt nonWaitingAttempt, boolean isFinalAttempt) throws InterruptedException {
         try {
-            if (lines.asking.incrementAndGet() <= Kind.FIRST.size || isNested) {
-                return sender.send();
+            if (keyQueues.callsInFlight.incrementAndGet() <= QueueKind.PROBE.initialPermits || holdsOtherKey) {
+                return attempt.send();
             }
-            Result first = sendFirst(withoutWait);
-            return first.lease.isPresent() || isLast ? first : sender.send();
+            Result probeResult = sendProbe(nonWaitingAttempt);
+            return probeResult.lease.isPresent() || isFinalAttempt ? probeResult : attempt.send();
         } finally {
-            lines.asking.decrementAndGet();
+            keyQueues.callsInFlight.decrementAndGet();
         }
     }
 
-    private Result sendFirst(Sender withoutWait) throws InterruptedException {
-        try (KeyLine line = join(Kind.FIRST, "")) {
-            enterInTime(line);
+    private Result sendProbe(AcquireAttempt nonWaitingAttempt) throws InterruptedException {
+        try (KeyQueue queue = joinQueue(QueueKind.PROBE, "")) {
+            acquirePermitOrThrow(queue);
             try {
-                return withoutWait.send();
+                return nonWaitingAttempt.send();
             } finally {
-                line.exit();
+                queue.releasePermit();
             }
         }
     }
 
-    private void enterInTime(KeyLine line) throws InterruptedException {
-        if (!line.enter(Math.max(left(timeout), LEAST_FOR_LAST_REQUEST.toNanos()))) {
-            throw PodKeys.overloaded();
+    private void acquirePermitOrThrow(KeyQueue queue) throws InterruptedException {
+        if (!queue.acquirePermit(Math.max(remainingNanos(timeout), MIN_PERMIT_TIMEOUT.toNanos()))) {
+            throw PodKeyLimiter.overloadError();
         }
     }
 
-    private KeyLine join(Kind kind, String key) {
-        return lines.join(new KeyLines.Id(kind, key, isNested));
+    private KeyQueue joinQueue(QueueKind kind, String key) {
+        return keyQueues.join(new KeyQueues.QueueId(kind, key, holdsOtherKey));
     }
 
     /**
-     * Takes a permit from the queue of each key in {@code rest}, and then sends the call. Returns null if the wait ends
+     * Takes a permit from the queue of each key in {@code remainingKeys}, and then sends the call. Returns null if the wait ends
      * first.
      */
-    private @Nullable Result enter(Kind kind, List<String> rest, Duration wait, Sender sender)
+    private @Nullable Result acquirePermitsAndSend(QueueKind kind, List<String> remainingKeys, Duration wait, AcquireAttempt attempt)
             throws InterruptedException {
-        if (rest.isEmpty()) {
-            return send(sender, isNested);
+        if (remainingKeys.isEmpty()) {
+            return reserveKeysAndSend(attempt, holdsOtherKey);
         }
-        try (KeyLine line = join(kind, rest.get(0))) {
-            if (!line.enter(left(wait))) {
+        try (KeyQueue queue = joinQueue(kind, remainingKeys.get(0))) {
+            if (!queue.acquirePermit(remainingNanos(wait))) {
                 return null;
             }
             try {
-                return enter(kind, rest.subList(1, rest.size()), wait, sender);
+                return acquirePermitsAndSend(kind, remainingKeys.subList(1, remainingKeys.size()), wait, attempt);
             } finally {
-                line.exit();
+                queue.releasePermit();
             }
         }
     }
@@ -194,24 +194,24 @@ final class QueuedCall {
      * call has been refused since this one began, because the holder is then alive. Rethrows an earlier call's failure
      * if that came after this call's timeout.
      */
-    private @Nullable Result watch(Sender sender) throws InterruptedException {
-        try (KeyLine line = join(Kind.WATCH, keys.get(0))) {
-            if (!line.enter(Long.MAX_VALUE)) {
+    private @Nullable Result sendUnlessAlreadyRefused(AcquireAttempt attempt) throws InterruptedException {
+        try (KeyQueue queue = joinQueue(QueueKind.WATCH_HOLDER, keys.get(0))) {
+            if (!queue.acquirePermit(Long.MAX_VALUE)) {
                 return null;
             }
             try {
-                LastRefusal refusal = line.refusal;
-                Failure failure = line.failure;
-                if (refusal != null && refusal.answeredAt() - begun >= 0) {
+                TimedRefusal refusal = queue.lastRefusal;
+                TimedFailure failure = queue.lastFailure;
+                if (refusal != null && refusal.receivedAtNanos() - startedAtNanos >= 0) {
                     return null;
                 }
-                if (failure != null && failure.at() - begun >= TimeUnit.NANOSECONDS.convert(timeout)) {
+                if (failure != null && failure.failedAtNanos() - startedAtNanos >= TimeUnit.NANOSECONDS.convert(timeout)) {
                     HoldfastException shared = failure.exception();
                     throw new HoldfastException(String.valueOf(shared.getMessage()), shared.getCause());
                 }
-                return sendAndRecord(sender, line);
+                return sendAndRecordOutcome(attempt, queue);
             } finally {
-                line.exit();
+                queue.releasePermit();
             }
         }
     }
@@ -220,31 +220,31 @@ final class QueuedCall {
      * Sends one non-waiting request for a call whose wait ended in a queue, or shares the refusal of a recent one. The
      * call cannot simply fail, because only the sidecar knows whether the key is held.
      */
-    private Result afterWait(KeyLine expired, Sender sender) throws InterruptedException {
-        long endedAt = clock.nanoTime();
-        enterInTime(expired);
+    private Result makeFinalAttempt(KeyQueue finalQueue, AcquireAttempt attempt) throws InterruptedException {
+        long waitEndedAtNanos = clock.nanoTime();
+        acquirePermitOrThrow(finalQueue);
         try {
-            LastRefusal refusal = expired.refusal;
-            if (refusal != null && refusal.askedAt() - begun >= 0 && endedAt - refusal.askedAt() <= SHARED_FOR) {
+            TimedRefusal refusal = finalQueue.lastRefusal;
+            if (refusal != null && refusal.sentAtNanos() - startedAtNanos >= 0 && waitEndedAtNanos - refusal.sentAtNanos() <= MAX_SHARED_REFUSAL_AGE_NANOS) {
                 return new Result(Optional.empty(), refusal);
             }
-            return sendAndRecord(sender, expired);
+            return sendAndRecordOutcome(attempt, finalQueue);
         } finally {
-            expired.exit();
+            finalQueue.releasePermit();
         }
     }
 
     /** Sends the call, and stores a refusal or a retryable failure in the queue, for later calls to share. */
-    private Result sendAndRecord(Sender sender, KeyLine line) throws InterruptedException {
+    private Result sendAndRecordOutcome(AcquireAttempt attempt, KeyQueue queue) throws InterruptedException {
         try {
-            Result result = send(sender, isNested);
+            Result result = reserveKeysAndSend(attempt, holdsOtherKey);
             if (result.refusal != null) {
-                line.refusal = result.refusal;
+                queue.lastRefusal = result.refusal;
             }
             return result;
         } catch (HoldfastException e) {
             if (e.getCause() instanceof IOException) {
-                line.failure = new Failure(e, clock.nanoTime());
+                queue.lastFailure = new TimedFailure(e, clock.nanoTime());
             }
             throw e;
         }
@@ -253,20 +253,20 @@ final class QueuedCall {
     /**
      * Reserves the call's keys within the pod limit, and sends it. A granted lease keeps the reservation until it ends.
      */
-    private Result send(Sender sender, boolean isUrgent) throws InterruptedException {
-        PodKeys.Reservation room =
-                podKeys.reserve(size(keys), isUrgent, Math.max(left(timeout), Holdfast.RETRY.toNanos()));
+    private Result reserveKeysAndSend(AcquireAttempt attempt, boolean hasPriority) throws InterruptedException {
+        PodKeyLimiter.KeyReservation reservation =
+                podKeyLimiter.reserveKeys(cappedKeyCount(keys), hasPriority, Math.max(remainingNanos(timeout), Holdfast.RETRY_DELAY.toNanos()));
         Optional<Lease> lease = Optional.empty();
         try {
-            Result result = sender.send();
+            Result result = attempt.send();
             lease = result.lease;
             return result;
         } finally {
-            lease.ifPresentOrElse(held -> held.atEnd(room::free), room::free);
+            lease.ifPresentOrElse(held -> held.runWhenClosedOrLost(reservation::free), reservation::free);
         }
     }
 
-    private long left(Duration time) {
-        return TimeUnit.NANOSECONDS.convert(time) - (clock.nanoTime() - begun);
+    private long remainingNanos(Duration time) {
+        return TimeUnit.NANOSECONDS.convert(time) - (clock.nanoTime() - startedAtNanos);
     }
 }

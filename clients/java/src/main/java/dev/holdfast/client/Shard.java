@@ -7,12 +7,12 @@ import java.util.concurrent.CompletionStage;
 public final class Shard {
 
     private final Lease lease;
-    private final int of;
+    private final int shardCount;
     private final String selector;
 
     Shard(Lease lease, int of, String selector) {
         this.lease = lease;
-        this.of = of;
+        this.shardCount = of;
         this.selector = selector;
     }
 
@@ -26,7 +26,7 @@ public final class Shard {
      * setting.
      */
     public int of() {
-        return of;
+        return shardCount;
     }
 
     /**
@@ -52,7 +52,7 @@ public final class Shard {
 
     /** Returns the number of the shard to which an id or a hash belongs. Unlike {@code %}, it is never negative. */
     public int numberOf(long hash) {
-        return Math.floorMod(hash, of);
+        return Math.floorMod(hash, shardCount);
     }
 
     /** Returns whether an id or a hash belongs to this shard. All pods must compute the same hash. */
@@ -87,7 +87,7 @@ public final class Shard {
 
     @Override
     public String toString() {
-        return "shard " + number() + " of " + of + (isHeld() ? " is held" : " is not held") + " with token "
+        return "shard " + number() + " of " + shardCount + (isHeld() ? " is held" : " is not held") + " with token "
                 + fencingToken();
     }
 }

@@ -8,26 +8,26 @@ import java.time.Duration;
  */
 final class ShardBackoff {
 
-    private static final long FIRST = Duration.ofSeconds(1).toNanos();
-    private static final long LONGEST = Duration.ofSeconds(30).toNanos();
+    private static final long INITIAL_DELAY_NANOS = Duration.ofSeconds(1).toNanos();
+    private static final long MAX_DELAY_NANOS = Duration.ofSeconds(30).toNanos();
 
     /** A failure that comes more than this long after the previous one resets the delay to its initial value. */
-    private static final long FORGOTTEN = Duration.ofMinutes(5).toNanos();
+    private static final long RESET_AFTER_NANOS = Duration.ofMinutes(5).toNanos();
 
-    private long pause;
-    private long failedAt;
+    private long delayNanos;
+    private long lastFailureAtNanos;
 
-    void failed(long now) {
-        pause = pause == 0 || now - failedAt > FORGOTTEN ? FIRST : Math.min(2 * pause, LONGEST);
-        failedAt = now;
+    void recordFailure(long now) {
+        delayNanos = delayNanos == 0 || now - lastFailureAtNanos > RESET_AFTER_NANOS ? INITIAL_DELAY_NANOS : Math.min(2 * delayNanos, MAX_DELAY_NANOS);
+        lastFailureAtNanos = now;
     }
 
-    void succeeded() {
-        pause = 0;
+    void recordSuccess() {
+        delayNanos = 0;
     }
 
     /** Returns how long the work must still wait before it starts again. */
-    Duration left(long now) {
-        return Duration.ofNanos(pause == 0 ? 0 : Math.max(0, pause - (now - failedAt)));
+    Duration remainingDelay(long now) {
+        return Duration.ofNanos(delayNanos == 0 ? 0 : Math.max(0, delayNanos - (now - lastFailureAtNanos)));
     }
 }

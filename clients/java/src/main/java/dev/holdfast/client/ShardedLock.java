@@ -1,8 +1,8 @@
 package dev.holdfast.client;
 
-import dev.holdfast.client.Holdfast.TimedAnswer;
-import dev.holdfast.client.Sidecar.Answer;
-import dev.holdfast.client.Sidecar.Answer.Share;
+import dev.holdfast.client.Holdfast.TimedResponse;
+import dev.holdfast.client.Sidecar.Response;
+import dev.holdfast.client.Sidecar.Response.ShardAssignment;
 import java.lang.System.Logger;
 import java.lang.System.Logger.Level;
 import java.time.Duration;
@@ -25,20 +25,20 @@ public final class ShardedLock {
      * The timeout of each request during shutdown. It can be short, because the sidecar leaves the lock by itself after
      * ten seconds without a poll.
      */
-    private static final Duration LEAVING = Duration.ofSeconds(1);
+    private static final Duration SHUTDOWN_REQUEST_TIMEOUT = Duration.ofSeconds(1);
 
     private final String lock;
     private final Holdfast holdfast;
-    private final Sidecar ofPod;
-    private final Map<Integer, ShardWorker> last = new HashMap<>();
+    private final Sidecar rootSidecar;
+    private final Map<Integer, ShardThread> latestThreadsByShard = new HashMap<>();
     private final AtomicBoolean isRunning = new AtomicBoolean();
-    private volatile @Nullable WorkerState current;
-    private volatile boolean wantsMore = true;
+    private volatile @Nullable WorkerState currentWorker;
+    private volatile boolean acceptsMoreShards = true;
 
-    ShardedLock(String lock, Holdfast holdfast, Sidecar ofPod) {
+    ShardedLock(String lock, Holdfast holdfast, Sidecar rootSidecar) {
         this.lock = lock;
         this.holdfast = holdfast;
-        this.ofPod = ofPod;
+        this.rootSidecar = rootSidecar;
     }
 
     /**
@@ -68,8 +68,8 @@ public final class ShardedLock {
         try {
             // Check the lock's mode first, which only a response reveals. Leaving a lock of mode Leader at the end of
             // this call would resign this pod's leadership.
-            holdfast.keepAsking(lock, this::question);
-            new Run(work).untilStopped();
+            holdfast.sendUntilResponse(lock, this::pollWithoutWorker);
+            new ShardRun(work).runUntilStopped();
         } finally {
             isRunning.set(false);
         }
@@ -84,7 +84,7 @@ public final class ShardedLock {
      * @throws HoldfastException if this pod has no such lock of mode Shards, or the sidecar did not respond
      */
     public void join() throws InterruptedException {
-        holdfast.ask(lock, this::question);
+        holdfast.sendWithRetries(lock, this::pollWithoutWorker);
     }
 
     /**
@@ -93,63 +93,63 @@ public final class ShardedLock {
      * sidecar.
      */
     public void takeMore(boolean more) {
-        if (wantsMore != more) {
-            wantsMore = more;
-            wake();
+        if (acceptsMoreShards != more) {
+            acceptsMoreShards = more;
+            wakeWorker();
         }
     }
 
     /** Makes {@link #run} poll the sidecar now. */
-    void wake() {
-        WorkerState worker = current;
+    void wakeWorker() {
+        WorkerState worker = currentWorker;
         if (worker != null) {
             worker.wake();
         }
     }
 
-    private CompletableFuture<Answer> question() {
-        return ofPod.shards(lock, wantsMore);
+    private CompletableFuture<Response> pollWithoutWorker() {
+        return rootSidecar.pollShards(lock, acceptsMoreShards);
     }
 
     /**
      * The state of one call of {@link #run}. Each poll covers all shards, and polls are sequential, so responses cannot
      * arrive out of order.
      */
-    private final class Run {
+    private final class ShardRun {
 
         private final ShardWork work;
         private final WorkerState worker = new WorkerState();
-        private final Sidecar sidecar = ofPod.of(worker);
-        private final ShardWorkers workers = new ShardWorkers(lock, holdfast, sidecar, worker, last);
-        private final Runnable disconnect = sidecar.follow(lock, worker::wake);
-        private volatile boolean isEnding;
+        private final Sidecar sidecar = rootSidecar.forWorker(worker);
+        private final ShardThreadManager shardThreads = new ShardThreadManager(lock, holdfast, sidecar, worker, latestThreadsByShard);
+        private final Runnable closeEventStream = sidecar.subscribeToLock(lock, worker::wake);
+        private volatile boolean isShuttingDown;
         private boolean hasLeft;
-        private Optional<TimedAnswer> farewell = Optional.empty();
+        private Optional<TimedResponse> leaveResponse = Optional.empty();
 
-        Run(ShardWork work) {
+        ShardRun(ShardWork work) {
             this.work = work;
         }
 
-        void untilStopped() throws InterruptedException {
-            current = worker;
+        void runUntilStopped() throws InterruptedException {
+            currentWorker = worker;
             try {
                 String reported = "";
                 while (true) {
-                    TimedAnswer reply = worker.poll(holdfast, lock, () -> sidecar.shards(lock, wantsMore));
-                    Share share = (Share) reply.answer();
-                    if (!share.obstacle().isEmpty() && !share.obstacle().equals(reported)) {
-                        LOG.log(Level.WARNING, "{0}: {1}", lock, share.obstacle());
+                    TimedResponse reply = worker.poll(holdfast, lock, () -> sidecar.pollShards(lock, acceptsMoreShards));
+                    ShardAssignment shardAssignment = (ShardAssignment) reply.response();
+                    if (!shardAssignment.unassignedReason().isEmpty() && !shardAssignment.unassignedReason().equals(reported)) {
+                        LOG.log(Level.WARNING, "{0}: {1}", lock, shardAssignment.unassignedReason());
                     }
-                    reported = share.obstacle();
-                    workers.update(share, reply.asked(), work, this::beforeResigning, worker::wake);
-                    worker.await(workers.period());
+                    reported = shardAssignment.unassignedReason();
+                    shardThreads.applyAssignment(shardAssignment, reply.sentAtNanos(), work, this::leaveIfShuttingDown, worker::wake);
+                    worker.sleepUnlessWoken(shardThreads.nextPollDelay());
                 }
             } finally {
-                isEnding = true;
-                workers.stop();
-                leave().ifPresent(reply -> workers.resignIdle((Share) reply.answer(), reply.asked()));
-                pollUntilEnded();
-                disconnect.run(); // The sidecar takes the disconnect as proof that all work has ended.
+                isShuttingDown = true;
+                shardThreads.stopAllWork();
+                leaveOnce().ifPresent(reply -> shardThreads.resignIdleShards((ShardAssignment) reply.response(), reply.sentAtNanos()));
+                pollUntilAllWorkEnded();
+                closeEventStream.run(); // The sidecar takes the disconnect as proof that all work has ended.
             }
         }
 
@@ -157,29 +157,29 @@ public final class ShardedLock {
          * Keeps polling, uninterruptibly, until all work has ended, because a hand-over waits only for a worker that
          * polls.
          */
-        private void pollUntilEnded() {
-            Duration delay = Holdfast.RETRY;
-            while (!worker.isIgnored()
-                    && !workers.ended()
+        private void pollUntilAllWorkEnded() {
+            Duration delay = Holdfast.RETRY_DELAY;
+            while (!worker.isIdIgnoredBySidecar()
+                    && !shardThreads.whenAllEnded()
                             .completeOnTimeout(false, delay.toNanos(), TimeUnit.NANOSECONDS)
                             .join()) {
-                Optional<TimedAnswer> reply = tryTo(() -> sidecar.shards(lock, false));
+                Optional<TimedResponse> reply = sendBestEffort(() -> sidecar.pollShards(lock, false));
                 reply.ifPresent(it -> {
-                    workers.updateRunning((Share) it.answer(), it.asked());
-                    workers.resignIdle((Share) it.answer(), it.asked());
+                    shardThreads.updateRunningShards((ShardAssignment) it.response(), it.sentAtNanos());
+                    shardThreads.resignIdleShards((ShardAssignment) it.response(), it.sentAtNanos());
                 });
-                delay = reply.isPresent() ? worker.pollAfter() : Holdfast.RETRY;
+                delay = reply.isPresent() ? worker.pollInterval() : Holdfast.RETRY_DELAY;
             }
-            workers.ended().join();
+            shardThreads.whenAllEnded().join();
         }
 
         /**
          * During shutdown, leaves the lock before a shard is resigned. Otherwise the free shard would be assigned to
          * this pod again.
          */
-        private void beforeResigning() {
-            if (isEnding || holdfast.isClosed()) {
-                leave();
+        private void leaveIfShuttingDown() {
+            if (isShuttingDown || holdfast.isClosed()) {
+                leaveOnce();
             }
         }
 
@@ -187,27 +187,27 @@ public final class ShardedLock {
          * Ends this pod's membership on the first call. Returns the sidecar's response, which lists the shards that the
          * pod still had; empty if that request failed.
          */
-        private synchronized Optional<TimedAnswer> leave() {
+        private synchronized Optional<TimedResponse> leaveOnce() {
             if (!hasLeft) {
                 hasLeft = true;
-                if (worker.isIgnored()) {
+                if (worker.isIdIgnoredBySidecar()) {
                     // Disconnect first: an older sidecar counts the end of a stream as a poll, which would make the pod
                     // a member again.
-                    disconnect.run();
+                    closeEventStream.run();
                 }
                 // Try twice, because the sidecar may only have closed an idle connection.
-                farewell = tryTo(() -> sidecar.leave(lock)).or(() -> tryTo(() -> sidecar.leave(lock)));
+                leaveResponse = sendBestEffort(() -> sidecar.leaveShardedLock(lock)).or(() -> sendBestEffort(() -> sidecar.leaveShardedLock(lock)));
             }
-            return farewell;
+            return leaveResponse;
         }
 
-        private Optional<TimedAnswer> tryTo(Supplier<CompletableFuture<Answer>> request) {
-            long asked = System.nanoTime();
+        private Optional<TimedResponse> sendBestEffort(Supplier<CompletableFuture<Response>> request) {
+            long sentAtNanos = System.nanoTime();
             try {
-                Answer answer = request.get()
-                        .orTimeout(LEAVING.toNanos(), TimeUnit.NANOSECONDS)
+                Response answer = request.get()
+                        .orTimeout(SHUTDOWN_REQUEST_TIMEOUT.toNanos(), TimeUnit.NANOSECONDS)
                         .join();
-                return Optional.of(new TimedAnswer(answer, asked));
+                return Optional.of(new TimedResponse(answer, sentAtNanos));
             } catch (CompletionException e) {
                 LOG.log(Level.DEBUG, () -> "the sidecar did not respond while this pod leaves " + lock, e);
                 return Optional.empty();

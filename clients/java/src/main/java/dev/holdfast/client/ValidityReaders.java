@@ -16,45 +16,45 @@ import java.util.stream.Stream;
 final class ValidityReaders {
 
     /** The methods in which the threads of a ThreadPoolExecutor and of a ForkJoinPool wait for a task. */
-    private static final Set<String> IDLE = Set.of("getTask", "awaitWork");
+    private static final Set<String> IDLE_POOL_METHOD_NAMES = Set.of("getTask", "awaitWork");
 
-    private final Map<Thread, Long> deadlines = new ConcurrentHashMap<>();
+    private final Map<Thread, Long> deadlinesByThread = new ConcurrentHashMap<>();
 
     /**
      * The latest deadline that a thread may still be given: the lease's deadline when its work ended, and empty until
      * then. Without it, a thread that keeps reading the validity would delay the release forever.
      */
-    private OptionalLong limit = OptionalLong.empty();
+    private OptionalLong finalDeadlineNanos = OptionalLong.empty();
 
     /**
      * Registers the calling thread, and returns the deadline on which it may rely.
      *
      * @param deadline the lease's deadline, as a reading of {@link System#nanoTime}
      */
-    synchronized long add(long deadline) {
-        long told = limit.isPresent() && limit.getAsLong() - deadline < 0 ? limit.getAsLong() : deadline;
-        deadlines.put(Thread.currentThread(), told);
-        return told;
+    synchronized long registerCurrentThread(long deadline) {
+        long granted = finalDeadlineNanos.isPresent() && finalDeadlineNanos.getAsLong() - deadline < 0 ? finalDeadlineNanos.getAsLong() : deadline;
+        deadlinesByThread.put(Thread.currentThread(), granted);
+        return granted;
     }
 
     void removeExpired() {
-        deadlines.values().removeIf(deadline -> deadline - System.nanoTime() <= 0);
+        deadlinesByThread.values().removeIf(deadline -> deadline - System.nanoTime() <= 0);
     }
 
     /**
      * Blocks, uninterruptibly, until every other registered thread has finished its task or reached its deadline.
      *
-     * @param deadline the lease's deadline. After this call, {@link #add} never returns a later one.
+     * @param deadline the lease's deadline. After this call, {@link #registerCurrentThread} never returns a later one.
      */
-    void await(long deadline) {
+    void awaitReaders(long deadline) {
         synchronized (this) {
-            limit = OptionalLong.of(deadline);
+            finalDeadlineNanos = OptionalLong.of(deadline);
         }
-        deadlines.remove(Thread.currentThread());
+        deadlinesByThread.remove(Thread.currentThread());
         while (true) {
             removeExpired();
-            deadlines.keySet().removeIf(ValidityReaders::isDone);
-            if (deadlines.isEmpty()) {
+            deadlinesByThread.keySet().removeIf(ValidityReaders::hasFinishedTask);
+            if (deadlinesByThread.isEmpty()) {
                 return;
             }
             new CompletableFuture<Boolean>()
@@ -63,10 +63,10 @@ final class ValidityReaders {
         }
     }
 
-    private static boolean isDone(Thread thread) {
+    private static boolean hasFinishedTask(Thread thread) {
         return !thread.isAlive()
                 || Stream.of(thread.getStackTrace())
-                        .anyMatch(frame -> IDLE.contains(frame.getMethodName())
+                        .anyMatch(frame -> IDLE_POOL_METHOD_NAMES.contains(frame.getMethodName())
                                 && frame.getClassName().matches(".*\\.(ThreadPoolExecutor|ForkJoinPool)"));
     }
 }

@@ -22,28 +22,28 @@ record WorkLogger(Logger log, String name) {
      * Interrupted work gets at least this long before a warning. After a pause of the whole process, the validity has
      * expired before the work could notice the interrupt.
      */
-    private static final Duration LEAST_TIME_TO_STOP = Duration.ofSeconds(1);
+    private static final Duration MIN_STOP_GRACE_PERIOD = Duration.ofSeconds(1);
 
     /** Limits the search through an exception's causes, which may form a cycle. */
-    private static final int MOST_CAUSES = 20;
+    private static final int MAX_CAUSE_DEPTH = 20;
 
     /**
      * Logs why the work of a leader or a shard had to stop. Also logs the work's exception, unless that is only the
      * interrupt.
      */
-    void stopped(LeaseLostException lost) {
+    void logStop(LeaseLostException lost) {
         log.log(
-                lost.lease.isStoppedInOrder() ? Level.INFO : Level.WARNING,
+                lost.lease.wasStoppedGracefully() ? Level.INFO : Level.WARNING,
                 () -> name + " stops: " + lost.getMessage());
         Throwable thrown = lost.getCause();
-        if (thrown != null && !isInterrupt(thrown)) {
+        if (thrown != null && !isCausedByInterrupt(thrown)) {
             log.log(Level.ERROR, () -> name + " has failed", thrown);
         }
     }
 
-    static boolean isInterrupt(Throwable thrown) {
+    static boolean isCausedByInterrupt(Throwable thrown) {
         return Stream.iterate(thrown, Objects::nonNull, Throwable::getCause)
-                .limit(MOST_CAUSES)
+                .limit(MAX_CAUSE_DEPTH)
                 .anyMatch(cause -> cause instanceof InterruptedException
                         || cause instanceof ClosedByInterruptException
                         // Only this exact class counts, because its subclasses are timeouts.
@@ -51,18 +51,18 @@ record WorkLogger(Logger log, String name) {
     }
 
     /** Waits, after a lease was lost, until its work has ended. Logs a warning if the work outlives the validity. */
-    void warnUnlessItEnds(Lease lease, String reason, CompletableFuture<Boolean> ended) {
-        long begun = System.nanoTime();
-        long left = Math.max(lease.left().toMillis(), LEAST_TIME_TO_STOP.toMillis());
+    void warnIfWorkOutlivesLease(Lease lease, String reason, CompletableFuture<Boolean> ended) {
+        long startedAtNanos = System.nanoTime();
+        long remainingMillis = Math.max(lease.remainingValidity().toMillis(), MIN_STOP_GRACE_PERIOD.toMillis());
         // A hand-over extends the validity while the work stops.
-        while (left > 0
+        while (remainingMillis > 0
                 && !ended.copy()
-                        .completeOnTimeout(false, left, TimeUnit.MILLISECONDS)
+                        .completeOnTimeout(false, remainingMillis, TimeUnit.MILLISECONDS)
                         .join()) {
-            left = lease.left().toMillis();
+            remainingMillis = lease.remainingValidity().toMillis();
         }
         if (!ended.isDone() && !lease.isClosed()) {
-            long waited = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begun);
+            long waited = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startedAtNanos);
             log.log(
                     Level.WARNING,
                     () -> name + " still runs " + waited + " ms after its interrupt (" + reason

@@ -1,7 +1,7 @@
 package dev.holdfast.client;
 
-import dev.holdfast.client.Holdfast.TimedAnswer;
-import dev.holdfast.client.Sidecar.Answer;
+import dev.holdfast.client.Holdfast.TimedResponse;
+import dev.holdfast.client.Sidecar.Response;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
@@ -21,13 +21,13 @@ final class WorkerState {
     /** The hand-over timeout of a sidecar that does not report its settings. */
     static final Duration DEFAULT_HAND_OVER_TIMEOUT = Duration.ofSeconds(30);
 
-    private static final Duration DEFAULT_LEASE = Duration.ofSeconds(10);
+    private static final Duration DEFAULT_LEASE_DURATION = Duration.ofSeconds(10);
 
     private final String id = UUID.randomUUID().toString();
-    private final Set<Lease> leases = ConcurrentHashMap.newKeySet();
-    private final Semaphore changes = new Semaphore(0);
-    private volatile Duration pollAfter = Duration.ZERO;
-    private volatile Duration leaseDuration = DEFAULT_LEASE;
+    private final Set<Lease> openLeases = ConcurrentHashMap.newKeySet();
+    private final Semaphore wakeSignals = new Semaphore(0);
+    private volatile Duration pollInterval = Duration.ZERO;
+    private volatile Duration leaseDuration = DEFAULT_LEASE_DURATION;
     private volatile Duration handOverTimeout = DEFAULT_HAND_OVER_TIMEOUT;
 
     String id() {
@@ -38,13 +38,13 @@ final class WorkerState {
      * Registers a lease. Each later poll reports its fencing token until it is closed, so that a hand-over waits for
      * its work.
      */
-    void add(Lease lease) {
-        leases.add(lease);
+    void addLease(Lease lease) {
+        openLeases.add(lease);
     }
 
-    List<Long> tokens() {
-        leases.removeIf(Lease::isClosed);
-        return leases.stream().map(Lease::fencingToken).toList();
+    List<Long> openFencingTokens() {
+        openLeases.removeIf(Lease::isClosed);
+        return openLeases.stream().map(Lease::fencingToken).toList();
     }
 
     /**
@@ -52,24 +52,24 @@ final class WorkerState {
      * of its validity, so new work would lose it at once. Unless work is already running, such a stale response is
      * replaced by one more poll.
      */
-    TimedAnswer poll(Holdfast holdfast, String lock, Supplier<CompletableFuture<Answer>> request)
+    TimedResponse poll(Holdfast holdfast, String lock, Supplier<CompletableFuture<Response>> request)
             throws InterruptedException {
-        TimedAnswer reply = holdfast.keepAsking(lock, request);
-        boolean isLate = !isIgnored() && System.nanoTime() - reply.asked() > pollAfter.toNanos();
-        boolean hasTerm = reply.answer() instanceof Answer.Held
-                || (reply.answer() instanceof Answer.Share share
-                        && !share.shards().isEmpty());
-        return isLate && hasTerm && tokens().isEmpty() ? holdfast.keepAsking(lock, request) : reply;
+        TimedResponse reply = holdfast.sendUntilResponse(lock, request);
+        boolean isStale = !isIdIgnoredBySidecar() && System.nanoTime() - reply.sentAtNanos() > pollInterval.toNanos();
+        boolean hasTerm = reply.response() instanceof Response.Held
+                || (reply.response() instanceof Response.ShardAssignment shardAssignment
+                        && !shardAssignment.shards().isEmpty());
+        return isStale && hasTerm && openFencingTokens().isEmpty() ? holdfast.sendUntilResponse(lock, request) : reply;
     }
 
     /** Stores the poll interval from a response, which is zero if the response has none. */
-    void onPoll(Duration next) {
-        pollAfter = next;
+    void setPollInterval(Duration next) {
+        pollInterval = next;
     }
 
     /** Stores the lock's settings from a response. Zero stands for a missing setting, and selects its default. */
-    void onSettings(Duration lease, Duration handOver) {
-        leaseDuration = lease.isZero() ? DEFAULT_LEASE : lease;
+    void setLockSettings(Duration lease, Duration handOver) {
+        leaseDuration = lease.isZero() ? DEFAULT_LEASE_DURATION : lease;
         handOverTimeout = handOver.isZero() ? DEFAULT_HAND_OVER_TIMEOUT : handOver;
     }
 
@@ -82,29 +82,29 @@ final class WorkerState {
     }
 
     /**
-     * Returns the poll interval that the sidecar has requested, or zero if it {@linkplain #isIgnored ignores worker
+     * Returns the poll interval that the sidecar has requested, or zero if it {@linkplain #isIdIgnoredBySidecar ignores worker
      * IDs}.
      */
-    Duration pollAfter() {
-        return pollAfter;
+    Duration pollInterval() {
+        return pollInterval;
     }
 
     /**
      * Returns whether the sidecar ignores worker IDs, as an older one does. Such a sidecar leads for its whole pod, and
      * its hand-overs do not wait for stopping work. Also true before the first response.
      */
-    boolean isIgnored() {
-        return pollAfter.isZero();
+    boolean isIdIgnoredBySidecar() {
+        return pollInterval.isZero();
     }
 
-    /** Makes the current or the next call of {@link #await} return at once. */
+    /** Makes the current or the next call of {@link #sleepUnlessWoken} return at once. */
     void wake() {
-        changes.release();
+        wakeSignals.release();
     }
 
-    void await(Duration longest) throws InterruptedException {
-        if (changes.tryAcquire(longest.toNanos(), TimeUnit.NANOSECONDS)) {
-            changes.drainPermits();
+    void sleepUnlessWoken(Duration timeout) throws InterruptedException {
+        if (wakeSignals.tryAcquire(timeout.toNanos(), TimeUnit.NANOSECONDS)) {
+            wakeSignals.drainPermits();
         }
     }
 }

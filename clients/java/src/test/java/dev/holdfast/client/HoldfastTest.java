@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import com.sun.net.httpserver.HttpServer;
-import dev.holdfast.client.Sidecar.Answer;
-import dev.holdfast.client.Sidecar.Answer.Held;
-import dev.holdfast.client.Sidecar.Answer.NotHeld;
-import dev.holdfast.client.Sidecar.Wait;
+import dev.holdfast.client.Sidecar.Response;
+import dev.holdfast.client.Sidecar.Response.Held;
+import dev.holdfast.client.Sidecar.Response.NotHeld;
+import dev.holdfast.client.Sidecar.WaitOptions;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.lang.reflect.Proxy;
@@ -81,7 +81,7 @@ class HoldfastTest {
     /** The sidecar responds only after lockDelay. A cancelled request would leave that delay to the next one. */
     @Test
     void callWithATimeoutEndsBeforeALateResponseAndReleasesItsKey() throws Exception {
-        CompletableFuture<Answer> delayed = new CompletableFuture<>();
+        CompletableFuture<Response> delayed = new CompletableFuture<>();
         List<Object> released = new ArrayList<>();
         Holdfast holdfast = client((method, arguments) -> {
             if (method.equals("release")) {
@@ -132,7 +132,7 @@ class HoldfastTest {
         server.start();
         try {
             URI address = URI.create("http://127.0.0.1:" + server.getAddress().getPort());
-            CompletableFuture<Answer> answer = new HttpSidecar(address).acquire("orders", "order-7", Wait.atMost(LONG));
+            CompletableFuture<Response> answer = new HttpSidecar(address).acquire("orders", "order-7", WaitOptions.atMost(LONG));
             answer.completeExceptionally(new InterruptedException());
             isLate.complete(null);
 
@@ -165,7 +165,7 @@ class HoldfastTest {
         try {
             URI address = URI.create("http://127.0.0.1:" + server.getAddress().getPort());
 
-            assertThatThrownBy(new HttpSidecar(address).acquire("orders", "order-7", Wait.atMost(LONG))::join)
+            assertThatThrownBy(new HttpSidecar(address).acquire("orders", "order-7", WaitOptions.atMost(LONG))::join)
                     .hasMessageContaining(advice);
         } finally {
             server.stop(0);
@@ -216,7 +216,7 @@ class HoldfastTest {
     void retriesDoNotProlongTheWait() throws Exception {
         List<Duration> waits = new ArrayList<>();
         Holdfast holdfast = client((method, arguments) -> {
-            waits.add(((Wait) arguments[2]).longest());
+            waits.add(((WaitOptions) arguments[2]).maxWait());
             return waits.size() < 3
                     ? CompletableFuture.failedFuture(new IOException("connection refused"))
                     : CompletableFuture.completedFuture(new NotHeld("another pod holds it", false));
@@ -233,7 +233,7 @@ class HoldfastTest {
     void retriesOfOneCallShareTheirRequestId() throws Exception {
         List<String> ids = new ArrayList<>();
         Holdfast holdfast = client((method, arguments) -> {
-            ids.add(((Wait) arguments[2]).requestId());
+            ids.add(((WaitOptions) arguments[2]).requestId());
             return ids.size() == 1
                     ? CompletableFuture.failedFuture(new IOException("connection reset"))
                     : CompletableFuture.completedFuture(new NotHeld("another pod holds it", false));
@@ -317,7 +317,7 @@ class HoldfastTest {
     }
 
     private interface Answers {
-        CompletableFuture<Answer> to(String method, Object[] arguments);
+        CompletableFuture<Response> to(String method, Object[] arguments);
     }
 
     /** Creates a client whose sidecar gives these answers. */

@@ -3,7 +3,7 @@ package dev.holdfast.client;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
-import dev.holdfast.client.Sidecar.Answer.Held;
+import dev.holdfast.client.Sidecar.Response.Held;
 import java.time.Duration;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;

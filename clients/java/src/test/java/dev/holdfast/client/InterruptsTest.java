@@ -28,7 +28,7 @@ class InterruptsTest {
     /** As when an executor shuts down during a step that ignores interrupts, and the pod then hands over. */
     private static void interruptAndHandOver(Lease lease, boolean throwsIt) throws InterruptedException {
         Thread.currentThread().interrupt();
-        lease.stop("this pod is handing over");
+        lease.stopGracefully("this pod is handing over");
         if (throwsIt) {
             Thread.sleep(Long.MAX_VALUE);
         }
@@ -63,8 +63,8 @@ class InterruptsTest {
         holdfast.leader("reports").run(leadership -> {
             if (terms.incrementAndGet() == 1) {
                 holdfast.withKey("orders", "a", Duration.ZERO, key -> {
-                    (isKeyFirst ? key : leadership).lose("the sidecar is frozen");
-                    (isKeyFirst ? leadership : key).lose("the sidecar is frozen");
+                    (isKeyFirst ? key : leadership).markLost("the sidecar is frozen");
+                    (isKeyFirst ? leadership : key).markLost("the sidecar is frozen");
                     Thread.sleep(Long.MAX_VALUE);
                 });
             }

@@ -4,7 +4,7 @@ import static dev.holdfast.client.QueueScenario.expandRanges;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
-import dev.holdfast.client.Sidecar.Wait;
+import dev.holdfast.client.Sidecar.WaitOptions;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -72,13 +72,13 @@ class QueuedCallTest {
     void requestsNameTheirProcessAndTheirCancellation() throws IOException {
         try (ServerSocket server = new ServerSocket(0, 1, InetAddress.ofLiteral("127.0.0.1"))) {
             HttpSidecar sidecar = new HttpSidecar(URI.create("http://127.0.0.1:" + server.getLocalPort()));
-            Wait wait = Wait.forVanished();
+            WaitOptions waitOptions = WaitOptions.forVanishedHolder();
             String pid = "Holdfast-Pid: " + ProcessHandle.current().pid();
 
-            sidecar.acquire("lock", "key", wait);
+            sidecar.acquire("lock", "key", waitOptions);
             assertThat(nextHeaders(server)).contains(pid).doesNotContain("Holdfast-Cancel: true");
 
-            sidecar.acquire("lock", "key", wait.cancellation());
+            sidecar.acquire("lock", "key", waitOptions.asCancellation());
             assertThat(nextHeaders(server)).contains("Holdfast-Cancel: true");
         }
     }

@@ -15,23 +15,23 @@ class ShardBackoffTest {
     @Test
     void pauseDoublesUpToHalfAMinute() {
         long now = -100 * SECOND; // Readings of the clock may be negative.
-        assertThat(backoff.left(now)).isZero();
+        assertThat(backoff.remainingDelay(now)).isZero();
         for (int seconds : List.of(1, 2, 4, 8, 16, 30, 30)) {
-            backoff.failed(now);
-            assertThat(backoff.left(now)).isEqualTo(Duration.ofSeconds(seconds));
+            backoff.recordFailure(now);
+            assertThat(backoff.remainingDelay(now)).isEqualTo(Duration.ofSeconds(seconds));
             now += (seconds + 1) * SECOND;
-            assertThat(backoff.left(now)).isZero();
+            assertThat(backoff.remainingDelay(now)).isZero();
         }
     }
 
     @Test
     void successOrALongTimeEndsTheRow() {
-        backoff.failed(0);
-        backoff.succeeded();
-        backoff.failed(0);
-        assertThat(backoff.left(0)).isEqualTo(Duration.ofSeconds(1));
+        backoff.recordFailure(0);
+        backoff.recordSuccess();
+        backoff.recordFailure(0);
+        assertThat(backoff.remainingDelay(0)).isEqualTo(Duration.ofSeconds(1));
 
-        backoff.failed(301 * SECOND);
-        assertThat(backoff.left(301 * SECOND)).isEqualTo(Duration.ofSeconds(1));
+        backoff.recordFailure(301 * SECOND);
+        assertThat(backoff.remainingDelay(301 * SECOND)).isEqualTo(Duration.ofSeconds(1));
     }
 }

@@ -48,7 +48,7 @@ class ValidityReadersTest {
 
             locks.handOver("orders");
 
-            other.withKey("orders", "a", InMemoryLocks.PROMISE.dividedBy(2), _ -> events.add("rival"));
+            other.withKey("orders", "a", InMemoryLocks.LEASE_DURATION.dividedBy(2), _ -> events.add("rival"));
         }
         assertThat(events).containsExactly("step", "rival");
     }

@@ -1,7 +1,7 @@
 package dev.holdfast.client;
 
-import dev.holdfast.client.Sidecar.Answer.Held;
-import dev.holdfast.client.Sidecar.Answer.NotHeld;
+import dev.holdfast.client.Sidecar.Response.Held;
+import dev.holdfast.client.Sidecar.Response.NotHeld;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -50,7 +50,7 @@ final class QueueScenario implements Sidecar {
             case "cancel" -> clock.interrupt(call(target).thread);
             case "grant" -> call(target).response.complete(call(target).grant());
             case "refuse", "confirm-cancel" -> call(target).response.complete(new NotHeld(action, false));
-            case "ignore-cancel" -> call(target).response.complete(new Answer.KnownRequest());
+            case "ignore-cancel" -> call(target).response.complete(new Response.DuplicateRequest());
             case "fail" -> call(target).response.completeExceptionally(new IOException("no quorum"));
             default -> throw new IllegalArgumentException(action);
         }
@@ -90,7 +90,7 @@ final class QueueScenario implements Sidecar {
         final List<String> keys;
         final Queue<Runnable> nested = new ArrayDeque<>();
         Thread thread = Thread.currentThread();
-        CompletableFuture<Answer> response = new CompletableFuture<>();
+        CompletableFuture<Response> response = new CompletableFuture<>();
         boolean isReleased;
 
         Call(String name, List<String> keys) {
@@ -131,13 +131,13 @@ final class QueueScenario implements Sidecar {
     }
 
     @Override
-    public CompletableFuture<Answer> acquire(String lock, String key, Wait wait) {
+    public CompletableFuture<Response> acquire(String lock, String key, WaitOptions waitOptions) {
         Call call = Objects.requireNonNull(
-                callsByRequestId.computeIfAbsent(wait.requestId(), id -> callsByThread.get(Thread.currentThread())));
-        String kind = switch (wait.waitFor()) {
-            case Wait.VANISHED -> "watch";
-            case Wait.OVERDUE -> "try";
-            default -> wait.cancels() ? "cancel" : "wait=" + wait.longest().toMillis();
+                callsByRequestId.computeIfAbsent(waitOptions.requestId(), id -> callsByThread.get(Thread.currentThread())));
+        String kind = switch (waitOptions.waitFor()) {
+            case WaitOptions.WAIT_FOR_VANISHED -> "watch";
+            case WaitOptions.WAIT_FOR_OVERDUE -> "try";
+            default -> waitOptions.isCancellation() ? "cancel" : "wait=" + waitOptions.maxWait().toMillis();
         };
         events.add(call.name + " send " + kind);
         call.response = clock.newFuture();
@@ -145,12 +145,12 @@ final class QueueScenario implements Sidecar {
     }
 
     @Override
-    public CompletableFuture<Answer> acquireAll(String lock, List<String> keys, Wait wait) {
-        return acquire(lock, keys.getFirst(), wait);
+    public CompletableFuture<Response> acquireAll(String lock, List<String> keys, WaitOptions waitOptions) {
+        return acquire(lock, keys.getFirst(), waitOptions);
     }
 
     @Override
-    public CompletableFuture<Answer> release(String lock, Held held, Duration keepFor) {
+    public CompletableFuture<Response> release(String lock, Held held, Duration keepFor) {
         events.add(held.leaseId() + " send release");
         return CompletableFuture.completedFuture(new NotHeld("released", false));
     }
@@ -161,37 +161,37 @@ final class QueueScenario implements Sidecar {
     }
 
     @Override
-    public CompletableFuture<Answer> renew(String lock, Held held) {
+    public CompletableFuture<Response> renew(String lock, Held held) {
         throw new UnsupportedOperationException();
     }
 
     @Override
-    public CompletableFuture<Answer> lead(String lock, Duration timeout) {
+    public CompletableFuture<Response> pollLeadership(String lock, Duration timeout) {
         throw new UnsupportedOperationException();
     }
 
     @Override
-    public CompletableFuture<Answer> shards(String lock, boolean wantsMore) {
+    public CompletableFuture<Response> pollShards(String lock, boolean wantsMore) {
         throw new UnsupportedOperationException();
     }
 
     @Override
-    public Runnable follow(String lock, Runnable onChange) {
+    public Runnable subscribeToLock(String lock, Runnable onChange) {
         throw new UnsupportedOperationException();
     }
 
     @Override
-    public CompletableFuture<Answer> resign(String lock, Held shard) {
+    public CompletableFuture<Response> resignShard(String lock, Held shard) {
         throw new UnsupportedOperationException();
     }
 
     @Override
-    public CompletableFuture<Answer> leave(String lock) {
+    public CompletableFuture<Response> leaveShardedLock(String lock) {
         throw new UnsupportedOperationException();
     }
 
     @Override
-    public CompletableFuture<Map<String, String>> states() {
+    public CompletableFuture<Map<String, String>> lockStates() {
         throw new UnsupportedOperationException();
     }
 }

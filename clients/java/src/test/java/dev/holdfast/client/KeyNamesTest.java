@@ -2,7 +2,7 @@ package dev.holdfast.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.client.Sidecar.Answer.Held;
+import dev.holdfast.client.Sidecar.Response.Held;
 import dev.holdfast.sidecar.mutex.Key;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
@@ -14,12 +14,12 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
-class KeysTest {
+class KeyNamesTest {
 
     /** The value is that of sha256sum. */
     @Test
     void longKeyHasTheSameNameInEveryVersion() {
-        assertThat(Keys.of("k".repeat(257)))
+        assertThat(KeyNames.normalize("k".repeat(257)))
                 .isEqualTo("sha256:a5de0e3c93b4322bf1d2e6cc13119219d665142374de7f2b06bae237759c73e2");
     }
 
@@ -34,7 +34,7 @@ class KeysTest {
                 builder.append(parts.get(random.nextInt(parts.size())));
             }
             String text = builder.toString();
-            String key = Keys.of(text);
+            String key = KeyNames.normalize(text);
 
             assertThat(isAccepted(key)).as(text).isTrue();
             assertThat(key.equals(text)).as(text).isEqualTo(isAccepted(text));
@@ -69,8 +69,8 @@ class KeysTest {
         try (Holdfast client = new InMemoryLocks().pod()) {
             for (JsonObject vector : vectors("keys")) {
                 String key = vector.getString("key");
-                assertThat(vector.getString("name")).isEqualTo(Keys.of(key)).isEqualTo(new Key(key).text());
-                assertThat(Keys.fence("orders", Keys.of(key))).isEqualTo(vector.getString("fence"));
+                assertThat(vector.getString("name")).isEqualTo(KeyNames.normalize(key)).isEqualTo(new Key(key).text());
+                assertThat(KeyNames.fenceName("orders", KeyNames.normalize(key))).isEqualTo(vector.getString("fence"));
                 for (var shard : vector.getJsonObject("shards")) {
                     assertThat(new Shard(
                                             lease(client, "orders", (Integer) shard.getValue()),
@@ -89,7 +89,7 @@ class KeysTest {
             for (JsonObject vector : vectors("fences")) {
                 String lock = vector.getString("lock");
                 String key = vector.getString("key");
-                assertThat(lease(client, key.isEmpty() ? lock : Keys.fence(lock, key), vector.getInteger("slot"))
+                assertThat(lease(client, key.isEmpty() ? lock : KeyNames.fenceName(lock, key), vector.getInteger("slot"))
                                 .fence())
                         .isEqualTo(vector.getString("fence"));
             }

@@ -11,22 +11,22 @@ import java.util.concurrent.TimeUnit;
  * Runs the work of one shard, for one term, on its own thread. It resigns the shard when the work has ended, and never
  * before.
  */
-final class ShardWorker {
+final class ShardThread {
 
     private static final Logger LOG = System.getLogger(ShardedLock.class.getName());
 
     /** The delay between the end of one round of the work and the start of the next. */
-    private static final Duration PAUSE = Duration.ofSeconds(1);
+    private static final Duration DELAY_BETWEEN_ROUNDS = Duration.ofSeconds(1);
 
     private final String lock;
     private final Lease lease;
     private final Shard shard;
     private final ShardBackoff backoff;
-    private final CompletableFuture<Boolean> ended = new CompletableFuture<>();
-    private volatile OptionalLong roundStart = OptionalLong.empty();
-    private boolean isAwaited;
+    private final CompletableFuture<Boolean> endedFuture = new CompletableFuture<>();
+    private volatile OptionalLong roundStartNanos = OptionalLong.empty();
+    private boolean hasEndCallback;
 
-    ShardWorker(String lock, Lease lease, Shard shard, ShardBackoff backoff) {
+    ShardThread(String lock, Lease lease, Shard shard, ShardBackoff backoff) {
         this.lock = lock;
         this.lease = lease;
         this.shard = shard;
@@ -51,88 +51,88 @@ final class ShardWorker {
      */
     void start(ShardWork work, Runnable beforeResigning) {
         startThread(() -> {
-            guard(work);
+            runUnderLease(work);
             beforeResigning.run();
         });
     }
 
     /** Resigns the shard on a new thread, without running any work. */
-    void resign() {
+    void resignWithoutWork() {
         startThread(() -> {});
     }
 
-    private void startThread(Runnable first) {
+    private void startThread(Runnable beforeResigningTask) {
         Runnable task = () -> {
             try (lease) {
-                first.run();
+                beforeResigningTask.run();
             } finally {
-                ended.complete(true);
+                endedFuture.complete(true);
             }
         };
         try {
             new Thread(task, "holdfast-shard-" + lock + '-' + shard.number()).start();
         } catch (OutOfMemoryError noThread) {
             // Otherwise ShardedLock.run would wait forever for this thread, instead of throwing the error.
-            ended.complete(true);
+            endedFuture.complete(true);
             throw noThread;
         }
     }
 
-    private void guard(ShardWork work) {
+    private void runUnderLease(ShardWork work) {
         WorkLogger logger = new WorkLogger(LOG, "the work of shard " + shard.number() + " of " + lock);
         try {
-            lease.run(held -> repeat(work), logger);
+            lease.run(held -> runRounds(work), logger);
         } catch (Exception | Error e) { // Errors count too, because a poison message can overflow the stack.
             if (e instanceof LeaseLostException lost && lost.lease == lease) {
-                logger.stopped(lost);
+                logger.logStop(lost);
             } else {
-                backoff.failed(System.nanoTime());
+                backoff.recordFailure(System.nanoTime());
                 LOG.log(Level.ERROR, () -> logger.name() + " has failed, so this pod gives up that shard", e);
             }
         }
     }
 
-    private void repeat(ShardWork work) throws Exception {
+    private void runRounds(ShardWork work) throws Exception {
         // The lease is checked before the sleep too, because the work may have swallowed the interrupt.
-        for (Duration pause = backoff.left(System.nanoTime()); lease.isHeld(); pause = PAUSE) {
-            TimeUnit.NANOSECONDS.sleep(pause.toNanos());
+        for (Duration delay = backoff.remainingDelay(System.nanoTime()); lease.isHeld(); delay = DELAY_BETWEEN_ROUNDS) {
+            TimeUnit.NANOSECONDS.sleep(delay.toNanos());
             if (lease.isHeld()) {
                 runRound(work);
-                backoff.succeeded();
+                backoff.recordSuccess();
             }
         }
     }
 
     private void runRound(ShardWork work) throws Exception {
-        roundStart = OptionalLong.of(System.nanoTime());
+        roundStartNanos = OptionalLong.of(System.nanoTime());
         try {
             work.run(shard);
         } finally {
-            roundStart = OptionalLong.empty();
+            roundStartNanos = OptionalLong.empty();
         }
     }
 
     /** Returns the {@link System#nanoTime} at which the current round of the work began. Empty between rounds. */
-    OptionalLong roundStart() {
-        return roundStart;
+    OptionalLong roundStartNanos() {
+        return roundStartNanos;
     }
 
     boolean hasEnded() {
-        return ended.isDone();
+        return endedFuture.isDone();
     }
 
     /**
      * Runs a task when this shard's thread has ended. Only the first call registers one, so that tasks do not pile up
      * behind stuck work.
      */
-    void atEnd(Runnable task) {
-        if (!isAwaited) {
-            isAwaited = true;
-            ended.thenRun(task);
+    void runWhenEnded(Runnable task) {
+        if (!hasEndCallback) {
+            hasEndCallback = true;
+            endedFuture.thenRun(task);
         }
     }
 
-    CompletableFuture<Boolean> ended() {
-        return ended;
+    CompletableFuture<Boolean> endedFuture() {
+        return endedFuture;
     }
 }

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * stream, and their polls are combined into one request, because a request costs the sidecar many times as much as each
  * poll in it. Thread-safe.
  */
-final class ProcessPolls {
+final class PollBatcher {
 
     /**
      * How long a poll waits for others to join its batch. Workers that are due at the same time wake up within this
@@ -28,39 +28,39 @@ final class ProcessPolls {
     private static final long BATCH_DELAY_MILLIS = 5;
 
     /** The sidecar's endpoints for a whole process: its shared event stream, and its batched polls. */
-    interface ProcessCalls {
+    interface ProcessEndpoints {
 
         /**
          * Subscribes to the process's events, reconnecting while {@code isWanted} is true. Run the result to close the
          * stream.
          */
-        Runnable follow(BooleanSupplier isWanted, Consumer<String> onEvent);
+        Runnable subscribe(BooleanSupplier isWanted, Consumer<String> onEvent);
 
         /** Sends a batch of polls. The future fails with an {@link IOException} if a retry may help. */
-        CompletableFuture<Value> poll(String json);
+        CompletableFuture<Value> sendBatch(String json);
     }
 
     /**
      * One worker's poll that waits for the next batch. Each worker submits its own, so the polls of others never keep
      * alive a worker that has exited or is blocked.
      */
-    private record Poll(WorkerState worker, String json, CompletableFuture<Optional<Value>> response) {}
+    private record PendingPoll(WorkerState worker, String json, CompletableFuture<Optional<Value>> response) {}
 
-    private final ProcessCalls requests;
+    private final ProcessEndpoints endpoints;
     private final Map<String, WorkerState> workersByLock = new HashMap<>();
-    private final List<Poll> pending = new ArrayList<>();
+    private final List<PendingPoll> pendingPolls = new ArrayList<>();
 
     /** Closes the shared event stream. Null until a second worker has joined, and after the last one has left. */
-    private @Nullable Runnable disconnect;
+    private @Nullable Runnable closeEventStream;
 
     /** Whether the workers share a stream and batch their polls. It is reset if an older sidecar rejects a batch. */
-    private volatile boolean isShared;
+    private volatile boolean isBatching;
 
     private boolean isSending;
-    private boolean hasEnded;
+    private boolean isClosed;
 
-    ProcessPolls(ProcessCalls requests) {
-        this.requests = requests;
+    PollBatcher(ProcessEndpoints endpoints) {
+        this.endpoints = endpoints;
     }
 
     /**
@@ -68,13 +68,13 @@ final class ProcessPolls {
      * new one.
      */
     synchronized boolean join(String lock, WorkerState worker) {
-        if (hasEnded) {
+        if (isClosed) {
             return false;
         }
         workersByLock.put(lock, worker);
-        if (workersByLock.size() > 1 && disconnect == null) {
-            isShared = true;
-            disconnect = requests.follow(this::isShared, this::onEvent);
+        if (workersByLock.size() > 1 && closeEventStream == null) {
+            isBatching = true;
+            closeEventStream = endpoints.subscribe(this::isBatching, this::onEvent);
         }
         return true;
     }
@@ -87,12 +87,12 @@ final class ProcessPolls {
         Runnable close = null;
         synchronized (this) {
             workersByLock.remove(lock);
-            pending.removeIf(poll -> poll.worker.id().equals(worker.id()));
-            hasEnded = workersByLock.isEmpty();
-            if (hasEnded) {
-                close = disconnect;
-                disconnect = null; // The reference would keep the HTTP client of a closed client alive.
-            } else if (isShared) {
+            pendingPolls.removeIf(poll -> poll.worker.id().equals(worker.id()));
+            isClosed = workersByLock.isEmpty();
+            if (isClosed) {
+                close = closeEventStream;
+                closeEventStream = null; // The reference would keep the HTTP client of a closed client alive.
+            } else if (isBatching) {
                 enqueue(lock, worker, ",\"ended\":true");
             }
         }
@@ -101,8 +101,8 @@ final class ProcessPolls {
         }
     }
 
-    boolean isShared() {
-        return isShared;
+    boolean isBatching() {
+        return isBatching;
     }
 
     /** Wakes the workers of the locks that an event names, or all workers if it names none. */
@@ -122,7 +122,7 @@ final class ProcessPolls {
      * Cancel the result to withdraw a poll that has not been sent.
      */
     CompletableFuture<Optional<Value>> poll(String lock, WorkerState worker) {
-        String token = worker.tokens().stream()
+        String token = worker.openFencingTokens().stream()
                 .findAny() // A leader has one term at most.
                 .map(own -> ",\"fencingToken\":" + own)
                 .orElse("");
@@ -130,11 +130,11 @@ final class ProcessPolls {
     }
 
     private synchronized CompletableFuture<Optional<Value>> enqueue(String lock, WorkerState worker, String fields) {
-        String json = "{\"lock\":" + HttpSidecar.quoted(lock) + ",\"worker\":\"" + worker.id() + '"' + fields + '}';
-        Poll poll = new Poll(worker, json, new CompletableFuture<>());
-        pending.add(poll);
+        String json = "{\"lock\":" + HttpSidecar.toJsonString(lock) + ",\"worker\":\"" + worker.id() + '"' + fields + '}';
+        PendingPoll poll = new PendingPoll(worker, json, new CompletableFuture<>());
+        pendingPolls.add(poll);
         if (!isSending) {
-            sendSoon();
+            scheduleBatch();
         }
         return poll.response;
     }
@@ -142,43 +142,43 @@ final class ProcessPolls {
     /**
      * Schedules the next batch. It avoids the common pool, which the application may keep busy for longer than a lease.
      */
-    private void sendSoon() {
+    private void scheduleBatch() {
         isSending = true;
         CompletableFuture.delayedExecutor(BATCH_DELAY_MILLIS, TimeUnit.MILLISECONDS, Runnable::run)
-                .execute(this::send);
+                .execute(this::sendPendingPolls);
     }
 
     /**
      * Sends the pending polls as one batch. Only one batch is in flight at a time, so a slow sidecar gets fewer and
      * larger requests.
      */
-    private void send() {
-        List<Poll> polls;
+    private void sendPendingPolls() {
+        List<PendingPoll> polls;
         synchronized (this) {
-            polls = pending.stream().filter(poll -> !poll.response.isDone()).toList();
-            pending.clear();
-            isSending = !polls.isEmpty() && !hasEnded;
+            polls = pendingPolls.stream().filter(poll -> !poll.response.isDone()).toList();
+            pendingPolls.clear();
+            isSending = !polls.isEmpty() && !isClosed;
             if (!isSending) {
                 return;
             }
         }
-        String json = polls.stream().map(Poll::json).collect(Collectors.joining(",", "{\"polls\":[", "]}"));
-        requests.poll(json).whenComplete((all, failure) -> {
-            respond(polls, failure == null ? all.get("polls").items() : List.of(), failure);
+        String json = polls.stream().map(PendingPoll::json).collect(Collectors.joining(",", "{\"polls\":[", "]}"));
+        endpoints.sendBatch(json).whenComplete((all, failure) -> {
+            completePolls(polls, failure == null ? all.get("polls").items() : List.of(), failure);
             synchronized (this) {
                 isSending = false;
-                if (!pending.isEmpty()) {
-                    sendSoon();
+                if (!pendingPolls.isEmpty()) {
+                    scheduleBatch();
                 }
             }
         });
     }
 
-    private void respond(List<Poll> polls, List<Value> responses, @Nullable Throwable failure) {
+    private void completePolls(List<PendingPoll> polls, List<Value> responses, @Nullable Throwable failure) {
         if (failure instanceof IOException) {
             polls.forEach(poll -> poll.response.completeExceptionally(failure));
         } else if (responses.size() != polls.size()) {
-            isShared = false;
+            isBatching = false;
             polls.forEach(poll -> poll.response.complete(Optional.empty()));
         } else {
             for (int i = 0; i < polls.size(); i++) {

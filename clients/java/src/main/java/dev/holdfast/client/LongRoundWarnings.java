@@ -12,16 +12,16 @@ import java.util.stream.Collectors;
  * One warning covers all shards, and the interval between warnings doubles, so that work whose rounds are always long does
  * not flood the log. Not thread-safe.
  */
-final class LongRounds {
+final class LongRoundWarnings {
 
     private static final long MAX_WARNING_INTERVAL_NANOS =
             Duration.ofMinutes(10).toNanos();
 
     private final String lock;
-    private long intervalNanos;
-    private long dueAtNanos;
+    private long warningIntervalNanos;
+    private long nextWarningAtNanos;
 
-    LongRounds(String lock) {
+    LongRoundWarnings(String lock) {
         this.lock = lock;
     }
 
@@ -31,17 +31,17 @@ final class LongRounds {
      * @param ages how long each running round has lasted, by shard number
      * @param now a reading of {@link System#nanoTime}
      */
-    Optional<String> warning(Map<Integer, Duration> ages, Duration timeout, long now) {
+    Optional<String> warningIfDue(Map<Integer, Duration> ages, Duration timeout, long now) {
         Map<Integer, Duration> overdue = new TreeMap<>(ages);
         overdue.values().removeIf(age -> age.compareTo(timeout) <= 0);
-        if (overdue.isEmpty() || (intervalNanos > 0 && now - dueAtNanos < 0)) {
+        if (overdue.isEmpty() || (warningIntervalNanos > 0 && now - nextWarningAtNanos < 0)) {
             return Optional.empty();
         }
-        if (now - dueAtNanos > MAX_WARNING_INTERVAL_NANOS) {
-            intervalNanos = 0; // No round was overdue for a while, so reset the backoff.
+        if (now - nextWarningAtNanos > MAX_WARNING_INTERVAL_NANOS) {
+            warningIntervalNanos = 0; // No round was overdue for a while, so reset the backoff.
         }
-        intervalNanos = Math.min(Math.max(2 * intervalNanos, timeout.toNanos()), MAX_WARNING_INTERVAL_NANOS);
-        dueAtNanos = now + intervalNanos;
+        warningIntervalNanos = Math.min(Math.max(2 * warningIntervalNanos, timeout.toNanos()), MAX_WARNING_INTERVAL_NANOS);
+        nextWarningAtNanos = now + warningIntervalNanos;
         return Optional.of(describe(overdue, timeout));
     }
 

@@ -12,11 +12,11 @@ import java.util.function.IntUnaryOperator;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-class LongRoundsTest {
+class LongRoundWarningsTest {
 
     private static final Duration TIMEOUT = ofSeconds(30);
 
-    private final LongRounds rounds = new LongRounds("outbox");
+    private final LongRoundWarnings rounds = new LongRoundWarnings("outbox");
 
     @Test
     void warningIntervalDoublesUpToTenMinutesAndResetsAfterAQuietPeriod() {
@@ -35,7 +35,7 @@ class LongRoundsTest {
     void warningNamesTheOldestRoundFirst() {
         var ages = Map.of(7, ofSeconds(40), 3, Duration.ofHours(1), 2, ofSeconds(1), 1, ofSeconds(31));
 
-        assertThat(rounds.warning(ages, TIMEOUT, 0).orElseThrow())
+        assertThat(rounds.warningIfDue(ages, TIMEOUT, 0).orElseThrow())
                 .startsWith("shard 3 of outbox: a round has run for 3600 s")
                 .endsWith("rounds: 1 (31 s), 7 (40 s)");
     }
@@ -46,7 +46,7 @@ class LongRoundsTest {
         for (int second = 0; second < length; second++) {
             Duration age = ofSeconds(ageAt.applyAsInt(second));
             Map<Integer, Duration> ages = IntStream.range(0, 16).boxed().collect(toMap(shard -> shard, shard -> age));
-            if (rounds.warning(ages, TIMEOUT, ofSeconds(start + second).toNanos())
+            if (rounds.warningIfDue(ages, TIMEOUT, ofSeconds(start + second).toNanos())
                     .isPresent()) {
                 times.add(second);
             }

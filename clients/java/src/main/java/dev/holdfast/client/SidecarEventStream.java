@@ -15,41 +15,41 @@ import org.jspecify.annotations.Nullable;
  * A reconnecting subscription to a server-sent event stream of the sidecar. It passes the data of each event to a
  * callback, and an empty string when the stream ends. Thread-safe.
  */
-final class SidecarEvents implements Subscriber<String> {
+final class SidecarEventStream implements Subscriber<String> {
 
     private final HttpClient client;
     private final HttpRequest request;
-    private final BooleanSupplier isWanted;
+    private final BooleanSupplier shouldConnect;
     private final Consumer<String> onEvent;
     private @Nullable Subscription subscription;
     private boolean isStarted;
     private boolean isClosed;
 
-    SidecarEvents(HttpClient client, HttpRequest request, BooleanSupplier isWanted, Consumer<String> onEvent) {
+    SidecarEventStream(HttpClient client, HttpRequest request, BooleanSupplier shouldConnect, Consumer<String> onEvent) {
         this.client = client;
         this.request = request;
-        this.isWanted = isWanted;
+        this.shouldConnect = shouldConnect;
         this.onEvent = onEvent;
     }
 
     /**
-     * Opens the stream if {@code isWanted} is true. It checks again each second while the stream is not open, until
+     * Opens the stream if {@code shouldConnect} is true. It checks again each second while the stream is not open, until
      * {@link #close}. Idempotent.
      */
     synchronized void start() {
         if (!isStarted) {
             isStarted = true;
-            open();
+            connectOrRetryLater();
         }
     }
 
-    private synchronized void open() {
+    private synchronized void connectOrRetryLater() {
         if (!isClosed) {
-            CompletableFuture<?> ended = isWanted.getAsBoolean()
+            CompletableFuture<?> ended = shouldConnect.getAsBoolean()
                     ? client.sendAsync(request, BodyHandlers.fromLineSubscriber(this))
                     : CompletableFuture.completedFuture(false);
             ended.whenCompleteAsync(
-                    (answer, failure) -> open(), CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS));
+                    (answer, failure) -> connectOrRetryLater(), CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS));
         }
     }
 

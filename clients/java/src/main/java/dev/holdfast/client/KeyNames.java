@@ -6,12 +6,12 @@ import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 
 /** Converts the application's key into the name that is sent to the sidecar, and into the name of its fence. */
-final class Keys {
+final class KeyNames {
 
     /** The sidecar's limit on the length of a key, after percent-encoding. */
-    private static final int LONGEST = 256;
+    private static final int MAX_ENCODED_KEY_LENGTH = 256;
 
-    private Keys() {}
+    private KeyNames() {}
 
     /**
      * Returns the text itself, or its hash if it is too long. The result must never change, because pods with different
@@ -19,12 +19,12 @@ final class Keys {
      *
      * @throws HoldfastException if the text is empty
      */
-    static String of(String text) {
+    static String normalize(String text) {
         if (text.isEmpty()) {
             throw new HoldfastException("the key is empty; name what you lock, such as the id of an order", null);
         }
         byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
-        return storedLength(bytes) <= LONGEST
+        return percentEncodedLength(bytes) <= MAX_ENCODED_KEY_LENGTH
                 ? new String(bytes, StandardCharsets.UTF_8)
                 : "sha256:" + HexFormat.of().formatHex(sha256(bytes));
     }
@@ -33,7 +33,7 @@ final class Keys {
      * Returns the length of a key as the sidecar stores it. The sidecar percent-encodes spaces, percent signs, number
      * signs, and every byte outside printable ASCII.
      */
-    private static long storedLength(byte[] bytes) {
+    private static long percentEncodedLength(byte[] bytes) {
         long length = 0;
         for (byte each : bytes) {
             length += each > ' ' && each < 0x7f && each != '%' && each != '#' ? 1 : 3;
@@ -53,7 +53,7 @@ final class Keys {
      * Returns the name under which a resource stores the key's fencing tokens. It escapes the number sign, because
      * {@link Lease#fence} uses that to append a slot.
      */
-    static String fence(String lock, String key) {
+    static String fenceName(String lock, String key) {
         return lock + '/' + key.replace("%", "%25").replace("#", "%23");
     }
 }

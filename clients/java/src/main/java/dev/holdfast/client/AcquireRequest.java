@@ -1,0 +1,72 @@
+package dev.holdfast.client;
+
+import dev.holdfast.client.Sidecar.Response;
+import dev.holdfast.client.Sidecar.Response.Held;
+import dev.holdfast.client.Sidecar.WaitOptions;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One acquire request with its retries, which all have the same request ID. Only one thread uses it.
+ *
+ * <p>A request whose response was lost may have acquired its keys. Repeating it unchanged could double its wait, so a
+ * retry first goes without a wait. If the sidecar knows the ID, it rejects that retry as a duplicate, and then responds
+ * to the original request at once.
+ */
+final class AcquireRequest implements Supplier<CompletableFuture<Response>> {
+
+    private final Function<WaitOptions, CompletableFuture<Response>> sender;
+    private final WaitOptions waitOptions;
+    private @Nullable CompletableFuture<Response> lastAttempt;
+
+    AcquireRequest(Function<WaitOptions, CompletableFuture<Response>> sender, WaitOptions waitOptions) {
+        this.sender = sender;
+        this.waitOptions = waitOptions;
+    }
+
+    /** Sends the request, or its next retry. */
+    @Override
+    public CompletableFuture<Response> get() {
+        lastAttempt = sender.apply(hasLastAttemptFailed() && !waitOptions.hasWaitFor() ? waitOptions.withoutWaiting() : waitOptions);
+        return lastAttempt;
+    }
+
+    /**
+     * Cancels an interrupted request in the sidecar, asynchronously, and passes its lease to {@code release} if it has
+     * one. Closing the connection is not enough, because the HTTP client may already have read the grant and dropped
+     * it.
+     */
+    CompletableFuture<Void> cancelRequest(Consumer<Held> release) {
+        if (!hasLastAttemptFailed()) {
+            return CompletableFuture.completedFuture(null);
+        }
+        // An older sidecar ignores the cancellation. It responds to the original request at once if that has a lease.
+        return sendWithTimeout(waitOptions.asCancellation(), Holdfast.DEFAULT_RETRY_TIMEOUT)
+                .thenCompose(response -> response instanceof Response.DuplicateRequest
+                        ? sendWithTimeout(waitOptions, Duration.ofSeconds(1))
+                        : CompletableFuture.completedFuture(response))
+                .thenAccept(response -> {
+                    if (response instanceof Held held) {
+                        release.accept(held);
+                    }
+                });
+    }
+
+    private CompletableFuture<Response> sendWithTimeout(WaitOptions options, Duration timeout) {
+        CompletableFuture<Response> call = sender.apply(options);
+        // The timeout is on a copy and cancels the original, because only a cancellation closes the connection.
+        call.copy()
+                .orTimeout(timeout.toNanos(), TimeUnit.NANOSECONDS)
+                .whenComplete((response, failure) -> call.cancel(true));
+        return call;
+    }
+
+    private boolean hasLastAttemptFailed() {
+        return lastAttempt != null && lastAttempt.isCompletedExceptionally();
+    }
+}

@@ -1,0 +1,159 @@
+package dev.holdfast.client;
+
+import dev.holdfast.client.Sidecar.Response.AssignedShard;
+import dev.holdfast.client.Sidecar.Response.ShardAssignment;
+import java.lang.System.Logger;
+import java.lang.System.Logger.Level;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Starts and stops the thread of each shard, according to the sidecar's responses. Only the thread in
+ * {@link ShardedLock#run} uses it.
+ */
+final class ShardThreadManager {
+
+    private static final Logger LOG = System.getLogger(ShardedLock.class.getName());
+
+    private static final Duration MIN_POLL_INTERVAL = Duration.ofMillis(20);
+
+    /**
+     * The poll interval for an older sidecar, which reports none. It is well below the ten seconds after which a pod
+     * that does not poll loses its shards.
+     */
+    private static final Duration FALLBACK_POLL_INTERVAL = Duration.ofSeconds(3);
+
+    private final String lock;
+    private final Holdfast holdfast;
+    private final Sidecar sidecar;
+    private final WorkerState workerState;
+    private final LongRoundWarnings longRoundWarnings;
+
+    /**
+     * The latest thread of each shard, by shard number. One that has ended stays here for its fencing token and its
+     * backoff.
+     */
+    private final Map<Integer, ShardThread> latestThreadsByShard;
+
+    /**
+     * Creates the manager for one call of {@link ShardedLock#run}.
+     *
+     * @param latestThreadsByShard is shared with later calls, which must not run work under a fencing token that was already used
+     */
+    ShardThreadManager(String lock, Holdfast holdfast, Sidecar sidecar, WorkerState workerState, Map<Integer, ShardThread> latestThreadsByShard) {
+        this.lock = lock;
+        this.holdfast = holdfast;
+        this.sidecar = sidecar;
+        this.workerState = workerState;
+        this.latestThreadsByShard = latestThreadsByShard;
+        this.longRoundWarnings = new LongRoundWarnings(lock);
+    }
+
+    /**
+     * Extends or stops the running work, and starts work for newly assigned shards.
+     *
+     * @param sentAtNanos the {@link System#nanoTime} just before the request was sent
+     * @param beforeResigning runs on a shard's thread, after its work
+     * @param pollAgain triggers a poll when old work has ended that kept a new shard from starting
+     */
+    void applyAssignment(ShardAssignment shardAssignment, long sentAtNanos, ShardWork work, Runnable beforeResigning, Runnable pollAgain) {
+        updateRunningShards(shardAssignment, sentAtNanos);
+        shardAssignment.shards().forEach((number, assignedShard) -> {
+            // If the shard count has changed, any old shard may overlap this one, so all of them must end first.
+            List<ShardThread> conflicting = runningThreads().stream()
+                    .filter(worker ->
+                            worker.shard().number() == number || worker.shard().of() != shardAssignment.shardCount())
+                    .toList();
+            ShardThread previous = latestThreadsByShard.get(number);
+            boolean isTokenUsed = previous != null
+                    && previous.shard().fencingToken() == assignedShard.held().fencingToken();
+            if (!conflicting.isEmpty()) {
+                if (!isTokenUsed) {
+                    conflicting.get(0).runWhenEnded(pollAgain);
+                }
+            } else if (isTokenUsed || assignedShard.held().isHandingOver()) {
+                // Never work twice under one token: its resignation may still be in flight, and would release the shard
+                // under the new work.
+                newShardThread(shardAssignment, assignedShard, sentAtNanos).resignWithoutWork();
+            } else if (assignedShard.held().validFor().toNanos() > System.nanoTime() - sentAtNanos) {
+                newShardThread(shardAssignment, assignedShard, sentAtNanos).start(work, beforeResigning);
+            }
+        });
+    }
+
+    /** Extends or stops the running work, and warns of rounds that take too long. */
+    void updateRunningShards(ShardAssignment shardAssignment, long sentAtNanos) {
+        for (ShardThread worker : runningThreads()) {
+            AssignedShard assignedShard = shardAssignment.shards().get(worker.shard().number());
+            if (assignedShard != null && worker.shard().of() == shardAssignment.shardCount()) {
+                worker.lease().applyResponse(assignedShard.held(), sentAtNanos);
+            } else {
+                worker.lease().markLost("this pod no longer owns it");
+            }
+        }
+        warnOfLongRounds();
+    }
+
+    private void warnOfLongRounds() {
+        long now = System.nanoTime();
+        Map<Integer, Duration> ages = new HashMap<>();
+        latestThreadsByShard.forEach((number, worker) ->
+                worker.roundStartNanos().ifPresent(start -> ages.put(number, Duration.ofNanos(now - start))));
+        longRoundWarnings.warningIfDue(ages, workerState.handOverTimeout(), now).ifPresent(warning -> LOG.log(Level.WARNING, warning));
+    }
+
+    /**
+     * Resigns the shards whose work does not run, so that their next owners need not wait for the validity to expire.
+     */
+    void resignIdleShards(ShardAssignment shardAssignment, long sentAtNanos) {
+        shardAssignment.shards().forEach((number, assignedShard) -> {
+            ShardThread previous = latestThreadsByShard.get(number);
+            if (previous == null || previous.hasEnded()) {
+                newShardThread(shardAssignment, assignedShard, sentAtNanos).resignWithoutWork();
+            }
+        });
+    }
+
+    private ShardThread newShardThread(ShardAssignment shardAssignment, AssignedShard assignedShard, long sentAtNanos) {
+        Lease lease = holdfast.newLease(lock, assignedShard.held(), sentAtNanos, any -> sidecar.resignShard(lock, assignedShard.held()));
+        workerState.addLease(lease);
+        ShardThread previous = latestThreadsByShard.get(lease.slot());
+        ShardBackoff backoff = previous == null ? new ShardBackoff() : previous.backoff();
+        ShardThread worker = new ShardThread(lock, lease, new Shard(lease, shardAssignment.shardCount(), assignedShard.selector()), backoff);
+        latestThreadsByShard.put(lease.slot(), worker);
+        return worker;
+    }
+
+    /** Returns the time until the next poll. */
+    Duration nextPollDelay() {
+        Duration maxInterval = workerState.isIdIgnoredBySidecar() ? FALLBACK_POLL_INTERVAL : workerState.pollInterval();
+        return runningThreads().stream()
+                .map(ShardThread::lease)
+                .filter(Lease::isHeld)
+                .map(lease -> lease.refreshInterval(workerState.pollInterval()))
+                .filter(period -> period.compareTo(maxInterval) < 0)
+                .min(Comparator.naturalOrder())
+                .map(period -> period.compareTo(MIN_POLL_INTERVAL) < 0 ? MIN_POLL_INTERVAL : period)
+                .orElse(maxInterval);
+    }
+
+    /** Interrupts all work. */
+    void stopAllWork() {
+        runningThreads().forEach(worker -> worker.lease().stopGracefully("this client stops its work on " + lock));
+    }
+
+    /** Completes with true when all work has ended and its shards are resigned. */
+    CompletableFuture<Boolean> whenAllEnded() {
+        return CompletableFuture.allOf(
+                        latestThreadsByShard.values().stream().map(ShardThread::endedFuture).toArray(CompletableFuture[]::new))
+                .thenApply(all -> true);
+    }
+
+    private List<ShardThread> runningThreads() {
+        return latestThreadsByShard.values().stream().filter(worker -> !worker.hasEnded()).toList();
+    }
+}
