@@ -1,7 +1,7 @@
 package dev.holdfast.client;
 
-import static dev.holdfast.client.ScriptedShards.shard;
-import static dev.holdfast.client.ScriptedShards.state;
+import static dev.holdfast.client.ScriptedShardSidecar.shard;
+import static dev.holdfast.client.ScriptedShardSidecar.state;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -32,21 +32,21 @@ class ShardedLockTest {
     private final BlockingQueue<Shard> started = new LinkedBlockingQueue<>();
     private final BlockingQueue<Shard> interrupted = new LinkedBlockingQueue<>();
     private final CompletableFuture<Boolean> mayEnd = new CompletableFuture<>();
-    private ScriptedShards sidecar;
+    private ScriptedShardSidecar sidecar;
     private Holdfast holdfast;
     private final List<Thread> callers = new ArrayList<>();
 
     @BeforeEach
     void start() throws IOException {
         logger.setFilter(entry -> !log.add(entry.getLevel() + " " + entry.getMessage()));
-        sidecar = new ScriptedShards();
+        sidecar = new ScriptedShardSidecar();
         holdfast = Holdfast.connect(sidecar.address());
     }
 
     @AfterEach
     void stop() throws InterruptedException {
         mayEnd.complete(true);
-        sidecar.isAway = false;
+        sidecar.isUnavailable = false;
         holdfast.close();
         for (Thread caller : callers) {
             caller.join();
@@ -88,10 +88,10 @@ class ShardedLockTest {
 
     @Test
     void leavingShardIsResignedOnlyWhenItsWorkHasEnded() throws Exception {
-        sidecar.own(shard(3, 30));
+        sidecar.setOwnedShards(shard(3, 30));
         run(this::linger);
         Shard three = started.take();
-        sidecar.own(shard(0, 40), shard(3, 30));
+        sidecar.setOwnedShards(shard(0, 40), shard(3, 30));
         Shard zero = started.take();
         assertThat(List.of(
                         three.number(),
@@ -102,53 +102,53 @@ class ShardedLockTest {
                         zero.fence()))
                 .isEqualTo(List.of(3, 16, 30L, "shardRange(uid, '3')", "orders#3", "orders"));
 
-        sidecar.answer(state(16, shard(0, 40), shard(3, 30)));
+        sidecar.setResponse(state(16, shard(0, 40), shard(3, 30)));
 
         assertThat(interrupted.take()).isSameAs(three);
-        sidecar.settle();
+        sidecar.awaitResponseHandled();
         assertThat(three.isHeld()).isFalse();
-        assertThat(sidecar.resigned()).isEmpty();
+        assertThat(sidecar.resignRequestBodies()).isEmpty();
         mayEnd.complete(true);
-        soon(() -> assertThat(sidecar.resigned()).containsOnly(resignation(3, 30)));
+        soon(() -> assertThat(sidecar.resignRequestBodies()).containsOnly(resignation(3, 30)));
         assertThat(zero.isHeld()).isTrue();
         assertThat(sidecar.requests).noneMatch(request -> request.contains("finished"));
     }
 
     @Test
     void shardThatIsLeavingAtFirstSightStartsNoWork() {
-        sidecar.answer(state(16, "", shard(3, 30)));
+        sidecar.setResponse(state(16, "", shard(3, 30)));
         run(this::linger);
 
-        soon(() -> assertThat(sidecar.resigned()).contains(resignation(3, 30)));
+        soon(() -> assertThat(sidecar.resignRequestBodies()).contains(resignation(3, 30)));
         assertThat(started).isEmpty();
     }
 
     @Test
     void shardThatComesBackWaitsForItsOldWork() throws Exception {
-        sidecar.own(shard(3, 30));
+        sidecar.setOwnedShards(shard(3, 30));
         run(this::linger);
         Shard old = started.take();
-        sidecar.own();
+        sidecar.setOwnedShards();
         assertThat(interrupted.take()).isSameAs(old);
 
-        sidecar.own(shard(3, 31));
+        sidecar.setOwnedShards(shard(3, 31));
 
-        sidecar.settle();
+        sidecar.awaitResponseHandled();
         assertThat(started).isEmpty();
         mayEnd.complete(true);
         assertThat(started.take().fencingToken()).isEqualTo(31);
-        assertThat(sidecar.resigned()).containsExactly(resignation(3, 30));
+        assertThat(sidecar.resignRequestBodies()).containsExactly(resignation(3, 30));
     }
 
     @Test
     void anotherNumberOfShardsWaitsForAllOldWork() throws Exception {
-        sidecar.own(shard(3, 30));
+        sidecar.setOwnedShards(shard(3, 30));
         run(this::linger);
         started.take();
 
-        sidecar.answer(state(32, shard(19, 31), ""));
+        sidecar.setResponse(state(32, shard(19, 31), ""));
 
-        sidecar.settle();
+        sidecar.awaitResponseHandled();
         assertThat(started).isEmpty();
         mayEnd.complete(true);
         assertThat(started.take().of()).isEqualTo(32);
@@ -156,19 +156,19 @@ class ShardedLockTest {
 
     @Test
     void eachShardEndsByItsOwnDeadlineWhileTheSidecarIsAway() throws Exception {
-        sidecar.own(shard(5, 50));
+        sidecar.setOwnedShards(shard(5, 50));
         run(this::linger);
         Shard lasting = started.take();
-        sidecar.own(shard(3, 30, 1500), shard(5, 50));
+        sidecar.setOwnedShards(shard(3, 30, 1500), shard(5, 50));
         Shard brief = started.take();
 
-        sidecar.isAway = true;
+        sidecar.isUnavailable = true;
 
         assertThat(interrupted.take()).isSameAs(brief);
         soon(() ->
                 assertThat(log).anyMatch(line -> line.startsWith("WARNING the work of shard 3 of orders still runs")));
-        sidecar.isAway = false;
-        sidecar.own(shard(5, 50), shard(7, 70));
+        sidecar.isUnavailable = false;
+        sidecar.setOwnedShards(shard(5, 50), shard(7, 70));
         assertThat(started.take().number()).isEqualTo(7);
         assertThat(lasting.isHeld()).isTrue();
     }
@@ -177,7 +177,7 @@ class ShardedLockTest {
     void workThatThrowsGivesUpOnlyItsShardAndNeverUsesThatTokenAgain() throws Exception {
         List<Long> tokens = new CopyOnWriteArrayList<>();
         List<Long> times = new CopyOnWriteArrayList<>();
-        sidecar.own(shard(3, 30), shard(5, 50));
+        sidecar.setOwnedShards(shard(3, 30), shard(5, 50));
         run(shard -> {
             if (shard.number() == 3) {
                 times.add(System.nanoTime());
@@ -190,10 +190,10 @@ class ShardedLockTest {
 
         // The sidecar still lists the token, as if the resignation were on its way.
         soon(() -> {
-            sidecar.settle();
-            assertThat(sidecar.resigned()).hasSizeGreaterThan(1).containsOnly(resignation(3, 30));
+            sidecar.awaitResponseHandled();
+            assertThat(sidecar.resignRequestBodies()).hasSizeGreaterThan(1).containsOnly(resignation(3, 30));
         });
-        sidecar.own(shard(3, 31), shard(5, 50));
+        sidecar.setOwnedShards(shard(3, 31), shard(5, 50));
 
         soon(() -> assertThat(tokens).containsExactly(30L, 31L));
         assertThat(Duration.ofNanos(times.get(1) - times.get(0))).isGreaterThan(Duration.ofMillis(990));
@@ -203,17 +203,17 @@ class ShardedLockTest {
 
     @Test
     void workThatReturnsKeepsItsShardAndRunsAgain() throws Exception {
-        sidecar.own(shard(3, 30));
+        sidecar.setOwnedShards(shard(3, 30));
         run(started::add);
 
         assertThat(started.take()).isSameAs(started.take());
-        assertThat(sidecar.resigned()).isEmpty();
+        assertThat(sidecar.resignRequestBodies()).isEmpty();
     }
 
     @Test
     void closedClientLeavesBeforeItResigns() throws Exception {
         mayEnd.complete(true);
-        sidecar.own(shard(3, 30));
+        sidecar.setOwnedShards(shard(3, 30));
         FutureTask<String> run = run(this::linger);
         started.take();
 
@@ -223,12 +223,12 @@ class ShardedLockTest {
                 .cause()
                 .isInstanceOf(HoldfastException.class)
                 .hasMessageContaining("closed");
-        assertThat(sidecar.resigned()).startsWith("{}").containsOnly("{}", resignation(3, 30));
+        assertThat(sidecar.resignRequestBodies()).startsWith("{}").containsOnly("{}", resignation(3, 30));
     }
 
     @Test
     void interruptedRunWaitsForItsWork() throws Exception {
-        sidecar.own(shard(3, 30));
+        sidecar.setOwnedShards(shard(3, 30));
         FutureTask<String> run = run(this::linger);
         started.take();
         assertThatThrownBy(() -> holdfast.shards("orders").run(this::linger)).isInstanceOf(IllegalStateException.class);
@@ -236,11 +236,11 @@ class ShardedLockTest {
         callers.getFirst().interrupt();
 
         interrupted.take();
-        soon(() -> assertThat(sidecar.resigned()).containsExactly("{}"));
+        soon(() -> assertThat(sidecar.resignRequestBodies()).containsExactly("{}"));
         assertThat(run).isNotDone();
         mayEnd.complete(true);
         assertThatThrownBy(run::get).hasCauseInstanceOf(InterruptedException.class);
-        assertThat(sidecar.resigned()).containsExactly("{}", resignation(3, 30));
+        assertThat(sidecar.resignRequestBodies()).containsExactly("{}", resignation(3, 30));
     }
 
     @Test
@@ -249,7 +249,7 @@ class ShardedLockTest {
         holdfast.shards("orders").join();
         assertThat(sidecar.requests).containsExactly("GET ?more=false");
         run(this::linger);
-        sidecar.settle();
+        sidecar.awaitResponseHandled();
         assertThat(sidecar.requests).doesNotContain("GET ");
 
         holdfast.shards("orders").takeMore(true);
@@ -259,16 +259,16 @@ class ShardedLockTest {
 
     @Test
     void obstacleIsLoggedOnce() throws Exception {
-        sidecar.answer(state(16, "", "").replace("\"Serving\"", "\"OtherShardCount\",\"message\":\"b has 32\""));
+        sidecar.setResponse(state(16, "", "").replace("\"Serving\"", "\"OtherShardCount\",\"message\":\"b has 32\""));
         run(this::linger);
-        sidecar.settle();
+        sidecar.awaitResponseHandled();
 
         assertThat(log).filteredOn(line -> line.startsWith("WARNING")).hasSize(1);
     }
 
     @Test
     void lockOfAnotherModeIsRefusedAndKeepsItsLeader() {
-        sidecar.answer("{\"lock\":\"orders\",\"mode\":\"Leader\",\"held\":true,\"fencingToken\":7}");
+        sidecar.setResponse("{\"lock\":\"orders\",\"mode\":\"Leader\",\"held\":true,\"fencingToken\":7}");
 
         assertThatThrownBy(() -> holdfast.shards("orders").run(this::linger))
                 .isInstanceOf(HoldfastException.class)
@@ -278,7 +278,7 @@ class ShardedLockTest {
 
     @Test
     void tokenOfAShardIsNoLeadership() {
-        sidecar.own(shard(3, 30));
+        sidecar.setOwnedShards(shard(3, 30));
 
         assertThatThrownBy(() -> holdfast.leader("orders").run(_ -> {}))
                 .isInstanceOf(HoldfastException.class)

@@ -12,15 +12,15 @@ class StandbyTest {
     /** The sidecar asks for the next poll in an hour, and sends no event. */
     @Test
     void standbyEndsWithItsClient() throws Exception {
-        try (ScriptedShards sidecar = new ScriptedShards()) {
-            sidecar.answer("{\"mode\":\"Leader\",\"pollAfterMs\":3600000}");
+        try (ScriptedShardSidecar sidecar = new ScriptedShardSidecar()) {
+            sidecar.setResponse("{\"mode\":\"Leader\",\"pollAfterMs\":3600000}");
             Holdfast client = Holdfast.connect(sidecar.address());
             FutureTask<Boolean> standby = new FutureTask<>(() -> {
                 client.leader("orders").run(lease -> {});
                 return true;
             });
             Thread thread = Thread.ofPlatform().daemon().start(standby);
-            sidecar.settle();
+            sidecar.awaitResponseHandled();
             while (thread.getState() != Thread.State.TIMED_WAITING) {
                 Thread.sleep(2);
             }

@@ -18,7 +18,7 @@ import java.util.concurrent.Executors;
  * A fake sidecar whose lock {@code orders} reports the shards that the test sets. It records requests, which do not
  * change its state.
  */
-final class ScriptedShards implements AutoCloseable {
+final class ScriptedShardSidecar implements AutoCloseable {
 
     /** Each as its method, its path and query after the lock, and its body. */
     final List<String> requests = new CopyOnWriteArrayList<>();
@@ -29,9 +29,9 @@ final class ScriptedShards implements AutoCloseable {
     private volatile String state = state(16, "", "");
 
     /** While true, it closes each connection without an answer. */
-    volatile boolean isAway;
+    volatile boolean isUnavailable;
 
-    ScriptedShards() throws IOException {
+    ScriptedShardSidecar() throws IOException {
         server.createContext("/v1/locks/orders", this::serve);
         server.setExecutor(threads);
         server.start();
@@ -56,35 +56,35 @@ final class ScriptedShards implements AutoCloseable {
                 "shards":[%s],"leaving":[%s],"quorum":{"nodes":3}}""".formatted(of, shards, leaving);
     }
 
-    void own(String... shards) {
-        answer(state(16, String.join(",", shards), ""));
+    void setOwnedShards(String... shards) {
+        setResponse(state(16, String.join(",", shards), ""));
     }
 
     /** Changes the answer, and sends an event. */
-    synchronized void answer(String json) {
+    synchronized void setResponse(String json) {
         state = json;
         streams.forEach(this::sendEvent);
     }
 
     /** Returns when the client has handled the current answer, which its second question from now shows. */
-    void settle() throws InterruptedException {
+    void awaitResponseHandled() throws InterruptedException {
         for (int round = 0; round < 3; round++) {
-            long before = questions();
-            answer(state);
-            while (questions() == before) {
+            long before = pollCount();
+            setResponse(state);
+            while (pollCount() == before) {
                 Thread.sleep(2);
             }
         }
     }
 
-    private long questions() {
+    private long pollCount() {
         return requests.stream()
                 .filter(request -> request.matches("GET (\\?.*)?"))
                 .count();
     }
 
     /** The bodies of all resignations. */
-    List<String> resigned() {
+    List<String> resignRequestBodies() {
         return requests.stream()
                 .filter(request -> request.startsWith("POST /resign"))
                 .map(request -> request.substring("POST /resign".length()))
@@ -92,7 +92,7 @@ final class ScriptedShards implements AutoCloseable {
     }
 
     private void serve(HttpExchange exchange) throws IOException {
-        if (isAway) {
+        if (isUnavailable) {
             exchange.close();
             return;
         }
