@@ -11,20 +11,20 @@ import java.util.UUID;
  * The lock name and fencing token with which guarded work began, and the table that stores the token. A fence does not
  * change if the process gets a newer token meanwhile.
  */
-record Fence(String lock, long token, Table table) {
+record Fence(String lockName, long token, FenceTable table) {
 
     /**
      * The order in which transactions lock fence rows, to prevent deadlocks. It must be the same in all library
      * versions.
      */
-    static final Comparator<Fence> ORDER = Comparator.comparing(Fence::lock).thenComparingLong(Fence::token);
+    static final Comparator<Fence> LOCK_ORDER = Comparator.comparing(Fence::lockName).thenComparingLong(Fence::token);
 
     /**
      * Returns the key of the PostgreSQL advisory lock that this holder's checked transactions take, so that the next
      * holder can find their sessions. The key must be the same in all library versions.
      */
-    long mark() {
-        UUID hash = UUID.nameUUIDFromBytes(("holdfast " + token + " " + lock).getBytes(StandardCharsets.UTF_8));
+    long advisoryLockKey() {
+        UUID hash = UUID.nameUUIDFromBytes(("holdfast " + token + " " + lockName).getBytes(StandardCharsets.UTF_8));
         return hash.getMostSignificantBits() ^ hash.getLeastSignificantBits();
     }
 
@@ -33,15 +33,15 @@ record Fence(String lock, long token, Table table) {
      * exceeds the limit is shortened to a prefix, {@code #}, and the name's SHA-256. That cannot collide with a real
      * name, because {@code #} is escaped in keys. This rule must be the same in all library versions.
      *
-     * @param limit the maximum length, in UTF-8 bytes
+     * @param maxBytes the maximum length, in UTF-8 bytes
      */
-    String row(int limit) {
-        byte[] bytes = lock.getBytes(StandardCharsets.UTF_8);
-        if (bytes.length <= limit) {
-            return lock;
+    String rowKey(int maxBytes) {
+        byte[] bytes = lockName.getBytes(StandardCharsets.UTF_8);
+        if (bytes.length <= maxBytes) {
+            return lockName;
         }
         String hash = "#" + HexFormat.of().formatHex(sha256(bytes));
-        int end = limit - hash.length();
+        int end = maxBytes - hash.length();
         while ((bytes[end] & 0xC0) == 0x80) { // A UTF-8 continuation byte: do not cut a character in half.
             end--;
         }

@@ -17,42 +17,42 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The dynamic proxies for one connection and for its statements, result sets and metadata. They notify
- * {@link Transactions} of each call that can write or commit. Methods such as {@code getConnection} and
+ * {@link TransactionGuard} of each call that can write or commit. Methods such as {@code getConnection} and
  * {@code getStatement} return proxies too, so that callers do not bypass the checks.
  *
  * <p>For GraalVM native images, each proxied interface must be listed in {@code META-INF/native-image}.
  */
 final class FencedConnection {
 
-    private final Transactions transactions;
-    private final HeldConnections all;
-    private final HeldConnection held;
-    private final Connection fenced;
+    private final TransactionGuard transactionGuard;
+    private final HeldConnections heldConnections;
+    private final HeldConnection heldConnection;
+    private final Connection connectionProxy;
 
-    private FencedConnection(Connection connection, Supplier<List<Fence>> current, HeldConnections all) {
-        this.all = all;
-        transactions = new Transactions(connection, current);
-        held = new HeldConnection(connection, transactions);
-        fenced = proxy(Connection.class, new OfConnection(connection));
+    private FencedConnection(Connection connection, Supplier<List<Fence>> currentFences, HeldConnections heldConnections) {
+        this.heldConnections = heldConnections;
+        transactionGuard = new TransactionGuard(connection, currentFences);
+        heldConnection = new HeldConnection(connection, transactionGuard);
+        connectionProxy = newProxy(Connection.class, new ConnectionHandler(connection));
     }
 
     /** Wraps a connection, and registers it as held by the current thread. */
     static Connection of(
-            Connection connection, Supplier<List<Fence>> current, HeldConnections all, boolean hasOtherUser) {
-        FencedConnection wrapper = new FencedConnection(connection, current, all);
-        if (hasOtherUser) {
-            wrapper.held.markAltered();
+            Connection connection, Supplier<List<Fence>> currentFences, HeldConnections heldConnections, boolean usesOtherCredentials) {
+        FencedConnection wrapper = new FencedConnection(connection, currentFences, heldConnections);
+        if (usesOtherCredentials) {
+            wrapper.heldConnection.markSessionAltered();
         }
-        all.add(wrapper.held);
-        return wrapper.fenced;
+        heldConnections.add(wrapper.heldConnection);
+        return wrapper.connectionProxy;
     }
 
     /** The behavior common to all proxies: identity, unwrapping, and wrapping of returned result sets. */
-    private class Handler implements InvocationHandler {
+    private class ProxyHandler implements InvocationHandler {
 
         private final Object target;
 
-        Handler(Object target) {
+        ProxyHandler(Object target) {
             this.target = target;
         }
 
@@ -60,37 +60,37 @@ final class FencedConnection {
         @SuppressWarnings("ReferenceEquality") // A proxy equals only itself.
         public final @Nullable Object invoke(Object proxy, Method method, Object @Nullable [] given) throws Throwable {
             Object[] arguments = given == null ? new Object[0] : given;
-            held.beforeCall();
+            heldConnection.beforeCall();
             return switch (method.getName()) {
                 case "equals" -> proxy == arguments[0];
                 case "hashCode" -> System.identityHashCode(proxy);
-                case "getConnection" -> fenced;
+                case "getConnection" -> connectionProxy;
                 case "unwrap" -> {
                     if (((Class<?>) arguments[0]).isInstance(proxy)) {
                         yield proxy;
                     }
-                    held.markAltered();
-                    transactions.beforeUnwrap();
-                    yield call(method, arguments);
+                    heldConnection.markSessionAltered();
+                    transactionGuard.beforeUnwrap();
+                    yield invokeTarget(method, arguments);
                 }
                 default -> {
                     Object result = handle(method, arguments);
                     // This includes getObject, which returns a ResultSet for a cursor.
-                    yield result instanceof ResultSet rows ? wrap(rows, proxy) : result;
+                    yield result instanceof ResultSet resultSet ? wrapResultSet(resultSet, proxy) : result;
                 }
             };
         }
 
         @Nullable
         Object handle(Method method, Object[] arguments) throws Throwable {
-            return call(method, arguments);
+            return invokeTarget(method, arguments);
         }
 
-        ResultSet wrap(ResultSet rows, Object source) {
-            return proxy(ResultSet.class, new OfResults(rows, null));
+        ResultSet wrapResultSet(ResultSet resultSet, Object source) {
+            return newProxy(ResultSet.class, new ResultSetHandler(resultSet, null));
         }
 
-        final @Nullable Object call(Method method, Object[] arguments) throws Throwable {
+        final @Nullable Object invokeTarget(Method method, Object[] arguments) throws Throwable {
             try {
                 return method.invoke(target, arguments);
             } catch (InvocationTargetException e) {
@@ -99,11 +99,11 @@ final class FencedConnection {
         }
     }
 
-    private final class OfConnection extends Handler {
+    private final class ConnectionHandler extends ProxyHandler {
 
         private final Connection connection;
 
-        OfConnection(Connection connection) {
+        ConnectionHandler(Connection connection) {
             super(connection);
             this.connection = connection;
         }
@@ -113,73 +113,73 @@ final class FencedConnection {
         Object handle(Method method, Object[] arguments) throws Throwable {
             switch (method.getName()) {
                 case "createStatement", "prepareStatement", "prepareCall" -> {
-                    Statement statement = (Statement) Objects.requireNonNull(call(method, arguments));
-                    return proxy(
+                    Statement statement = (Statement) Objects.requireNonNull(invokeTarget(method, arguments));
+                    return newProxy(
                             method.getReturnType(),
-                            new OfStatement(statement, textOf(arguments).orElse("")));
+                            new StatementHandler(statement, sqlArgument(arguments).orElse("")));
                 }
                 case "getMetaData" -> {
-                    return proxy(DatabaseMetaData.class, new Handler(connection.getMetaData()));
+                    return newProxy(DatabaseMetaData.class, new ProxyHandler(connection.getMetaData()));
                 }
-                case "setAutoCommit" -> transactions.setAutoCommit((boolean) arguments[0]);
+                case "setAutoCommit" -> transactionGuard.setAutoCommit((boolean) arguments[0]);
                 case "commit" -> {
-                    transactions.beforeCommit();
+                    transactionGuard.beforeCommit();
                     connection.commit();
                 }
                 case "rollback" -> {
-                    call(method, arguments);
+                    invokeTarget(method, arguments);
                     if (arguments.length == 0) { // A rollback to a savepoint keeps the transaction open.
-                        transactions.afterRollback();
+                        transactionGuard.afterRollback();
                     }
                 }
                 case "setSavepoint" -> {
-                    transactions.beforeSavepoint();
-                    return call(method, arguments);
+                    transactionGuard.beforeSavepoint();
+                    return invokeTarget(method, arguments);
                 }
                 case "setTransactionIsolation" -> {
-                    transactions.beforeIsolationChange();
-                    return call(method, arguments);
+                    transactionGuard.beforeIsolationChange();
+                    return invokeTarget(method, arguments);
                 }
                 case "setSchema", "setCatalog" -> {
-                    held.beforeSchemaChange();
-                    transactions.beforeSetting();
-                    return call(method, arguments);
+                    heldConnection.beforeSchemaChange();
+                    transactionGuard.recordSavepointOrSchemaChange();
+                    return invokeTarget(method, arguments);
                 }
                 case "close" -> {
                     try (connection) {
-                        transactions.beforeClose();
+                        transactionGuard.beforeClose();
                     } finally {
-                        all.prune();
+                        heldConnections.prune();
                     }
                 }
                 default -> {
-                    return call(method, arguments);
+                    return invokeTarget(method, arguments);
                 }
             }
             return null;
         }
     }
 
-    private final class OfStatement extends Handler {
+    private final class StatementHandler extends ProxyHandler {
 
         private final Statement statement;
-        private final String prepared;
+        private final String preparedSql;
 
         /**
          * The SQL of the pending batch. It is checked again at execution, because it may have been added before the
          * guarded work began.
          */
-        private final List<String> batch = new ArrayList<>();
+        private final List<String> batchSql = new ArrayList<>();
 
         /** The most recent result set. Its proxy is reused, because frameworks compare result sets by identity. */
-        private @Nullable ResultSet last;
+        private @Nullable ResultSet lastResultSet;
 
-        private @Nullable ResultSet lastProxy;
+        private @Nullable ResultSet lastResultSetProxy;
 
-        OfStatement(Statement statement, String prepared) {
+        StatementHandler(Statement statement, String preparedSql) {
             super(statement);
             this.statement = statement;
-            this.prepared = prepared;
+            this.preparedSql = preparedSql;
         }
 
         @Override
@@ -188,54 +188,54 @@ final class FencedConnection {
             switch (method.getName()) {
                 case "addBatch" -> {
                     if (arguments.length > 0) {
-                        transactions.beforeAddBatch((String) arguments[0]);
-                        batch.add((String) arguments[0]);
+                        transactionGuard.beforeAddBatch((String) arguments[0]);
+                        batchSql.add((String) arguments[0]);
                     }
                 }
-                case "clearBatch" -> batch.clear();
+                case "clearBatch" -> batchSql.clear();
                 case "executeBatch", "executeLargeBatch" -> {
-                    List<String> texts = batch.isEmpty() ? List.of(prepared) : batch;
-                    texts.forEach(held::beforeSql);
-                    return transactions.execute(statement, texts, true, () -> {
-                        batch.clear();
-                        return call(method, arguments);
+                    List<String> texts = batchSql.isEmpty() ? List.of(preparedSql) : batchSql;
+                    texts.forEach(heldConnection::beforeSql);
+                    return transactionGuard.execute(statement, texts, true, () -> {
+                        batchSql.clear();
+                        return invokeTarget(method, arguments);
                     });
                 }
                 case "execute", "executeQuery", "executeUpdate", "executeLargeUpdate" -> {
-                    String text = textOf(arguments).orElse(prepared);
-                    held.beforeSql(text);
-                    return transactions.execute(statement, List.of(text), false, () -> call(method, arguments));
+                    String text = sqlArgument(arguments).orElse(preparedSql);
+                    heldConnection.beforeSql(text);
+                    return transactionGuard.execute(statement, List.of(text), false, () -> invokeTarget(method, arguments));
                 }
                 default -> {}
             }
-            return call(method, arguments);
+            return invokeTarget(method, arguments);
         }
 
         @Override
         @SuppressWarnings("ReferenceEquality")
-        ResultSet wrap(ResultSet rows, Object source) {
-            if (lastProxy == null || rows != last) {
-                last = rows;
-                lastProxy = proxy(ResultSet.class, new OfResults(rows, (Statement) source));
+        ResultSet wrapResultSet(ResultSet resultSet, Object source) {
+            if (lastResultSetProxy == null || resultSet != lastResultSet) {
+                lastResultSet = resultSet;
+                lastResultSetProxy = newProxy(ResultSet.class, new ResultSetHandler(resultSet, (Statement) source));
             }
-            return lastProxy;
+            return lastResultSetProxy;
         }
     }
 
-    private final class OfResults extends Handler {
+    private final class ResultSetHandler extends ProxyHandler {
 
-        private final ResultSet rows;
+        private final ResultSet resultSet;
 
         /**
          * The proxy that {@code getStatement} returns. Created lazily if the driver made the statement, as it does for
          * metadata.
          */
-        private @Nullable Statement source;
+        private @Nullable Statement statementProxy;
 
-        OfResults(ResultSet rows, @Nullable Statement source) {
-            super(rows);
-            this.rows = rows;
-            this.source = source;
+        ResultSetHandler(ResultSet resultSet, @Nullable Statement source) {
+            super(resultSet);
+            this.resultSet = resultSet;
+            this.statementProxy = source;
         }
 
         @Override
@@ -243,24 +243,24 @@ final class FencedConnection {
         Object handle(Method method, Object[] arguments) throws Throwable {
             switch (method.getName()) {
                 case "getStatement" -> {
-                    Statement statement = rows.getStatement();
-                    if (source == null && statement != null) {
-                        source = proxy(Statement.class, new OfStatement(statement, ""));
+                    Statement statement = resultSet.getStatement();
+                    if (statementProxy == null && statement != null) {
+                        statementProxy = newProxy(Statement.class, new StatementHandler(statement, ""));
                     }
-                    return source;
+                    return statementProxy;
                 }
-                case "insertRow", "updateRow", "deleteRow" -> transactions.beforeRowChange();
+                case "insertRow", "updateRow", "deleteRow" -> transactionGuard.beforeRowChange();
                 default -> {}
             }
-            return call(method, arguments);
+            return invokeTarget(method, arguments);
         }
     }
 
-    private static Optional<String> textOf(Object[] arguments) {
+    private static Optional<String> sqlArgument(Object[] arguments) {
         return arguments.length > 0 && arguments[0] instanceof String sql ? Optional.of(sql) : Optional.empty();
     }
 
-    private static <T> T proxy(Class<T> type, InvocationHandler handler) {
+    private static <T> T newProxy(Class<T> type, InvocationHandler handler) {
         return type.cast(
                 Proxy.newProxyInstance(FencedConnection.class.getClassLoader(), new Class<?>[] {type}, handler));
     }

@@ -35,17 +35,17 @@ import org.jspecify.annotations.Nullable;
  */
 public final class FencedDataSource implements DataSource {
 
-    private final DataSource database;
-    private final Table table;
-    private final HeldConnections held = new HeldConnections();
+    private final DataSource delegate;
+    private final FenceTable table;
+    private final HeldConnections heldConnections = new HeldConnections();
 
     @SuppressWarnings("ThreadLocalUsage") // Each DataSource tracks its fences separately.
-    private final ThreadLocal<@Nullable ThreadFences> current = new ThreadLocal<>();
+    private final ThreadLocal<@Nullable ThreadFences> threadFences = new ThreadLocal<>();
 
     /** Wraps a DataSource, and stores tokens in the table {@code fence}. Only transactions that use this wrapper are guarded. */
     public FencedDataSource(DataSource database) {
-        this.database = database;
-        this.table = Table.DEFAULT;
+        this.delegate = database;
+        this.table = FenceTable.DEFAULT;
     }
 
     /**
@@ -56,8 +56,8 @@ public final class FencedDataSource implements DataSource {
      * @throws IllegalArgumentException if the text is not the name of a table
      */
     public FencedDataSource(DataSource database, String table) {
-        this.database = database;
-        this.table = Table.named(table);
+        this.delegate = database;
+        this.table = FenceTable.parse(table);
     }
 
     /**
@@ -97,7 +97,7 @@ public final class FencedDataSource implements DataSource {
      * @throws IllegalStateException if this call would add a lease to guarded work that has a transaction open
      */
     public <E extends Exception> void run(Lease lease, Work<E> work) throws E, SQLException {
-        guard(List.of(wanted(lease)), work);
+        runGuarded(List.of(pendingFenceFor(lease)), work);
     }
 
     /**
@@ -105,7 +105,7 @@ public final class FencedDataSource implements DataSource {
      * the work must change only rows that belong to this shard.
      */
     public <E extends Exception> void run(Shard shard, Work<E> work) throws E, SQLException {
-        guard(List.of(new Wanted(new Fence(shard.fence(), shard.fencingToken(), table), shard::isHeld)), work);
+        runGuarded(List.of(new PendingFence(new Fence(shard.fence(), shard.fencingToken(), table), shard::isHeld)), work);
     }
 
     /**
@@ -119,54 +119,54 @@ public final class FencedDataSource implements DataSource {
         if (leases.isEmpty()) {
             throw new IllegalArgumentException("guarded work needs at least one lease");
         }
-        guard(leases.values().stream().map(this::wanted).toList(), work);
+        runGuarded(leases.values().stream().map(this::pendingFenceFor).toList(), work);
     }
 
-    private Wanted wanted(Lease lease) {
-        return new Wanted(new Fence(lease.fence(), lease.fencingToken(), table), lease::isHeld);
+    private PendingFence pendingFenceFor(Lease lease) {
+        return new PendingFence(new Fence(lease.fence(), lease.fencingToken(), table), lease::isHeld);
     }
 
     /** Stores the tokens that do not guard this thread yet, runs the work, and then restores the outer fences. */
-    private <E extends Exception> void guard(List<Wanted> wanted, Work<E> work) throws E, SQLException {
-        ThreadFences outer = guards();
-        List<Wanted> added =
-                wanted.stream().filter(each -> !each.isAmong(outer.fences())).toList();
+    private <E extends Exception> void runGuarded(List<PendingFence> requested, Work<E> work) throws E, SQLException {
+        ThreadFences outer = currentThreadFences();
+        List<PendingFence> added =
+                requested.stream().filter(each -> !each.isContainedIn(outer.fences())).toList();
         if (added.isEmpty()) {
             work.run();
             return;
         }
         if (!outer.fences().isEmpty()) {
-            refuseOpenTransaction(added.get(0).fence());
+            requireNoOpenTransaction(added.get(0).fence());
         }
-        current.set(store(added, outer));
+        threadFences.set(storeTokens(added, outer));
         try {
             work.run();
         } finally {
             if (outer.fences().isEmpty()) {
-                current.remove();
+                threadFences.remove();
             } else {
-                current.set(outer);
+                threadFences.set(outer);
             }
         }
     }
 
-    private ThreadFences guards() {
-        return Objects.requireNonNullElse(current.get(), ThreadFences.NONE);
+    private ThreadFences currentThreadFences() {
+        return Objects.requireNonNullElse(threadFences.get(), ThreadFences.NONE);
     }
 
-    private List<Fence> fences() {
-        return guards().fences();
+    private List<Fence> currentFences() {
+        return currentThreadFences().fences();
     }
 
     /**
      * Rejects a nested {@code run} that adds a fence while this thread has an open transaction. That transaction may
      * have read data before the new token was stored, and would commit only after the inner work has returned.
      */
-    private void refuseOpenTransaction(Fence added) throws SQLException {
-        for (HeldConnection connection : held.ofThisThread()) {
+    private void requireNoOpenTransaction(Fence added) throws SQLException {
+        for (HeldConnection connection : heldConnections.forCurrentThread()) {
             if (connection.isInTransaction()) {
                 throw new IllegalStateException("this thread has a transaction open, which the token of "
-                        + added.lock() + " cannot guard; take all locks first, and begin the transaction inside the"
+                        + added.lockName() + " cannot guard; take all locks first, and begin the transaction inside the"
                         + " innermost run, as in run(first, () -> run(second, () -> transaction)) or"
                         + " run(leases, () -> transaction)");
             }
@@ -177,27 +177,27 @@ public final class FencedDataSource implements DataSource {
      * Stores the tokens through an idle connection of this thread, or else through one from the pool, and returns the
      * outer fences plus the new ones.
      */
-    private ThreadFences store(List<Wanted> wanted, ThreadFences outer) throws SQLException {
-        SQLException unfit = null;
-        for (HeldConnection connection : held.ofOneDatabase()) {
+    private ThreadFences storeTokens(List<PendingFence> pending, ThreadFences outer) throws SQLException {
+        SQLException heldConnectionError = null;
+        for (HeldConnection connection : heldConnections.forCurrentThreadIfSameDatabase()) {
             try {
-                Optional<List<Fence>> stored = connection.lend(table, idle -> Wanted.store(wanted, idle));
+                Optional<List<Fence>> stored = connection.tryLend(table, idle -> PendingFence.storeAll(pending, idle));
                 if (stored.isPresent()) {
-                    return outer.withUnconfirmed(stored.get(), wanted, connection.database());
+                    return outer.withUnconfirmed(stored.get(), pending, connection.databaseId());
                 }
             } catch (StaleTokenException | SQLTransientException e) {
                 throw e; // Another connection would fail in the same way.
             } catch (SQLException e) {
                 // Try another connection. This one may be broken, point to a replica or another database, or be
                 // streaming rows.
-                unfit = e;
+                heldConnectionError = e;
             }
         }
-        try (Connection connection = database.getConnection()) {
-            return outer.with(Wanted.store(wanted, connection));
+        try (Connection connection = delegate.getConnection()) {
+            return outer.withFences(PendingFence.storeAll(pending, connection));
         } catch (SQLException e) {
-            if (unfit != null && !unfit.equals(e)) {
-                e.addSuppressed(unfit);
+            if (heldConnectionError != null && !heldConnectionError.equals(e)) {
+                e.addSuppressed(heldConnectionError);
             }
             throw e;
         }
@@ -205,57 +205,57 @@ public final class FencedDataSource implements DataSource {
 
     @Override
     public Connection getConnection() throws SQLException {
-        Connection connection = database.getConnection();
-        if (!guards().unconfirmed().isEmpty()) {
+        Connection connection = delegate.getConnection();
+        if (!currentThreadFences().unconfirmed().isEmpty()) {
             try {
-                current.set(guards().confirmOn(connection));
+                threadFences.set(currentThreadFences().confirmTokensOn(connection));
             } catch (SQLException e) {
                 try (connection) {
                     throw e;
                 }
             }
         }
-        return FencedConnection.of(connection, this::fences, held, /* hasOtherUser= */ false);
+        return FencedConnection.of(connection, this::currentFences, heldConnections, /* hasOtherUser= */ false);
     }
 
     @Override
     public Connection getConnection(String username, String password) throws SQLException {
         return FencedConnection.of(
-                database.getConnection(username, password), this::fences, held, /* hasOtherUser= */ true);
+                delegate.getConnection(username, password), this::currentFences, heldConnections, /* hasOtherUser= */ true);
     }
 
     @Override
     public PrintWriter getLogWriter() throws SQLException {
-        return database.getLogWriter();
+        return delegate.getLogWriter();
     }
 
     @Override
     public void setLogWriter(PrintWriter writer) throws SQLException {
-        database.setLogWriter(writer);
+        delegate.setLogWriter(writer);
     }
 
     @Override
     public int getLoginTimeout() throws SQLException {
-        return database.getLoginTimeout();
+        return delegate.getLoginTimeout();
     }
 
     @Override
     public void setLoginTimeout(int seconds) throws SQLException {
-        database.setLoginTimeout(seconds);
+        delegate.setLoginTimeout(seconds);
     }
 
     @Override
     public Logger getParentLogger() throws SQLFeatureNotSupportedException {
-        return database.getParentLogger();
+        return delegate.getParentLogger();
     }
 
     @Override
     public boolean isWrapperFor(Class<?> type) throws SQLException {
-        return type.isInstance(this) || database.isWrapperFor(type);
+        return type.isInstance(this) || delegate.isWrapperFor(type);
     }
 
     @Override
     public <T> T unwrap(Class<T> type) throws SQLException {
-        return type.isInstance(this) ? type.cast(this) : database.unwrap(type);
+        return type.isInstance(this) ? type.cast(this) : delegate.unwrap(type);
     }
 }

@@ -18,7 +18,7 @@ import java.util.regex.Pattern;
 final class HeldConnection {
 
     /** Matches the start of a statement that leaves the session state unchanged, unlike BEGIN, USE or LOCK TABLES. */
-    private static final Pattern PLAIN = Pattern.compile(
+    private static final Pattern SESSION_NEUTRAL_STATEMENT = Pattern.compile(
             "(?is)(?:[\\s(]++|--[^\r\n]*+|(?>/\\*(?!M?!).*?\\*/))*+(SELECT|INSERT|UPDATE|DELETE|MERGE|WITH|VALUES|TABLE|SET LOCAL)\\b");
 
     /** An action that stores tokens through a borrowed connection, and returns their fences. */
@@ -27,29 +27,29 @@ final class HeldConnection {
     }
 
     private final Connection connection;
-    private final Transactions transactions;
-    private final Thread owner = Thread.currentThread();
+    private final TransactionGuard transactionGuard;
+    private final Thread ownerThread = Thread.currentThread();
 
     /** Held while the connection is lent, so that another thread that starts to use it has to wait. */
-    private final Lock loan = new ReentrantLock();
+    private final Lock lendingLock = new ReentrantLock();
 
     /**
      * Whether a thread other than the owner has used the connection. It could do so again at any time, so the
      * connection is never lent afterwards.
      */
-    private volatile boolean isShared;
+    private volatile boolean isUsedByOtherThread;
 
     /**
      * Whether the session state may differ from a new connection's, for example by a transaction that JDBC does not
      * know of.
      */
-    private boolean isAltered;
+    private boolean isSessionAltered;
 
-    private boolean hasOtherSchema;
+    private boolean isSchemaChanged;
 
-    HeldConnection(Connection connection, Transactions transactions) {
+    HeldConnection(Connection connection, TransactionGuard transactionGuard) {
         this.connection = connection;
-        this.transactions = transactions;
+        this.transactionGuard = transactionGuard;
     }
 
     /**
@@ -57,50 +57,50 @@ final class HeldConnection {
      * application.
      */
     void beforeCall() {
-        if (!isShared && !Thread.currentThread().equals(owner)) {
-            loan.lock();
+        if (!isUsedByOtherThread && !Thread.currentThread().equals(ownerThread)) {
+            lendingLock.lock();
             try {
-                isShared = true;
+                isUsedByOtherThread = true;
             } finally {
-                loan.unlock();
+                lendingLock.unlock();
             }
         }
     }
 
     void beforeSql(String sql) {
-        if (!isAltered) {
+        if (!isSessionAltered) {
             int end = sql.indexOf(';');
-            isAltered = !PLAIN.matcher(sql).lookingAt()
+            isSessionAltered = !SESSION_NEUTRAL_STATEMENT.matcher(sql).lookingAt()
                     || (end >= 0 && !sql.substring(end + 1).isBlank());
         }
     }
 
-    void markAltered() {
-        isAltered = true;
+    void markSessionAltered() {
+        isSessionAltered = true;
     }
 
     void beforeSchemaChange() {
-        hasOtherSchema = true;
+        isSchemaChanged = true;
     }
 
     /** Whether the connection is open, and has been used only by the thread that obtained it. */
-    boolean isHeld() {
+    boolean isHeldByOwnerThread() {
         try {
-            return !isShared && !connection.isClosed();
+            return !isUsedByOtherThread && !connection.isClosed();
         } catch (SQLException broken) {
             return false;
         }
     }
 
-    String database() {
-        return databaseOf(connection);
+    String databaseId() {
+        return databaseIdOf(connection);
     }
 
     /**
      * Returns the URL and catalog that identify the connection's database, or an empty string if the connection is
      * broken. Runs no statement, because that could begin a transaction.
      */
-    static String databaseOf(Connection connection) {
+    static String databaseIdOf(Connection connection) {
         try {
             return connection.getMetaData().getURL() + ' ' + connection.getCatalog();
         } catch (SQLException broken) {
@@ -109,24 +109,24 @@ final class HeldConnection {
     }
 
     boolean isInTransaction() throws SQLException {
-        return transactions.isOpen();
+        return transactionGuard.isTransactionOpen();
     }
 
     /**
      * Lends the connection to the borrower if it is idle, writable, and resolves the table as a new connection would.
      * Returns the borrower's result, or empty if the connection is unsuitable.
      */
-    Optional<List<Fence>> lend(Table table, Borrower borrower) throws SQLException {
-        loan.lock();
+    Optional<List<Fence>> tryLend(FenceTable table, Borrower borrower) throws SQLException {
+        lendingLock.lock();
         try {
-            boolean isFit = !isShared
-                    && !isAltered
-                    && (!hasOtherSchema || table.parts().size() > 1)
-                    && !transactions.hasContent()
+            boolean canLend = !isUsedByOtherThread
+                    && !isSessionAltered
+                    && (!isSchemaChanged || table.nameParts().size() > 1)
+                    && !transactionGuard.hasUncommittedWork()
                     && !connection.isReadOnly();
-            return isFit ? Optional.of(borrower.use(connection)) : Optional.empty();
+            return canLend ? Optional.of(borrower.use(connection)) : Optional.empty();
         } finally {
-            loan.unlock();
+            lendingLock.unlock();
         }
     }
 }

@@ -14,15 +14,15 @@ final class HeldConnections {
      * or never.
      */
     @SuppressWarnings("ThreadLocalUsage") // Each DataSource tracks its connections separately.
-    private final ThreadLocal<@Nullable List<WeakReference<HeldConnection>>> held = new ThreadLocal<>();
+    private final ThreadLocal<@Nullable List<WeakReference<HeldConnection>>> threadConnections = new ThreadLocal<>();
 
     void add(HeldConnection connection) {
         List<WeakReference<HeldConnection>> open = new ArrayList<>(prune());
         open.add(new WeakReference<>(connection));
-        held.set(open);
+        threadConnections.set(open);
     }
 
-    List<HeldConnection> ofThisThread() {
+    List<HeldConnection> forCurrentThread() {
         return prune().stream().map(WeakReference::get).filter(Objects::nonNull).toList();
     }
 
@@ -30,23 +30,23 @@ final class HeldConnections {
      * Returns the current thread's connections if they all point to the same database. Otherwise returns none, because
      * only a new connection reveals which database the application has selected.
      */
-    List<HeldConnection> ofOneDatabase() {
-        List<HeldConnection> all = ofThisThread();
+    List<HeldConnection> forCurrentThreadIfSameDatabase() {
+        List<HeldConnection> all = forCurrentThread();
         return all.size() < 2
-                        || all.stream().map(HeldConnection::database).distinct().count() == 1
+                        || all.stream().map(HeldConnection::databaseId).distinct().count() == 1
                 ? all
                 : List.of();
     }
 
     /** Removes the connections that this thread no longer holds, and returns the remaining ones. */
     List<WeakReference<HeldConnection>> prune() {
-        List<WeakReference<HeldConnection>> open = Objects.requireNonNullElseGet(held.get(), ArrayList::new);
+        List<WeakReference<HeldConnection>> open = Objects.requireNonNullElseGet(threadConnections.get(), ArrayList::new);
         open.removeIf(reference -> {
             HeldConnection connection = reference.get();
-            return connection == null || !connection.isHeld();
+            return connection == null || !connection.isHeldByOwnerThread();
         });
         if (open.isEmpty()) {
-            held.remove();
+            threadConnections.remove();
         }
         return open;
     }

@@ -16,63 +16,63 @@ import java.util.regex.Pattern;
  * holds its shared lock until the transaction ends. Many statements commit implicitly, so only an allowlist of
  * statements is accepted.
  */
-final class MySqlSession extends Session {
+final class MySqlSession extends FenceSession {
 
     /** The lock name column. It is binary, because the default collations treat the keys "a" and "A" as equal. */
-    private static final Column COLUMN = new Column("`lock`", "VARBINARY(255)", "`lock` = CAST(? AS BINARY)", 255);
+    private static final LockNameColumn LOCK_NAME_COLUMN = new LockNameColumn("`lock`", "VARBINARY(255)", "`lock` = CAST(? AS BINARY)", 255);
 
     /**
      * The allowlist of statements that cannot commit. CALL and EXECUTE are excluded, because a stored procedure or a
      * prepared statement can commit. A stored function or a trigger cannot.
      */
-    private static final Pattern STAYS_IN_TRANSACTION = Pattern.compile(
+    private static final Pattern NON_COMMITTING_STATEMENT = Pattern.compile(
             "(SELECT|INSERT|UPDATE|DELETE|REPLACE|WITH|VALUES|TABLE|DO|SHOW|EXPLAIN|DESC|DESCRIBE|USE|SET"
                     + "|SAVEPOINT|RELEASE|ROLLBACK|LOAD (DATA|XML)|(CREATE|DROP) TEMPORARY TABLE) ");
 
-    private static final Pattern SET = Pattern.compile("SET ");
+    private static final Pattern SET_STATEMENT = Pattern.compile("SET ");
     private static final Pattern SET_TRANSACTION = Pattern.compile("SET (SESSION )?TRANSACTION ");
 
     /** Matches the SET variants that commit, run another statement, or change how the rest of the text is parsed. */
     private static final Pattern UNSAFE_SETTING =
             Pattern.compile("(?i)autocommit|sql_mode|(?<![@'\\w])(password|role|statement|resource)\\b");
 
-    private static final String VARIABLES =
+    private static final String SERVER_VARIABLES_SQL =
             "SHOW VARIABLES WHERE Variable_name IN ('version', 'wsrep_on', 'group_replication_single_primary_mode')";
 
     /** Matches the version strings of MySQL-compatible servers whose locking and commits differ from InnoDB's. */
-    private static final Pattern IMITATION = Pattern.compile("TiDB|Vitess|OceanBase");
+    private static final Pattern UNSUPPORTED_SERVER_VERSION = Pattern.compile("TiDB|Vitess|OceanBase");
 
-    private static final String ENGINE =
+    private static final String TABLE_ENGINE_SQL =
             "SELECT engine FROM information_schema.tables WHERE table_schema = coalesce(?, database()) AND table_name = ?";
 
     // Vendor error codes, which are the same in MySQL and MariaDB.
-    private static final int ROW_HAS_CHANGED = 1020;
-    private static final int LOCK_TIMEOUT = 1205;
-    private static final int OTHER_XA_TRANSACTION = 1397;
-    private static final int WRONG_XA_STATE = 1399;
+    private static final int ROW_CHANGED_ERROR_CODE = 1020;
+    private static final int LOCK_TIMEOUT_ERROR_CODE = 1205;
+    private static final int UNKNOWN_XID_ERROR_CODE = 1397;
+    private static final int WRONG_XA_STATE_ERROR_CODE = 1399;
 
     private final boolean isMariaDb;
 
     MySqlSession(Connection connection, boolean isMariaDb) {
-        super(connection, COLUMN);
+        super(connection, LOCK_NAME_COLUMN);
         this.isMariaDb = isMariaDb;
     }
 
     @Override
     @SuppressWarnings("try") // The resource only restores the setting.
-    void raise(Fence fence, boolean hasRow) throws SQLException {
-        admitServer(variables());
-        admitTable(fence);
+    void advanceToken(Fence fence, boolean hasRow) throws SQLException {
+        requireSupportedServer(readServerVariables());
+        requireInnoDbTable(fence);
         execute("SET @holdfast_wait = @@innodb_lock_wait_timeout, SESSION innodb_lock_wait_timeout = 1");
-        try (Ending end = () -> execute("SET SESSION innodb_lock_wait_timeout = @holdfast_wait")) {
-            super.raise(fence, hasRow);
+        try (SqlCleanup end = () -> execute("SET SESSION innodb_lock_wait_timeout = @holdfast_wait")) {
+            super.advanceToken(fence, hasRow);
         }
     }
 
-    private Map<String, String> variables() throws SQLException {
+    private Map<String, String> readServerVariables() throws SQLException {
         Map<String, String> variables = new HashMap<>();
         try (Statement query = connection.createStatement();
-                ResultSet rows = query.executeQuery(VARIABLES)) {
+                ResultSet rows = query.executeQuery(SERVER_VARIABLES_SQL)) {
             while (rows.next()) {
                 variables.put(rows.getString(1), rows.getString(2));
             }
@@ -81,29 +81,29 @@ final class MySqlSession extends Session {
     }
 
     /** Rejects servers on which a shared row lock does not block every writer. */
-    static void admitServer(Map<String, String> variables) throws SQLException {
+    static void requireSupportedServer(Map<String, String> variables) throws SQLException {
         if ("ON".equals(variables.get("wsrep_on"))) {
-            throw unsupported("a Galera cluster, because a row lock holds on one server only");
+            throw unsupportedDatabaseError("a Galera cluster, because a row lock holds on one server only");
         }
         if ("OFF".equals(variables.get("group_replication_single_primary_mode"))) {
-            throw unsupported("a group with several primaries, because a row lock holds on one server only");
+            throw unsupportedDatabaseError("a group with several primaries, because a row lock holds on one server only");
         }
         String version = variables.getOrDefault("version", "");
-        if (IMITATION.matcher(version).find()) {
-            throw unsupported(version + ", because it relies on the locks and commits of one InnoDB");
+        if (UNSUPPORTED_SERVER_VERSION.matcher(version).find()) {
+            throw unsupportedDatabaseError(version + ", because it relies on the locks and commits of one InnoDB");
         }
     }
 
-    private void admitTable(Fence fence) throws SQLException {
-        List<String> parts = fence.table().parts();
-        try (PreparedStatement query = connection.prepareStatement(ENGINE)) {
+    private void requireInnoDbTable(Fence fence) throws SQLException {
+        List<String> parts = fence.table().nameParts();
+        try (PreparedStatement query = connection.prepareStatement(TABLE_ENGINE_SQL)) {
             query.setString(1, parts.size() > 1 ? parts.get(0) : null);
             query.setString(2, parts.get(parts.size() - 1));
             try (ResultSet row = query.executeQuery()) {
                 if (!row.next() || !"InnoDB".equals(row.getString(1))) {
                     throw new SQLNonTransientException(fence.table().name()
                             + " must be a table of InnoDB, because the fence needs its row locks: "
-                            + definition(fence) + " ENGINE=InnoDB");
+                            + createTableSql(fence) + " ENGINE=InnoDB");
                 }
             }
         }
@@ -112,53 +112,53 @@ final class MySqlSession extends Session {
     @Override
     boolean isConflict(SQLException e) {
         // Connector/J reports a lock timeout with the SQLSTATE of a deadlock.
-        return !isLockTimeout(e) && (super.isConflict(e) || e.getErrorCode() == ROW_HAS_CHANGED);
+        return !isLockTimeout(e) && (super.isConflict(e) || e.getErrorCode() == ROW_CHANGED_ERROR_CODE);
     }
 
     @Override
     boolean isLockTimeout(SQLException e) {
-        return e.getErrorCode() == LOCK_TIMEOUT;
+        return e.getErrorCode() == LOCK_TIMEOUT_ERROR_CODE;
     }
 
     @Override
-    void lock(Fence fence) throws SQLException {
-        lockWith("LOCK IN SHARE MODE", fence);
+    void verifyAndLockToken(Fence fence) throws SQLException {
+        verifyTokenWithLockClause("LOCK IN SHARE MODE", fence);
     }
 
     @Override
     SqlText split(String sql) throws SQLException {
-        SqlText text = SqlText.of(sql, Syntax.MYSQL);
+        SqlText text = SqlText.of(sql, SqlSyntax.MYSQL);
         if (sql.indexOf('\\') < 0) {
             return text;
         }
-        SqlText ansi = SqlText.of(sql, Syntax.MYSQL_WITH_ANSI_QUOTES);
-        SqlText plain = SqlText.of(sql, Syntax.MYSQL_WITHOUT_ESCAPES);
-        if (!plain.equals(text) && hasMode("NO_BACKSLASH_ESCAPES")) {
+        SqlText ansi = SqlText.of(sql, SqlSyntax.MYSQL_WITH_ANSI_QUOTES);
+        SqlText plain = SqlText.of(sql, SqlSyntax.MYSQL_WITHOUT_ESCAPES);
+        if (!plain.equals(text) && hasSqlMode("NO_BACKSLASH_ESCAPES")) {
             return plain;
         }
-        boolean isAnsi = !ansi.equals(text) && hasMode("ANSI_QUOTES") && !hasMode("NO_BACKSLASH_ESCAPES");
+        boolean isAnsi = !ansi.equals(text) && hasSqlMode("ANSI_QUOTES") && !hasSqlMode("NO_BACKSLASH_ESCAPES");
         return isAnsi ? ansi : text;
     }
 
-    private boolean hasMode(String mode) throws SQLException {
-        return ask("SELECT find_in_set('" + mode + "', @@sql_mode) > 0");
+    private boolean hasSqlMode(String mode) throws SQLException {
+        return queryBoolean("SELECT find_in_set('" + mode + "', @@sql_mode) > 0");
     }
 
     @Override
-    void admit(SqlText text, String sql) throws SQLException {
-        for (SqlText.Part statement : text.statements()) {
-            if (!statement.beginsWith(STAYS_IN_TRANSACTION)
-                    || (statement.beginsWith(SET)
+    void validateStatements(SqlText text, String sql) throws SQLException {
+        for (SqlText.ParsedStatement statement : text.statements()) {
+            if (!statement.beginsWith(NON_COMMITTING_STATEMENT)
+                    || (statement.beginsWith(SET_STATEMENT)
                             && UNSAFE_SETTING.matcher(statement.text()).find())) {
-                throw mayCommit(sql);
+                throw implicitCommitError(sql);
             }
         }
     }
 
     /** Accepts only SET TRANSACTION as a setup statement, because any other SET can call a function that writes. */
     @Override
-    boolean onlyPrepares(SqlText text) {
-        return !text.statements().isEmpty() && text.hasOnly(SET_TRANSACTION);
+    boolean isSetupOnly(SqlText text) {
+        return !text.statements().isEmpty() && text.allStatementsStartWith(SET_TRANSACTION);
     }
 
     /**
@@ -166,7 +166,7 @@ final class MySqlSession extends Session {
      * a COMMIT, which fails inside XA and does nothing outside.
      */
     @Override
-    void admitOwnTransaction() throws SQLException {
+    void validateApplicationTransaction() throws SQLException {
         executeOutsideXa("COMMIT");
     }
 
@@ -175,18 +175,18 @@ final class MySqlSession extends Session {
      * changes nothing, but fails with an error code that reveals whether another one is active.
      */
     @Override
-    void admitForeignTransaction() throws SQLException {
+    void validateExternalTransaction() throws SQLException {
         String end = "XA END 'holdfast'";
         try {
             // In MariaDB, handle the expected error on the server, because the driver would log it.
             execute(
                     isMariaDb
-                            ? "BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR " + WRONG_XA_STATE + " BEGIN END; " + end
+                            ? "BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR " + WRONG_XA_STATE_ERROR_CODE + " BEGIN END; " + end
                                     + "; END"
                             : end);
         } catch (SQLException e) {
-            if (e.getErrorCode() != WRONG_XA_STATE) {
-                throw e.getErrorCode() == OTHER_XA_TRANSACTION ? withinXa(e) : e;
+            if (e.getErrorCode() != WRONG_XA_STATE_ERROR_CODE) {
+                throw e.getErrorCode() == UNKNOWN_XID_ERROR_CODE ? xaUnsupportedError(e) : e;
             }
         }
     }
@@ -195,7 +195,7 @@ final class MySqlSession extends Session {
         try {
             execute(sql);
         } catch (SQLException e) {
-            throw e.getErrorCode() == WRONG_XA_STATE ? withinXa(e) : e;
+            throw e.getErrorCode() == WRONG_XA_STATE_ERROR_CODE ? xaUnsupportedError(e) : e;
         }
     }
 
@@ -203,7 +203,7 @@ final class MySqlSession extends Session {
      * Returns the error for guarded work in an XA transaction. XA is unsafe because MariaDB releases the shared lock on
      * the token at XA PREPARE, and neither server restores that lock after a restart.
      */
-    private static SQLException withinXa(SQLException cause) {
+    private static SQLException xaUnsupportedError(SQLException cause) {
         return new SQLNonTransientException(
                 "guarded work cannot use XA in MySQL or MariaDB, because a prepared transaction may lose its lock on"
                         + " the token; give FencedDataSource a pool without XA",
@@ -211,9 +211,9 @@ final class MySqlSession extends Session {
     }
 
     @Override
-    void beginRead(List<Fence> fences, boolean onlyPrepares) throws SQLException {
+    void beginReadOnlyTransaction(List<Fence> fences, boolean isSetupOnly) throws SQLException {
         executeOutsideXa("START TRANSACTION READ ONLY");
-        refuseIfBehind(fences);
+        rejectLaggingReplica(fences);
     }
 
     /**
@@ -221,17 +221,17 @@ final class MySqlSession extends Session {
      * transaction is rejected beforehand.
      */
     @Override
-    boolean hasEscapedRead() {
+    boolean mayHaveWrittenDespiteReadOnly() {
         return false;
     }
 
     /** Checks the tokens on every server, because a replica need not be read-only and so cannot be recognized. */
     @Override
-    void refuseIfBehind(List<Fence> fences) throws SQLException {
+    void rejectLaggingReplica(List<Fence> fences) throws SQLException {
         for (Fence fence : fences) {
-            long stored = token(fence);
+            long stored = readStoredToken(fence);
             if (stored < fence.token()) {
-                throw refusal(fence, stored);
+                throw tokenMismatchError(fence, stored);
             }
         }
     }

@@ -14,13 +14,13 @@ import java.util.regex.Pattern;
  * Fencing for PostgreSQL. A new holder waits half a second for the previous holder's transactions that have passed
  * their token check, and then terminates their sessions.
  */
-final class PostgresSession extends Session {
+final class PostgresSession extends FenceSession {
 
     /** The lock name column. Names are limited to 2,000 bytes, because an index entry holds about 2,700. */
-    private static final Column COLUMN = new Column("lock", "TEXT", "lock = ?", 2000);
+    private static final LockNameColumn LOCK_NAME_COLUMN = new LockNameColumn("lock", "TEXT", "lock = ?", 2000);
 
     /** Returns the qualified name of the table {@code fence} if exactly one schema has it, and no row otherwise. */
-    private static final String ONLY_TABLE = """
+    private static final String FIND_UNIQUE_FENCE_TABLE_SQL = """
             SELECT min(relnamespace::regnamespace::text) || '.fence' FROM pg_class
             WHERE relname = 'fence' AND relkind IN ('r', 'p', 'v', 'f') HAVING count(*) = 1
             """;
@@ -33,7 +33,7 @@ final class PostgresSession extends Session {
      * snapshots would see that as a concurrent update. The three statements are sent in one round trip, so the process
      * cannot stall between them.
      */
-    private static final String RAISE = """
+    private static final String ADVANCE_TOKEN_SQL = """
             BEGIN ISOLATION LEVEL READ COMMITTED;
             INSERT INTO $table AS f (lock, token) SELECT ?, ? FROM set_config('lock_timeout', '500ms', true)
             ON CONFLICT (lock) DO UPDATE SET token = excluded.token WHERE f.token < excluded.token;
@@ -42,11 +42,11 @@ final class PostgresSession extends Session {
     /**
      * Checks the token and takes a shared lock on its row. Returns no row if the check fails.
      *
-     * <p>It also takes the advisory lock that {@link #dislodge} searches for, and sets the flag that
-     * {@link #mayHaveLeftOver} reads. The last condition fails if a second fence table has appeared since
-     * {@link #locate}, because the next holder might use that one.
+     * <p>It also takes the advisory lock that {@link #evictPreviousHolder} searches for, and sets the flag that
+     * {@link #mayHaveLeftoverTransaction} reads. The last condition fails if a second fence table has appeared since
+     * {@link #resolveTable}, because the next holder might use that one.
      */
-    private static final String LOCK = """
+    private static final String VERIFY_AND_LOCK_TOKEN_SQL = """
             SELECT pg_advisory_xact_lock_shared(?), set_config('holdfast.locked', 'on', true)
             FROM $table WHERE lock = ? AND token = ? AND coalesce(to_regclass('fence') = to_regclass(?), true) FOR SHARE
             """;
@@ -55,7 +55,7 @@ final class PostgresSession extends Session {
      * Terminates the sessions that have the given advisory lock. {@code pg_locks} splits its 64-bit key into two
      * columns.
      */
-    private static final String END_SESSIONS = """
+    private static final String TERMINATE_SESSIONS_SQL = """
             SELECT pg_terminate_backend(pid) FROM pg_locks
             WHERE locktype = 'advisory' AND objsubid = 1 AND ((classid::bigint << 32) | objid::bigint) = ?
                 AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
@@ -66,7 +66,7 @@ final class PostgresSession extends Session {
      * read-only transaction may do. A transaction gets its ID at its first write, so one without an ID has written
      * nothing.
      */
-    private static final String HAS_ONLY_READ = """
+    private static final String READ_ONLY_WITHOUT_WRITES_SQL = """
             SELECT current_setting('transaction_read_only')::boolean AND CASE
                 WHEN txid_current_if_assigned() IS NULL THEN true
                 ELSE (SELECT coalesce(bool_and(c.relpersistence IS NOT DISTINCT FROM 't'), false)
@@ -75,20 +75,20 @@ final class PostgresSession extends Session {
                 END
             """;
 
-    private static final Pattern SETTING = Pattern.compile("(SET|RESET|SHOW|LOCK|BEGIN|START) ");
-    private static final Pattern WITHOUT_TRANSACTION = Pattern.compile(
+    private static final Pattern SETUP_STATEMENT = Pattern.compile("(SET|RESET|SHOW|LOCK|BEGIN|START) ");
+    private static final Pattern NON_TRANSACTIONAL_STATEMENT = Pattern.compile(
             "(CREATE (UNIQUE )?INDEX|DROP INDEX|REINDEX \\w+) CONCURRENTLY |VACUUM |ALTER SYSTEM |(CREATE|DROP) (DATABASE|TABLESPACE) ");
 
     /** The number of lock timeouts after which a new holder gives up, if its role may not terminate other sessions. */
-    private static final int WAITS_WITHOUT_THE_RIGHT = 6;
+    private static final int MAX_LOCK_TIMEOUTS_WITHOUT_PRIVILEGE = 6;
 
     // PostgreSQL's SQLSTATE codes.
-    private static final String LOCK_TIMEOUT = "55P03";
-    private static final String NOT_ALLOWED = "42501";
-    private static final String FAILED_TRANSACTION = "25P02";
+    private static final String LOCK_TIMEOUT_SQL_STATE = "55P03";
+    private static final String INSUFFICIENT_PRIVILEGE_SQL_STATE = "42501";
+    private static final String FAILED_TRANSACTION_SQL_STATE = "25P02";
 
     PostgresSession(Connection connection) {
-        super(connection, COLUMN);
+        super(connection, LOCK_NAME_COLUMN);
     }
 
     /**
@@ -97,22 +97,22 @@ final class PostgresSession extends Session {
      * holders might choose differently. Each check then uses the table that its own transaction sees.
      */
     @Override
-    Table locate(Table table) throws SQLException {
+    FenceTable resolveTable(FenceTable table) throws SQLException {
         if (!table.isDefault()) {
             return table;
         }
-        try (PreparedStatement query = connection.prepareStatement(ONLY_TABLE);
+        try (PreparedStatement query = connection.prepareStatement(FIND_UNIQUE_FENCE_TABLE_SQL);
                 ResultSet row = query.executeQuery()) {
-            return row.next() ? new Table(row.getString(1), true) : table;
+            return row.next() ? new FenceTable(row.getString(1), true) : table;
         }
     }
 
     @Override
-    boolean mayHaveLeftOver() throws SQLException {
+    boolean mayHaveLeftoverTransaction() throws SQLException {
         try {
-            return ask("SELECT current_setting('holdfast.locked', true) = 'on'");
+            return queryBoolean("SELECT current_setting('holdfast.locked', true) = 'on'");
         } catch (SQLException e) {
-            if (state(e).equals(FAILED_TRANSACTION)) {
+            if (sqlState(e).equals(FAILED_TRANSACTION_SQL_STATE)) {
                 return true;
             }
             throw e;
@@ -120,11 +120,11 @@ final class PostgresSession extends Session {
     }
 
     @Override
-    void raise(Fence fence, boolean hasRow) throws SQLException {
-        try (PreparedStatement raise = connection.prepareStatement(fence.table().in(RAISE))) {
-            raise.setString(1, row(fence));
-            raise.setLong(2, fence.token());
-            raise.execute();
+    void advanceToken(Fence fence, boolean hasRow) throws SQLException {
+        try (PreparedStatement statement = connection.prepareStatement(fence.table().substituteInto(ADVANCE_TOKEN_SQL))) {
+            statement.setString(1, rowKey(fence));
+            statement.setLong(2, fence.token());
+            statement.execute();
         } catch (SQLException e) {
             try {
                 execute("ROLLBACK");
@@ -137,29 +137,29 @@ final class PostgresSession extends Session {
 
     @Override
     boolean isConflict(SQLException e) {
-        return state(e).startsWith("40");
+        return sqlState(e).startsWith("40");
     }
 
     @Override
     boolean isLockTimeout(SQLException e) {
-        return state(e).equals(LOCK_TIMEOUT);
+        return sqlState(e).equals(LOCK_TIMEOUT_SQL_STATE);
     }
 
     @Override
-    void dislodge(Fence last, int waits, SQLException timeout) throws SQLException {
-        try (PreparedStatement end = connection.prepareStatement(END_SESSIONS)) {
-            end.setLong(1, last.mark());
-            end.execute();
+    void evictPreviousHolder(Fence previous, int timeoutCount, SQLException timeout) throws SQLException {
+        try (PreparedStatement terminate = connection.prepareStatement(TERMINATE_SESSIONS_SQL)) {
+            terminate.setLong(1, previous.advisoryLockKey());
+            terminate.execute();
         } catch (SQLException e) {
-            if (!state(e).equals(NOT_ALLOWED)) {
+            if (!sqlState(e).equals(INSUFFICIENT_PRIVILEGE_SQL_STATE)) {
                 throw e;
             }
-            if (waits >= WAITS_WITHOUT_THE_RIGHT) {
+            if (timeoutCount >= MAX_LOCK_TIMEOUTS_WITHOUT_PRIVILEGE) {
                 throw new SQLTransientException(
-                        "the last holder of " + last.lock() + " has a transaction open, and this role may not end"
+                        "the last holder of " + previous.lockName() + " has a transaction open, and this role may not end"
                                 + " its session; use one role in all pods, grant pg_signal_backend,"
                                 + " or set idle_in_transaction_session_timeout",
-                        LOCK_TIMEOUT,
+                        LOCK_TIMEOUT_SQL_STATE,
                         e);
             }
         }
@@ -170,11 +170,11 @@ final class PostgresSession extends Session {
      * With a stale token, no row matches and nothing is locked.
      */
     @Override
-    void lock(Fence fence) throws SQLException {
-        Table table = fence.table();
-        try (PreparedStatement lock = connection.prepareStatement(table.in(LOCK))) {
-            lock.setLong(1, fence.mark());
-            lock.setString(2, row(fence));
+    void verifyAndLockToken(Fence fence) throws SQLException {
+        FenceTable table = fence.table();
+        try (PreparedStatement lock = connection.prepareStatement(table.substituteInto(VERIFY_AND_LOCK_TOKEN_SQL))) {
+            lock.setLong(1, fence.advisoryLockKey());
+            lock.setString(2, rowKey(fence));
             lock.setLong(3, fence.token());
             lock.setString(4, table.isDefault() ? table.name() : null);
             try (ResultSet row = lock.executeQuery()) {
@@ -183,40 +183,40 @@ final class PostgresSession extends Session {
                 }
             }
         } catch (SQLException e) {
-            throw explained(e, fence);
+            throw translateMissingTableError(e, fence);
         }
-        throw refusal(fence, token(fence));
+        throw tokenMismatchError(fence, readStoredToken(fence));
     }
 
     @Override
     SqlText split(String sql) throws SQLException {
-        SqlText text = SqlText.of(sql, Syntax.POSTGRES);
+        SqlText text = SqlText.of(sql, SqlSyntax.POSTGRES);
         if (sql.indexOf('\\') < 0) {
             return text;
         }
-        SqlText escaped = SqlText.of(sql, Syntax.POSTGRES_WITH_ESCAPES);
-        return escaped.equals(text) || ask("SELECT current_setting('standard_conforming_strings')::boolean")
+        SqlText escaped = SqlText.of(sql, SqlSyntax.POSTGRES_WITH_ESCAPES);
+        return escaped.equals(text) || queryBoolean("SELECT current_setting('standard_conforming_strings')::boolean")
                 ? text
                 : escaped;
     }
 
     @Override
-    void admit(SqlText text, String sql) throws SQLException {
-        if (text.has(WITHOUT_TRANSACTION)) {
+    void validateStatements(SqlText text, String sql) throws SQLException {
+        if (text.anyStatementStartsWith(NON_TRANSACTIONAL_STATEMENT)) {
             throw new SQLNonTransientException("PostgreSQL runs this statement only outside a transaction, where no"
                     + " token can be checked; run it outside FencedDataSource.run: " + sql);
         }
     }
 
     @Override
-    boolean onlyPrepares(SqlText text) {
-        return !text.statements().isEmpty() && text.hasOnly(SETTING);
+    boolean isSetupOnly(SqlText text) {
+        return !text.statements().isEmpty() && text.allStatementsStartWith(SETUP_STATEMENT);
     }
 
     /** Queries the server instead of the driver, because SQL can turn read-only mode on or off. */
     @Override
-    boolean hasOnlyRead() throws SQLException {
-        return ask(HAS_ONLY_READ);
+    boolean isReadOnlyWithoutWrites() throws SQLException {
+        return queryBoolean(READ_ONLY_WITHOUT_WRITES_SQL);
     }
 
     /**
@@ -224,8 +224,8 @@ final class PostgresSession extends Session {
      * lagging replica, unless the statement is only a setup statement.
      */
     @Override
-    void beginRead(List<Fence> fences, boolean onlyPrepares) throws SQLException {
-        if (onlyPrepares) {
+    void beginReadOnlyTransaction(List<Fence> fences, boolean isSetupOnly) throws SQLException {
+        if (isSetupOnly) {
             execute("SET TRANSACTION READ ONLY");
             return;
         }
@@ -241,21 +241,21 @@ final class PostgresSession extends Session {
     }
 
     @Override
-    boolean hasEscapedRead() throws SQLException {
-        return !hasOnlyRead();
+    boolean mayHaveWrittenDespiteReadOnly() throws SQLException {
+        return !isReadOnlyWithoutWrites();
     }
 
     @Override
-    void refuseIfBehind(List<Fence> fences) throws SQLException {
-        if (ask("SELECT pg_is_in_recovery()")) {
+    void rejectLaggingReplica(List<Fence> fences) throws SQLException {
+        if (queryBoolean("SELECT pg_is_in_recovery()")) {
             requireTokensOnReplica(fences);
         }
     }
 
     private void requireTokensOnReplica(List<Fence> fences) throws SQLException {
         for (Fence fence : fences) {
-            if (token(fence) < fence.token()) {
-                throw new SQLTransientException("this replica may lack writes of the last holder of " + fence.lock()
+            if (readStoredToken(fence) < fence.token()) {
+                throw new SQLTransientException("this replica may lack writes of the last holder of " + fence.lockName()
                         + ", because it does not have token " + fence.token()
                         + " yet; in FencedDataSource.run, read from the primary");
             }

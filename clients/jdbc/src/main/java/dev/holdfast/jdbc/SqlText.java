@@ -6,38 +6,38 @@ import java.util.Locale;
 import java.util.regex.Pattern;
 
 /** SQL text split into statements, with just enough parsing to recognize each statement by its leading keywords. */
-record SqlText(List<Part> statements) {
+record SqlText(List<ParsedStatement> statements) {
 
     /**
      * The number of leading words kept per statement. The longest prefix to match is
      * {@code CREATE OR REPLACE FUNCTION}.
      */
-    private static final int WORDS = 4;
+    private static final int MAX_LEADING_WORDS = 4;
 
     private static final Pattern COMMIT = Pattern.compile("COMMIT |END |PREPARE TRANSACTION ");
     private static final Pattern ROLLBACK = Pattern.compile("(ROLLBACK|ABORT) (?!(WORK |TRANSACTION )?TO )");
-    private static final Pattern ROUTINE = Pattern.compile("CREATE (OR REPLACE )?(FUNCTION|PROCEDURE) ");
+    private static final Pattern CREATE_ROUTINE = Pattern.compile("CREATE (OR REPLACE )?(FUNCTION|PROCEDURE) ");
 
     /**
      * One SQL statement.
      *
-     * @param words the statement's leading words, in upper case, each followed by a space. An {@code @} counts as a
+     * @param leadingWords the statement's leading words, in upper case, each followed by a space. An {@code @} counts as a
      *     word.
      * @param text the statement's original text
      */
-    record Part(String words, String text) {
+    record ParsedStatement(String leadingWords, String text) {
 
         boolean beginsWith(Pattern beginning) {
-            return beginning.matcher(words).lookingAt();
+            return beginning.matcher(leadingWords).lookingAt();
         }
     }
 
-    static SqlText of(String sql, Syntax syntax) {
+    static SqlText of(String sql, SqlSyntax syntax) {
         return new SqlText(new Splitter(sql, syntax).split());
     }
 
     boolean commits() {
-        return has(COMMIT);
+        return anyStatementStartsWith(COMMIT);
     }
 
     /**
@@ -45,111 +45,111 @@ record SqlText(List<Part> statements) {
      * or batch would then run in a new transaction.
      */
     boolean rollsBack() {
-        return has(ROLLBACK);
+        return anyStatementStartsWith(ROLLBACK);
     }
 
-    boolean has(Pattern beginning) {
+    boolean anyStatementStartsWith(Pattern beginning) {
         return statements.stream().anyMatch(statement -> statement.beginsWith(beginning));
     }
 
-    boolean hasOnly(Pattern beginning) {
+    boolean allStatementsStartWith(Pattern beginning) {
         return statements.stream().allMatch(statement -> statement.beginsWith(beginning));
     }
 
     private static final class Splitter {
 
         private final String sql;
-        private final Syntax syntax;
-        private final List<Part> statements = new ArrayList<>();
-        private final List<String> words = new ArrayList<>();
-        private int start;
-        private int parentheses;
+        private final SqlSyntax syntax;
+        private final List<ParsedStatement> statements = new ArrayList<>();
+        private final List<String> leadingWords = new ArrayList<>();
+        private int statementStart;
+        private int parenthesisDepth;
 
         /** The previous token if it was a word, or else empty. White space and comments do not count as tokens. */
-        private String previous = "";
+        private String previousWord = "";
 
         /**
          * Whether the splitter is inside a function or procedure body that began with {@code BEGIN ATOMIC}. The next
          * {@code END} statement closes that body, and is not a commit.
          */
-        private boolean isInBody;
+        private boolean isInRoutineBody;
 
-        Splitter(String sql, Syntax syntax) {
+        Splitter(String sql, SqlSyntax syntax) {
             this.sql = sql;
             this.syntax = syntax;
         }
 
-        List<Part> split() {
+        List<ParsedStatement> split() {
             int at = 0;
             while (at < sql.length()) {
-                at = read(at);
+                at = consumeToken(at);
             }
-            finish(sql.length());
+            finishStatement(sql.length());
             return List.copyOf(statements);
         }
 
         /** Consumes the token, comment or white space at the given index, and returns the index after it. */
-        private int read(int at) {
+        private int consumeToken(int at) {
             char next = sql.charAt(at);
             if (next <= ' ') {
                 return at + 1;
             }
-            int end = syntax.afterComment(sql, at);
+            int end = syntax.skipComment(sql, at);
             if (end > at) {
-                if (syntax.hidesCode(sql, at)) {
+                if (syntax.isExecutableCommentAt(sql, at)) {
                     // Recorded as a statement of unknown kind, so it is rejected.
-                    statements.add(new Part("/*! ", sql.substring(at, end)));
+                    statements.add(new ParsedStatement("/*! ", sql.substring(at, end)));
                 }
                 return end;
             }
-            end = syntax.afterQuoted(sql, at);
+            end = syntax.skipQuoted(sql, at);
             if (end == at) {
-                end = Syntax.afterWord(sql, at);
+                end = SqlSyntax.skipWord(sql, at);
                 if (end > at) {
-                    add(sql.substring(at, end), end);
+                    addWord(sql.substring(at, end), end);
                     return end;
                 }
             }
-            previous = "";
+            previousWord = "";
             switch (next) {
-                case ';' -> finish(at + 1);
-                case '(' -> parentheses++;
-                case ')' -> parentheses--;
+                case ';' -> finishStatement(at + 1);
+                case '(' -> parenthesisDepth++;
+                case ')' -> parenthesisDepth--;
                 default -> {}
             }
             return Math.max(end, at + 1);
         }
 
-        private void add(String word, int end) {
-            if (isInBody && words.isEmpty() && word.equalsIgnoreCase("END")) {
-                isInBody = false;
-            } else if (opensBody(word)) {
-                finish(end);
-                isInBody = true;
-            } else if (words.size() < WORDS) {
-                words.add(word.toUpperCase(Locale.ROOT));
+        private void addWord(String word, int end) {
+            if (isInRoutineBody && leadingWords.isEmpty() && word.equalsIgnoreCase("END")) {
+                isInRoutineBody = false;
+            } else if (opensRoutineBody(word)) {
+                finishStatement(end);
+                isInRoutineBody = true;
+            } else if (leadingWords.size() < MAX_LEADING_WORDS) {
+                leadingWords.add(word.toUpperCase(Locale.ROOT));
             }
-            previous = word;
+            previousWord = word;
         }
 
-        private boolean opensBody(String word) {
+        private boolean opensRoutineBody(String word) {
             return word.equalsIgnoreCase("ATOMIC")
-                    && previous.equalsIgnoreCase("BEGIN")
-                    && parentheses == 0
-                    && ROUTINE.matcher(beginning()).lookingAt();
+                    && previousWord.equalsIgnoreCase("BEGIN")
+                    && parenthesisDepth == 0
+                    && CREATE_ROUTINE.matcher(joinLeadingWords()).lookingAt();
         }
 
-        private String beginning() {
-            return String.join(" ", words) + " ";
+        private String joinLeadingWords() {
+            return String.join(" ", leadingWords) + " ";
         }
 
-        private void finish(int end) {
-            if (!words.isEmpty()) {
-                statements.add(new Part(beginning(), sql.substring(start, end)));
-                words.clear();
+        private void finishStatement(int end) {
+            if (!leadingWords.isEmpty()) {
+                statements.add(new ParsedStatement(joinLeadingWords(), sql.substring(statementStart, end)));
+                leadingWords.clear();
             }
-            start = end;
-            parentheses = 0;
+            statementStart = end;
+            parenthesisDepth = 0;
         }
     }
 }

@@ -9,7 +9,7 @@ import java.sql.SQLNonTransientException;
 public final class StaleTokenException extends SQLNonTransientException {
 
     StaleTokenException(Fence fence) {
-        super("a newer holder of " + fence.lock() + " has used this database, so token " + fence.token()
+        super("a newer holder of " + fence.lockName() + " has used this database, so token " + fence.token()
                 + " is too old");
     }
 }

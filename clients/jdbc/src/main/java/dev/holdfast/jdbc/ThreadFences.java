@@ -10,28 +10,28 @@ import java.util.stream.Stream;
 /**
  * The fences that guard the transactions that one thread begins. Immutable.
  *
- * @param fences the active fences, sorted by {@link Fence#ORDER}
+ * @param fences the active fences, sorted by {@link Fence#LOCK_ORDER}
  * @param unconfirmed the tokens that were stored through a connection that the thread already held. A routing
  *     DataSource may have switched to another database since that connection was opened, which only a new connection
  *     can reveal.
- * @param database the identity of the database in which the unconfirmed tokens were stored
+ * @param databaseId the identity of the database in which the unconfirmed tokens were stored
  */
-record ThreadFences(List<Fence> fences, List<Wanted> unconfirmed, String database) {
+record ThreadFences(List<Fence> fences, List<PendingFence> unconfirmed, String databaseId) {
 
     static final ThreadFences NONE = new ThreadFences(List.of(), List.of(), "");
 
-    ThreadFences with(List<Fence> stored) {
-        return withUnconfirmed(stored, List.of(), database);
+    ThreadFences withFences(List<Fence> stored) {
+        return withUnconfirmed(stored, List.of(), databaseId);
     }
 
-    ThreadFences withUnconfirmed(List<Fence> stored, List<Wanted> tokens, String in) {
+    ThreadFences withUnconfirmed(List<Fence> stored, List<PendingFence> tokens, String storedInDatabaseId) {
         return new ThreadFences(
                 Stream.concat(fences.stream(), stored.stream())
                         .distinct()
-                        .sorted(Fence.ORDER)
+                        .sorted(Fence.LOCK_ORDER)
                         .toList(),
                 Stream.concat(unconfirmed.stream(), tokens.stream()).toList(),
-                in);
+                storedInDatabaseId);
     }
 
     /**
@@ -39,27 +39,27 @@ record ThreadFences(List<Fence> fences, List<Wanted> unconfirmed, String databas
      * nothing unconfirmed. The fence from the first store is kept too, if its token is also found in this connection's
      * database.
      */
-    ThreadFences confirmOn(Connection connection) throws SQLException {
-        if (!connection.getAutoCommit() && HeldConnection.databaseOf(connection).equals(database)) {
+    ThreadFences confirmTokensOn(Connection connection) throws SQLException {
+        if (!connection.getAutoCommit() && HeldConnection.databaseIdOf(connection).equals(databaseId)) {
             // The connection may have joined an open transaction, which storing a token would end.
-            return NONE.with(fences);
+            return NONE.withFences(fences);
         }
         List<Fence> stored;
         try {
-            stored = Wanted.store(unconfirmed, connection);
+            stored = PendingFence.storeAll(unconfirmed, connection);
         } catch (StaleTokenException | SQLTransientException e) {
             throw e;
         } catch (SQLException e) {
             // The connection may point to a replica. If a token is missing there, its first use reports that.
-            return NONE.with(fences);
+            return NONE.withFences(fences);
         }
         List<Fence> kept = new ArrayList<>(stored);
         for (Fence fence : fences) {
-            boolean isConfirmed = unconfirmed.stream().noneMatch(each -> each.isAmong(List.of(fence)));
-            if (isConfirmed || (!stored.contains(fence) && Takeover.finds(fence, connection))) {
+            boolean isConfirmed = unconfirmed.stream().noneMatch(each -> each.isContainedIn(List.of(fence)));
+            if (isConfirmed || (!stored.contains(fence) && TokenWriter.isTokenStored(fence, connection))) {
                 kept.add(fence);
             }
         }
-        return NONE.with(kept);
+        return NONE.withFences(kept);
     }
 }

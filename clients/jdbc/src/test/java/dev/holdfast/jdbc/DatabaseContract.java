@@ -592,12 +592,12 @@ abstract class DatabaseContract {
         StringBuilder name = new StringBuilder();
         new Random(32).ints(9000, 0x400, 0x4FF).forEach(name::appendCodePoint); // PostgreSQL cannot compress it.
         try (Connection connection = plain.getConnection()) {
-            Takeover takeover = new Takeover(connection);
-            takeover.run(new Fence(name + "a", 2, Table.DEFAULT), () -> true);
-            Fence other = takeover.run(new Fence(name + "b", 1, Table.DEFAULT), () -> true);
-            Session.of(connection).lock(other);
+            TokenWriter tokenWriter = new TokenWriter(connection);
+            tokenWriter.storeToken(new Fence(name + "a", 2, FenceTable.DEFAULT), () -> true);
+            Fence other = tokenWriter.storeToken(new Fence(name + "b", 1, FenceTable.DEFAULT), () -> true);
+            FenceSession.of(connection).verifyAndLockToken(other);
 
-            assertThatThrownBy(() -> takeover.run(new Fence(name + "a", 1, Table.DEFAULT), () -> true))
+            assertThatThrownBy(() -> tokenWriter.storeToken(new Fence(name + "a", 1, FenceTable.DEFAULT), () -> true))
                     .isInstanceOf(StaleTokenException.class);
         }
     }

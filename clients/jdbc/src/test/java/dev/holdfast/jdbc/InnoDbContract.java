@@ -115,9 +115,9 @@ abstract class InnoDbContract extends RowLocksContract {
     void leavesTheLockTimeoutAsItWas() throws Exception {
         try (Connection connection = plain.getConnection()) {
             execute(connection, "SET innodb_lock_wait_timeout = 7");
-            new Takeover(connection).run(new Fence("reports", 1, Table.DEFAULT), () -> true);
+            new TokenWriter(connection).storeToken(new Fence("reports", 1, FenceTable.DEFAULT), () -> true);
 
-            assertThat(Session.of(connection).ask("SELECT @@innodb_lock_wait_timeout = 7"))
+            assertThat(FenceSession.of(connection).queryBoolean("SELECT @@innodb_lock_wait_timeout = 7"))
                     .isTrue();
         }
     }
@@ -127,7 +127,7 @@ abstract class InnoDbContract extends RowLocksContract {
     @ValueSource(booleans = {true, false})
     void refusesXa(boolean autoCommit) throws Exception {
         try (Connection beneath = plain.getConnection()) {
-            Fence fence = new Takeover(beneath).run(new Fence("reports", 1, Table.DEFAULT), () -> true);
+            Fence fence = new TokenWriter(beneath).storeToken(new Fence("reports", 1, FenceTable.DEFAULT), () -> true);
             beneath.setAutoCommit(autoCommit);
             execute(beneath, "XA START 'test'");
             Connection connection = FencedConnection.of(

@@ -18,7 +18,7 @@ class NamesTest {
     @ValueSource(strings = {"", " ", "a.", ".a", "a b", "tenant-a.fence", "a;b", "\"a", "\"\"", "a--", "a.b.c.d"})
     void refusesWhatIsNoTable(String name) {
         assertThatIllegalArgumentException()
-                .isThrownBy(() -> Table.named(name))
+                .isThrownBy(() -> FenceTable.parse(name))
                 .withMessageContaining("such as public.fence");
     }
 
@@ -36,7 +36,7 @@ class NamesTest {
                 written.add(quote + parts.getLast() + quote);
             }
 
-            assertThat(Table.named(" " + String.join(".", written) + "\r\n").parts())
+            assertThat(FenceTable.parse(" " + String.join(".", written) + "\r\n").nameParts())
                     .isEqualTo(parts);
         }
     }
@@ -60,6 +60,6 @@ class NamesTest {
     }
 
     private static String row(String lock) {
-        return new Fence(lock, 1, Table.DEFAULT).row(255);
+        return new Fence(lock, 1, FenceTable.DEFAULT).rowKey(255);
     }
 }

@@ -40,7 +40,7 @@ class RefusedDatabasesTest {
         "version,8.0.40-Vitess,Vitess"
     })
     void refusesClustersWhoseLocksDiffer(String variable, String value, String cause) {
-        assertThatThrownBy(() -> MySqlSession.admitServer(Map.of(variable, value)))
+        assertThatThrownBy(() -> MySqlSession.requireSupportedServer(Map.of(variable, value)))
                 .isInstanceOf(SQLFeatureNotSupportedException.class)
                 .hasMessageContaining(cause);
     }

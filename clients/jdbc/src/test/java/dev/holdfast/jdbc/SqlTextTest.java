@@ -12,7 +12,7 @@ import org.junit.jupiter.params.provider.EnumSource;
 class SqlTextTest {
 
     /** Strings, names and comments that are complete in this syntax. */
-    private static List<String> pieces(Syntax syntax) {
+    private static List<String> pieces(SqlSyntax syntax) {
         List<String> pieces =
                 new ArrayList<>(List.of("'a''; END'", "\"'; END\"", "/* '; END */", "-- '; END\n", "a$b"));
         pieces.addAll(
@@ -29,7 +29,7 @@ class SqlTextTest {
 
     @ParameterizedTest
     @EnumSource
-    void findsExactlyTheRealCommits(Syntax syntax) {
+    void findsExactlyTheRealCommits(SqlSyntax syntax) {
         Random random = new Random(32);
         List<String> pieces = pieces(syntax);
         for (int round = 0; round < 500; round++) {
@@ -61,6 +61,6 @@ class SqlTextTest {
             true  | SELECT begin atomic FROM t; END
             """)
     void onlyTheEndOfARoutineIsNoCommit(boolean commits, String sql) {
-        assertThat(SqlText.of(sql, Syntax.POSTGRES).commits()).isEqualTo(commits);
+        assertThat(SqlText.of(sql, SqlSyntax.POSTGRES).commits()).isEqualTo(commits);
     }
 }

@@ -23,10 +23,10 @@ import org.jspecify.annotations.Nullable;
  *   <li><b>Auto-commit mode.</b> There is no commit to check, so the statement can only read.
  * </ul>
  */
-final class Transactions {
+final class TransactionGuard {
 
     /** The SQLSTATE for a write in a read-only transaction. */
-    private static final String READ_ONLY = "25006";
+    private static final String READ_ONLY_SQL_STATE = "25006";
 
     /** A deferred call to the wrapped JDBC statement. */
     interface SqlCall {
@@ -40,78 +40,78 @@ final class Transactions {
      * The database-specific operations. Created when guarded work first uses the connection, because unguarded work may
      * use an unsupported database.
      */
-    private @Nullable Session session;
+    private @Nullable FenceSession session;
 
     /** Supplies the fences of the current thread's guarded work, in the order in which their rows are locked. */
-    private final Supplier<List<Fence>> current;
+    private final Supplier<List<Fence>> currentFences;
 
     /** Whether the application has changed auto-commit from on to off, and therefore commits through this wrapper. */
-    private boolean isOwn;
+    private boolean isApplicationManaged;
 
     /** Whether the application has called {@code setAutoCommit(false)}, even if auto-commit was already off. */
-    private boolean isClaimed;
+    private boolean isManualCommitRequested;
 
     /** Whether statements have run since the last commit or rollback. */
-    private boolean isBegun;
+    private boolean hasTransactionBegun;
 
     /** Whether a commit or rollback has come since the last call of {@link Connection#setAutoCommit}. */
-    private boolean hasEnded;
+    private boolean hasTransactionEnded;
 
     /** Whether this transaction needs no further check for a lagging replica. */
-    private boolean isUpToDate;
+    private boolean isReplicaLagChecked;
 
-    /** Whether this externally managed transaction has passed {@link Session#admitForeignTransaction}. */
-    private boolean isAdmitted;
+    /** Whether this externally managed transaction has passed {@link FenceSession#validateExternalTransaction}. */
+    private boolean isExternalTransactionValidated;
 
     /** Whether this externally managed transaction is known to be writable, which saves querying its read-only mode. */
-    private boolean isWritable;
+    private boolean isKnownWritable;
 
     /** Whether this transaction may contain a savepoint or a schema change, which run without a JDBC statement. */
-    private boolean hasSetting;
+    private boolean hasSavepointOrSchemaChange;
 
     /** The fences that guarded the thread when this transaction began. */
-    private List<Fence> fences = List.of();
+    private List<Fence> transactionFences = List.of();
 
-    Transactions(Connection connection, Supplier<List<Fence>> current) {
+    TransactionGuard(Connection connection, Supplier<List<Fence>> currentFences) {
         this.connection = connection;
-        this.current = current;
+        this.currentFences = currentFences;
     }
 
     /** Whether the open transaction contains anything that a commit or rollback would affect. */
-    boolean hasContent() throws SQLException {
-        return (isBegun || hasSetting) && !connection.getAutoCommit();
+    boolean hasUncommittedWork() throws SQLException {
+        return (hasTransactionBegun || hasSavepointOrSchemaChange) && !connection.getAutoCommit();
     }
 
     /** Whether the application has begun a transaction, even an empty one. JPA may send nothing until the commit. */
-    boolean isOpen() throws SQLException {
-        return hasContent() || (isClaimed && !hasEnded);
+    boolean isTransactionOpen() throws SQLException {
+        return hasUncommittedWork() || (isManualCommitRequested && !hasTransactionEnded);
     }
 
     void setAutoCommit(boolean on) throws SQLException {
         boolean wasOn = connection.getAutoCommit();
         if (on && !wasOn) { // Enabling auto-commit commits the open transaction.
-            if (!hasEnded) {
-                begin(); // The transaction may contain only a COPY, which uses no JDBC statement.
+            if (!hasTransactionEnded) {
+                markTransactionBegun(); // The transaction may contain only a COPY, which uses no JDBC statement.
             }
-            check();
-        } else if (!on && wasOn && !current.get().isEmpty()) {
-            session().admitOwnTransaction();
+            verifyTokensBeforeCommit();
+        } else if (!on && wasOn && !currentFences.get().isEmpty()) {
+            session().validateApplicationTransaction();
         }
         connection.setAutoCommit(on);
-        hasEnded = false;
-        isOwn = !on && (isOwn || wasOn);
-        isClaimed = !on;
+        hasTransactionEnded = false;
+        isApplicationManaged = !on && (isApplicationManaged || wasOn);
+        isManualCommitRequested = !on;
     }
 
     void beforeCommit() throws SQLException {
         if (!connection.getAutoCommit()) {
-            begin(); // The transaction may contain only a COPY, which uses no JDBC statement.
-            check();
+            markTransactionBegun(); // The transaction may contain only a COPY, which uses no JDBC statement.
+            verifyTokensBeforeCommit();
         }
     }
 
     void afterRollback() {
-        end();
+        resetTransactionState();
     }
 
     /**
@@ -120,17 +120,17 @@ final class Transactions {
      * is closed, and each of its statements was already checked.
      */
     void beforeClose() throws SQLException {
-        List<Fence> guards = isBegun ? fences : current.get();
-        if (guards.isEmpty() || !isClaimed || connection.isClosed() || connection.getAutoCommit()) {
+        List<Fence> fences = hasTransactionBegun ? transactionFences : currentFences.get();
+        if (fences.isEmpty() || !isManualCommitRequested || connection.isClosed() || connection.getAutoCommit()) {
             return;
         }
-        end();
+        resetTransactionState();
         try {
             connection.rollback();
         } catch (SQLException refused) {
             // JTA forbids the rollback and commits later, so this is the last chance to check the tokens.
-            if (isOwn && !connection.isClosed()) {
-                lock(guards);
+            if (isApplicationManaged && !connection.isClosed()) {
+                verifyAndLockTokens(fences);
             }
         }
     }
@@ -140,7 +140,7 @@ final class Transactions {
      * which it can write without this wrapper noticing.
      */
     void beforeUnwrap() throws SQLException {
-        if (!isOwn && isGuarded() && !connection.getAutoCommit()) {
+        if (!isApplicationManaged && isGuarded() && !connection.getAutoCommit()) {
             beforeStatement(false);
         }
     }
@@ -151,19 +151,19 @@ final class Transactions {
      */
     void beforeSavepoint() throws SQLException {
         beforeUnwrap();
-        beforeSetting();
+        recordSavepointOrSchemaChange();
     }
 
-    void beforeSetting() {
-        hasSetting = true;
+    void recordSavepointOrSchemaChange() {
+        hasSavepointOrSchemaChange = true;
     }
 
     void beforeIsolationChange() throws SQLException {
-        if (isBegun
-                && !fences.isEmpty()
+        if (hasTransactionBegun
+                && !transactionFences.isEmpty()
                 && !connection.getAutoCommit()
-                && session().commitsForIsolation()) {
-            lockOrRollBack(fences);
+                && session().commitsOnIsolationChange()) {
+            verifyTokensOrRollBack(transactionFences);
         }
     }
 
@@ -172,7 +172,7 @@ final class Transactions {
      */
     void beforeRowChange() throws SQLException {
         if (isGuarded() && connection.getAutoCommit()) {
-            throw readOnly(null);
+            throw writeOutsideTransactionError(null);
         }
         if (!connection.getAutoCommit()) {
             beforeStatement(false);
@@ -184,41 +184,41 @@ final class Transactions {
      * mode.
      */
     @Nullable
-    Object execute(Statement statement, Iterable<String> texts, boolean isBatch, SqlCall call) throws Throwable {
-        boolean onlyPrepares = false;
+    Object execute(Statement statement, Iterable<String> sqlTexts, boolean isBatch, SqlCall call) throws Throwable {
+        boolean isSetupOnly = false;
         if (isGuarded()) {
-            for (String sql : texts) {
-                onlyPrepares = session().onlyPrepares(admit(sql, isBatch)) && !isBatch;
+            for (String sql : sqlTexts) {
+                isSetupOnly = session().isSetupOnly(parseAndValidate(sql, isBatch)) && !isBatch;
             }
         }
         if (!connection.getAutoCommit()) {
-            beforeStatement(onlyPrepares);
+            beforeStatement(isSetupOnly);
             return call.run();
         }
-        end(); // Auto-commit is on, so an externally managed transaction has ended without notice.
-        List<Fence> now = current.get();
-        return now.isEmpty() ? call.run() : read(now, statement, onlyPrepares, call);
+        resetTransactionState(); // Auto-commit is on, so an externally managed transaction has ended without notice.
+        List<Fence> threadFences = currentFences.get();
+        return threadFences.isEmpty() ? call.run() : executeReadOnly(threadFences, statement, isSetupOnly, call);
     }
 
     void beforeAddBatch(String sql) throws SQLException {
         if (isGuarded()) {
-            admit(sql, true);
+            parseAndValidate(sql, true);
         }
     }
 
     private boolean isGuarded() {
-        return !current.get().isEmpty() || (isBegun && !fences.isEmpty());
+        return !currentFences.get().isEmpty() || (hasTransactionBegun && !transactionFences.isEmpty());
     }
 
-    private Session session() throws SQLException {
+    private FenceSession session() throws SQLException {
         if (session == null) {
-            session = Session.of(connection);
+            session = FenceSession.of(connection);
         }
         return session;
     }
 
     /** Parses the SQL, and rejects it if it could make the database commit without a token check. */
-    private SqlText admit(String sql, boolean isInBatch) throws SQLException {
+    private SqlText parseAndValidate(String sql, boolean isInBatch) throws SQLException {
         SqlText text = session().split(sql);
         if (text.commits()) {
             throw new SQLNonTransientException(
@@ -228,32 +228,32 @@ final class Transactions {
             throw new SQLNonTransientException(
                     "what follows a rollback could commit unchecked, so use Connection.rollback(), not: " + sql);
         }
-        session().admit(text, sql);
+        session().validateStatements(text, sql);
         return text;
     }
 
-    private void beforeStatement(boolean onlyPrepares) throws SQLException {
-        begin();
-        if (fences.isEmpty()) {
+    private void beforeStatement(boolean isSetupOnly) throws SQLException {
+        markTransactionBegun();
+        if (transactionFences.isEmpty()) {
             return;
         }
-        if (onlyPrepares) {
-            isWritable = false; // A setup statement may make the transaction read-only.
+        if (isSetupOnly) {
+            isKnownWritable = false; // A setup statement may make the transaction read-only.
             return;
         }
-        if (!isOwn && !isAdmitted) {
-            session().admitForeignTransaction();
-            isAdmitted = true;
+        if (!isApplicationManaged && !isExternalTransactionValidated) {
+            session().validateExternalTransaction();
+            isExternalTransactionValidated = true;
         }
-        if (!isOwn && (isWritable || !session().hasOnlyRead())) {
-            isWritable = true;
-            lock(fences);
-        } else if (!isUpToDate) {
+        if (!isApplicationManaged && (isKnownWritable || !session().isReadOnlyWithoutWrites())) {
+            isKnownWritable = true;
+            verifyAndLockTokens(transactionFences);
+        } else if (!isReplicaLagChecked) {
             // Only read-only transactions need this. Any other fails its token check on a replica.
-            if (!isOwn || connection.isReadOnly()) {
-                session().refuseIfBehind(fences);
+            if (!isApplicationManaged || connection.isReadOnly()) {
+                session().rejectLaggingReplica(transactionFences);
             }
-            isUpToDate = true;
+            isReplicaLagChecked = true;
         }
     }
 
@@ -262,43 +262,43 @@ final class Transactions {
      * auto-commit offers no commit at which to check the token.
      */
     @SuppressWarnings("try") // The resource only ends the transaction.
-    private @Nullable Object read(List<Fence> guards, Statement statement, boolean onlyPrepares, SqlCall call)
+    private @Nullable Object executeReadOnly(List<Fence> fences, Statement statement, boolean isSetupOnly, SqlCall call)
             throws Throwable {
         if (statement.getResultSetConcurrency() == ResultSet.CONCUR_UPDATABLE) {
-            throw readOnly(null);
+            throw writeOutsideTransactionError(null);
         }
         int fetchSize = statement.getFetchSize();
         // If the fetch size exceeds maxRows, the first fetch gets all rows anyway, and drivers would refuse to restore
         // that size.
         boolean fetchesInParts = statement.getMaxRows() == 0 || fetchSize <= statement.getMaxRows();
         connection.setAutoCommit(false);
-        try (Session.Ending end = () -> {
+        try (FenceSession.SqlCleanup end = () -> {
             connection.rollback(); // Has no effect after a commit.
             connection.setAutoCommit(true);
             if (fetchesInParts) {
                 statement.setFetchSize(fetchSize);
             }
         }) {
-            session().beginRead(guards, onlyPrepares);
+            session().beginReadOnlyTransaction(fences, isSetupOnly);
             if (fetchesInParts) {
                 statement.setFetchSize(0); // Loads all rows, because the commit closes the cursor.
             }
             Object result = call.run();
-            if (!onlyPrepares && session().hasEscapedRead()) {
+            if (!isSetupOnly && session().mayHaveWrittenDespiteReadOnly()) {
                 throw new SQLException(
-                        "the statement has left the read-only mode, or written in spite of it", READ_ONLY);
+                        "the statement has left the read-only mode, or written in spite of it", READ_ONLY_SQL_STATE);
             }
             connection.commit(); // Commit, so that settings such as search_path persist.
             return result;
         } catch (SQLException e) {
-            throw READ_ONLY.equals(e.getSQLState()) ? readOnly(e) : e;
+            throw READ_ONLY_SQL_STATE.equals(e.getSQLState()) ? writeOutsideTransactionError(e) : e;
         }
     }
 
-    private static SQLException readOnly(@Nullable SQLException cause) {
+    private static SQLException writeOutsideTransactionError(@Nullable SQLException cause) {
         return new SQLNonTransientException(
                 "guarded work can write only in a transaction; call setAutoCommit(false), or use your framework's transactions",
-                READ_ONLY,
+                READ_ONLY_SQL_STATE,
                 cause);
     }
 
@@ -306,12 +306,12 @@ final class Transactions {
      * Records that a transaction has begun, under the thread's current fences. Throws if one is already open that began
      * without some of these fences.
      */
-    private void begin() throws SQLException {
-        List<Fence> now = current.get();
-        if (!isBegun) {
-            isBegun = true;
-            fences = now;
-        } else if (!fences.containsAll(now)) {
+    private void markTransactionBegun() throws SQLException {
+        List<Fence> threadFences = currentFences.get();
+        if (!hasTransactionBegun) {
+            hasTransactionBegun = true;
+            transactionFences = threadFences;
+        } else if (!transactionFences.containsAll(threadFences)) {
             throw new SQLNonTransientException(
                     "this transaction began outside this guarded work, so its commit would not be checked;"
                             + " begin a new one in FencedDataSource.run. With auto-commit off, a read begins one too");
@@ -321,26 +321,26 @@ final class Transactions {
     /**
      * Checks the tokens before a commit, unless the transaction has only read, and then resets the transaction state.
      */
-    private void check() throws SQLException {
-        if (isBegun && !fences.isEmpty() && mayHaveWritten()) {
-            lockOrRollBack(fences);
+    private void verifyTokensBeforeCommit() throws SQLException {
+        if (hasTransactionBegun && !transactionFences.isEmpty() && mayHaveWritten()) {
+            verifyTokensOrRollBack(transactionFences);
         }
-        end();
+        resetTransactionState();
     }
 
-    private void lock(List<Fence> guards) throws SQLException {
-        for (Fence guard : guards) {
-            session().lock(guard);
+    private void verifyAndLockTokens(List<Fence> fences) throws SQLException {
+        for (Fence fence : fences) {
+            session().verifyAndLockToken(fence);
         }
     }
 
-    private void lockOrRollBack(List<Fence> guards) throws SQLException {
+    private void verifyTokensOrRollBack(List<Fence> fences) throws SQLException {
         try {
-            lock(guards);
+            verifyAndLockTokens(fences);
         } catch (SQLException refused) {
             try {
                 connection.rollback();
-                end();
+                resetTransactionState();
             } catch (SQLException e) {
                 refused.addSuppressed(e);
             }
@@ -353,15 +353,15 @@ final class Transactions {
      * COPY can write despite that flag.
      */
     private boolean mayHaveWritten() throws SQLException {
-        return !connection.isReadOnly() || !session().hasOnlyRead();
+        return !connection.isReadOnly() || !session().isReadOnlyWithoutWrites();
     }
 
-    private void end() {
-        isBegun = false;
-        hasSetting = false;
-        hasEnded = true;
-        isUpToDate = false;
-        isAdmitted = false;
-        isWritable = false;
+    private void resetTransactionState() {
+        hasTransactionBegun = false;
+        hasSavepointOrSchemaChange = false;
+        hasTransactionEnded = true;
+        isReplicaLagChecked = false;
+        isExternalTransactionValidated = false;
+        isKnownWritable = false;
     }
 }

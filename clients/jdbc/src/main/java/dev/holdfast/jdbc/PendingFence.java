@@ -7,22 +7,22 @@ import java.util.List;
 import java.util.function.BooleanSupplier;
 
 /** A fence whose token is yet to be stored, with a live check of whether this process still holds the lock. */
-record Wanted(Fence fence, BooleanSupplier isHeld) {
+record PendingFence(Fence fence, BooleanSupplier isLockHeld) {
 
     /** Whether the list has a fence with the same lock name and token, in any table. */
-    boolean isAmong(List<Fence> fences) {
-        return fences.stream().anyMatch(other -> Fence.ORDER.compare(fence, other) == 0);
+    boolean isContainedIn(List<Fence> fences) {
+        return fences.stream().anyMatch(other -> Fence.LOCK_ORDER.compare(fence, other) == 0);
     }
 
     /**
      * Stores the tokens, and returns their fences with resolved table names. Each token gets its own transaction, so
      * that no row stays locked during the wait for another.
      */
-    static List<Fence> store(List<Wanted> wanted, Connection connection) throws SQLException {
-        Takeover takeover = new Takeover(connection);
+    static List<Fence> storeAll(List<PendingFence> wanted, Connection connection) throws SQLException {
+        TokenWriter tokenWriter = new TokenWriter(connection);
         List<Fence> stored = new ArrayList<>();
-        for (Wanted each : wanted) {
-            stored.add(takeover.run(each.fence(), each.isHeld()));
+        for (PendingFence each : wanted) {
+            stored.add(tokenWriter.storeToken(each.fence(), each.isLockHeld()));
         }
         return stored;
     }

@@ -13,20 +13,20 @@ import java.util.function.BooleanSupplier;
  * short time to commit. After that, their sessions are terminated if the database allows it, because their process may
  * be stalled.
  */
-final class Takeover {
+final class TokenWriter {
 
     /**
      * The maximum number of attempts to store a token. A few are enough, because an attempt only loses to another
      * holder or thread, whose token the next attempt reads.
      */
-    private static final int ATTEMPTS = 8;
+    private static final int MAX_STORE_ATTEMPTS = 8;
 
     private final Connection connection;
-    private final Session session;
+    private final FenceSession session;
 
-    Takeover(Connection connection) throws SQLException {
+    TokenWriter(Connection connection) throws SQLException {
         this.connection = connection;
-        this.session = Session.of(connection);
+        this.session = FenceSession.of(connection);
     }
 
     /**
@@ -36,18 +36,18 @@ final class Takeover {
      * @return the fence, with the resolved name of the table that stores the token
      */
     @SuppressWarnings("try") // The resource only restores auto-commit.
-    Fence run(Fence wanted, BooleanSupplier isHeld) throws SQLException {
+    Fence storeToken(Fence requested, BooleanSupplier isHeld) throws SQLException {
         boolean autoCommit = connection.getAutoCommit();
         if (!autoCommit) {
-            leaveTransaction();
+            switchToAutoCommit();
         }
-        try (Session.Ending end = () -> {
+        try (FenceSession.SqlCleanup end = () -> {
             if (!autoCommit) {
                 connection.setAutoCommit(false);
             }
         }) {
-            Fence fence = new Fence(wanted.lock(), wanted.token(), session.locate(wanted.table()));
-            store(fence, isHeld);
+            Fence fence = new Fence(requested.lockName(), requested.token(), session.resolveTable(requested.table()));
+            storeWithRetries(fence, isHeld);
             return fence;
         }
     }
@@ -57,20 +57,20 @@ final class Takeover {
      * open.
      */
     @SuppressWarnings("try") // The resource only ends the read.
-    static boolean finds(Fence fence, Connection connection) {
-        try (Session.Ending end = () -> {
+    static boolean isTokenStored(Fence fence, Connection connection) {
+        try (FenceSession.SqlCleanup end = () -> {
             if (!connection.getAutoCommit()) {
                 connection.rollback();
             }
         }) {
-            return Session.of(connection).token(fence) >= fence.token();
+            return FenceSession.of(connection).readStoredToken(fence) >= fence.token();
         } catch (SQLException e) {
             return false; // This database has no such table.
         }
     }
 
-    private void leaveTransaction() throws SQLException {
-        boolean mayHaveLeftOver = session.mayHaveLeftOver();
+    private void switchToAutoCommit() throws SQLException {
+        boolean mayHaveLeftOver = session.mayHaveLeftoverTransaction();
         try {
             if (mayHaveLeftOver) {
                 connection.rollback(); // Enabling auto-commit would commit the leftover transaction.
@@ -87,31 +87,31 @@ final class Takeover {
         }
     }
 
-    private void store(Fence fence, BooleanSupplier isHeld) throws SQLException {
+    private void storeWithRetries(Fence fence, BooleanSupplier isHeld) throws SQLException {
         SQLException conflict = null;
         int attempts = 0;
-        int waits = 0;
+        int timeoutCount = 0;
         while (true) {
-            long stored = session.token(fence);
+            long stored = session.readStoredToken(fence);
             if (stored == fence.token()) {
                 return; // Already stored. Updating it again would block on this holder's own transactions.
             }
             if (stored > fence.token()) {
                 throw new StaleTokenException(fence);
             }
-            if (attempts == ATTEMPTS) {
-                throw session.notKept(fence, conflict);
+            if (attempts == MAX_STORE_ATTEMPTS) {
+                throw session.tokenNotPersistedError(fence, conflict);
             }
             try {
-                session.raise(fence, stored != Session.NONE);
+                session.advanceToken(fence, stored != FenceSession.NO_TOKEN);
                 attempts++;
             } catch (SQLException e) {
                 if (session.isConflict(e)) {
                     conflict = e;
                     attempts++;
                 } else if (session.isLockTimeout(e) && isHeld.getAsBoolean()) {
-                    waits++;
-                    session.dislodge(new Fence(fence.lock(), stored, fence.table()), waits, e);
+                    timeoutCount++;
+                    session.evictPreviousHolder(new Fence(fence.lockName(), stored, fence.table()), timeoutCount, e);
                 } else {
                     throw e;
                 }

@@ -7,7 +7,7 @@ import java.util.regex.Pattern;
  * The lexical rules of each SQL dialect: where its strings, quoted identifiers and comments end. A semicolon inside
  * them does not end a statement.
  */
-enum Syntax {
+enum SqlSyntax {
     POSTGRES,
     /** PostgreSQL with {@code standard_conforming_strings} off, where backslash escapes apply in all strings. */
     POSTGRES_WITH_ESCAPES,
@@ -18,9 +18,9 @@ enum Syntax {
     MYSQL_WITHOUT_ESCAPES,
     H2;
 
-    private static final String LETTER = "A-Za-z_\\x{80}-\\x{10FFFF}";
-    private static final Pattern WORD = Pattern.compile("@|[" + LETTER + "][" + LETTER + "0-9$]*+");
-    private static final Pattern DOLLAR_QUOTE = Pattern.compile("\\$([" + LETTER + "][" + LETTER + "0-9]*+)?\\$");
+    private static final String IDENTIFIER_START_CHARS = "A-Za-z_\\x{80}-\\x{10FFFF}";
+    private static final Pattern WORD = Pattern.compile("@|[" + IDENTIFIER_START_CHARS + "][" + IDENTIFIER_START_CHARS + "0-9$]*+");
+    private static final Pattern DOLLAR_QUOTE = Pattern.compile("\\$([" + IDENTIFIER_START_CHARS + "][" + IDENTIFIER_START_CHARS + "0-9]*+)?\\$");
     private static final Pattern POSTGRES_COMMENT = Pattern.compile("--[^\r\n]*+");
     private static final Pattern H2_COMMENT = Pattern.compile("(--|//)[^\r\n]*+");
     private static final Pattern MYSQL_COMMENT = Pattern.compile("(#|--(?=[\\x00-\\x20\\x7F]|\\z))[^\n]*+");
@@ -29,43 +29,43 @@ enum Syntax {
      * Matches the quote pairs that continue a PostgreSQL string literal instead of ending it: a doubled quote, or two
      * quotes separated by a line break.
      */
-    private static final Pattern STRING_GOES_ON = Pattern.compile("'([ \t\f]*+[\r\n]\\s*+)?'");
+    private static final Pattern STRING_CONTINUATION = Pattern.compile("'([ \t\f]*+[\r\n]\\s*+)?'");
 
     /** Returns the index after the word that starts at {@code at}, or {@code at} if none starts there. */
-    static int afterWord(String sql, int at) {
+    static int skipWord(String sql, int at) {
         char next = sql.charAt(at);
-        return Character.isLetter(next) || next == '_' || next == '@' || next >= 0x80 ? after(WORD, sql, at) : at;
+        return Character.isLetter(next) || next == '_' || next == '@' || next >= 0x80 ? skipPast(WORD, sql, at) : at;
     }
 
     /** Whether a MySQL or MariaDB executable comment, whose content the server may run, starts at {@code at}. */
-    boolean hidesCode(String sql, int at) {
+    boolean isExecutableCommentAt(String sql, int at) {
         return isMySql() && (sql.startsWith("/*!", at) || sql.startsWith("/*M!", at));
     }
 
     /** Returns the index after the comment that starts at {@code at}, or {@code at} if none starts there. */
-    int afterComment(String sql, int at) {
+    int skipComment(String sql, int at) {
         if (sql.startsWith("/*", at)) {
-            return isMySql() ? after("*/", sql, at + 2) : afterNestedComment(sql, at + 2);
+            return isMySql() ? skipPast("*/", sql, at + 2) : skipNestedComment(sql, at + 2);
         }
         if ("-/#".indexOf(sql.charAt(at)) < 0) {
             return at;
         }
-        return after(isMySql() ? MYSQL_COMMENT : this == H2 ? H2_COMMENT : POSTGRES_COMMENT, sql, at);
+        return skipPast(isMySql() ? MYSQL_COMMENT : this == H2 ? H2_COMMENT : POSTGRES_COMMENT, sql, at);
     }
 
     /**
      * Returns the index after the string or quoted identifier that starts at {@code at}, or {@code at} if none starts
      * there.
      */
-    int afterQuoted(String sql, int at) {
+    int skipQuoted(String sql, int at) {
         if (isPostgres()) {
-            return afterQuotedInPostgres(sql, at);
+            return skipPostgresQuoted(sql, at);
         }
         return switch (sql.charAt(at)) {
-            case '\'' -> afterQuote('\'', sql, at + 1, this == MYSQL || this == MYSQL_WITH_ANSI_QUOTES);
-            case '"' -> afterQuote('"', sql, at + 1, this == MYSQL);
-            case '`' -> after("`", sql, at + 1);
-            default -> this == H2 && sql.startsWith("$$", at) ? after("$$", sql, at + 2) : at;
+            case '\'' -> skipPastClosingQuote('\'', sql, at + 1, this == MYSQL || this == MYSQL_WITH_ANSI_QUOTES);
+            case '"' -> skipPastClosingQuote('"', sql, at + 1, this == MYSQL);
+            case '`' -> skipPast("`", sql, at + 1);
+            default -> this == H2 && sql.startsWith("$$", at) ? skipPast("$$", sql, at + 2) : at;
         };
     }
 
@@ -77,34 +77,34 @@ enum Syntax {
         return !isPostgres() && this != H2;
     }
 
-    private int afterQuotedInPostgres(String sql, int at) {
+    private int skipPostgresQuoted(String sql, int at) {
         return switch (sql.charAt(at)) {
-            case '\'' -> afterString(sql, at + 1, this == POSTGRES_WITH_ESCAPES);
-            case 'E', 'e' -> sql.startsWith("'", at + 1) ? afterString(sql, at + 2, true) : at;
-            case '"' -> after("\"", sql, at + 1);
+            case '\'' -> skipPostgresString(sql, at + 1, this == POSTGRES_WITH_ESCAPES);
+            case 'E', 'e' -> sql.startsWith("'", at + 1) ? skipPostgresString(sql, at + 2, true) : at;
+            case '"' -> skipPast("\"", sql, at + 1);
             case '$' -> {
-                int body = after(DOLLAR_QUOTE, sql, at);
-                yield body > at ? after(sql.substring(at, body), sql, body) : at;
+                int body = skipPast(DOLLAR_QUOTE, sql, at);
+                yield body > at ? skipPast(sql.substring(at, body), sql, body) : at;
             }
             default -> at;
         };
     }
 
-    private static int afterString(String sql, int from, boolean hasEscapes) {
+    private static int skipPostgresString(String sql, int from, boolean hasEscapes) {
         int at = from;
         while (true) {
-            int end = afterQuote('\'', sql, at, hasEscapes);
+            int end = skipPastClosingQuote('\'', sql, at, hasEscapes);
             if (end == sql.length()) {
                 return end;
             }
-            at = after(STRING_GOES_ON, sql, end - 1);
+            at = skipPast(STRING_CONTINUATION, sql, end - 1);
             if (at < end) {
                 return end;
             }
         }
     }
 
-    private static int afterQuote(char quote, String sql, int from, boolean hasEscapes) {
+    private static int skipPastClosingQuote(char quote, String sql, int from, boolean hasEscapes) {
         int at = from;
         while (at < sql.length() && sql.charAt(at) != quote) {
             at += hasEscapes && sql.charAt(at) == '\\' ? 2 : 1;
@@ -112,7 +112,7 @@ enum Syntax {
         return Math.min(at + 1, sql.length());
     }
 
-    private static int afterNestedComment(String sql, int from) {
+    private static int skipNestedComment(String sql, int from) {
         int at = from;
         int depth = 1;
         while (depth > 0 && at < sql.length()) {
@@ -123,13 +123,13 @@ enum Syntax {
         return at;
     }
 
-    private static int after(String closing, String sql, int from) {
+    private static int skipPast(String closing, String sql, int from) {
         int at = sql.indexOf(closing, from);
         return at < 0 ? sql.length() : at + closing.length();
     }
 
     /** Returns the index after the pattern's match at {@code at}, or {@code at} if it does not match there. */
-    private static int after(Pattern pattern, String sql, int at) {
+    private static int skipPast(Pattern pattern, String sql, int at) {
         Matcher match = pattern.matcher(sql).region(at, sql.length());
         return match.lookingAt() ? match.end() : at;
     }
