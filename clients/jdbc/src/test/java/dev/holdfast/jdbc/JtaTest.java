@@ -215,7 +215,7 @@ class JtaTest extends TwoHolders {
     /** Other pools let one connection take part in several transactions. The fence does not see where they end. */
     @Test
     void checksEachTransactionOfOneConnection() throws Exception {
-        FencedDataSource fenced = new FencedDataSource(plain());
+        FencedDataSource fenced = new FencedDataSource(unfencedDataSource());
         fenced.run(lease, () -> {
             try (Connection connection = fenced.getConnection()) {
                 Connection beneath = (Connection) connection.unwrap(PGConnection.class);
@@ -235,7 +235,7 @@ class JtaTest extends TwoHolders {
     @Test
     void saysWhatToDoIfTheNextHolderMayNotEndTheSession() throws Exception {
         execute("CREATE ROLE other LOGIN; GRANT ALL ON fence, report TO other");
-        PGSimpleDataSource other = plain();
+        PGSimpleDataSource other = unfencedDataSource();
         other.setUser("other");
         FencedDataSource fenced = agroal(Driver.class);
         fenced.run(lease, () -> {

@@ -137,7 +137,7 @@ class OpenInViewTest extends TwoHolders {
     /** That thread could begin a transaction while the token is stored. */
     @Test
     void connectionOfAnotherThreadStoresNoToken() throws Exception {
-        fenced = new FencedDataSource(plain());
+        fenced = new FencedDataSource(unfencedDataSource());
         try (Connection connection = fenced.getConnection();
                 ExecutorService other = Executors.newSingleThreadExecutor()) {
             other.submit(() -> {
@@ -157,7 +157,7 @@ class OpenInViewTest extends TwoHolders {
     @Test
     void threadDoesNotKeepAConnectionThatWasNeverClosed() throws SQLException {
         List<WeakReference<Connection>> opened = new ArrayList<>();
-        fenced = new FencedDataSource(new DelegatingDataSource(plain()) {
+        fenced = new FencedDataSource(new DelegatingDataSource(unfencedDataSource()) {
             @Override
             public Connection getConnection() throws SQLException {
                 Connection connection = super.getConnection();

@@ -44,7 +44,7 @@ final class InnoDbServer implements AutoCloseable {
         }
     }
 
-    private static final int START_SECONDS = 50;
+    private static final int START_TIMEOUT_SECONDS = 50;
 
     private final Kind kind;
     private final int port = FreePorts.pair();
@@ -111,7 +111,7 @@ final class InnoDbServer implements AutoCloseable {
                 statement.execute("CREATE DATABASE shop");
                 return;
             } catch (SQLException e) {
-                if (!process.isAlive() || System.nanoTime() - start > TimeUnit.SECONDS.toNanos(START_SECONDS)) {
+                if (!process.isAlive() || System.nanoTime() - start > TimeUnit.SECONDS.toNanos(START_TIMEOUT_SECONDS)) {
                     throw new IOException(kind + " did not start:\n" + Files.readString(directory.resolve("log")), e);
                 }
             }

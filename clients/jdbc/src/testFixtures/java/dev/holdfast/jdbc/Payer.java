@@ -21,20 +21,20 @@ final class Payer {
     private static final String LOCK = "orders";
     private static final String KEY = "invoice-7";
 
-    private final DataSource plain;
+    private final DataSource unfencedDataSource;
     private final FencedDataSource fenced;
     private final int isolation;
     private final boolean isFenced;
 
     Payer(DataSource database, int isolation, boolean isFenced) {
-        plain = database;
+        unfencedDataSource = database;
         fenced = new FencedDataSource(database);
         this.isolation = isolation;
         this.isFenced = isFenced;
     }
 
     /** Runs between the read and the write. */
-    interface Thinking {
+    interface BeforeWriteHook {
         void run() throws IOException;
     }
 
@@ -55,17 +55,17 @@ final class Payer {
         }
     }
 
-    boolean pay(Holdfast holdfast, String payer, Thinking thinking) throws Exception {
+    boolean pay(Holdfast holdfast, String payer, BeforeWriteHook beforeWrite) throws Exception {
         return holdfast.withKey(LOCK, KEY, Duration.ofSeconds(30), lease -> {
             if (isFenced) {
-                fenced.run(lease, () -> pay(fenced, payer, thinking));
+                fenced.run(lease, () -> pay(fenced, payer, beforeWrite));
             } else {
-                pay(plain, payer, thinking);
+                pay(unfencedDataSource, payer, beforeWrite);
             }
         });
     }
 
-    private void pay(DataSource database, String payer, Thinking thinking) throws SQLException, IOException {
+    private void pay(DataSource database, String payer, BeforeWriteHook beforeWrite) throws SQLException, IOException {
         try (Connection connection = database.getConnection();
                 Statement read = connection.createStatement();
                 PreparedStatement write = connection.prepareStatement("INSERT INTO payment (payer) VALUES (?)")) {
@@ -77,7 +77,7 @@ final class Payer {
                     return;
                 }
             }
-            thinking.run();
+            beforeWrite.run();
             write.setString(1, payer);
             write.executeUpdate();
             connection.commit();

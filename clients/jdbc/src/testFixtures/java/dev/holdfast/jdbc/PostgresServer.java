@@ -29,7 +29,7 @@ public final class PostgresServer implements AutoCloseable {
 
     private static final String USER = "holdfast";
     private static final String DATABASE = "postgres";
-    private static final int START_SECONDS = 30;
+    private static final int START_TIMEOUT_SECONDS = 30;
 
     private final Path initdb;
     private final Path directory;
@@ -83,7 +83,7 @@ public final class PostgresServer implements AutoCloseable {
         Process process = CommandLine.of(serve).start(directory.resolve("log"));
         Runtime.getRuntime().addShutdownHook(new Thread(process::destroyForcibly));
         PostgresServer server = new PostgresServer(initdb, directory, port, process);
-        server.awaitAnswer();
+        server.awaitReady();
         return server;
     }
 
@@ -104,11 +104,11 @@ public final class PostgresServer implements AutoCloseable {
         }
     }
 
-    private void awaitAnswer() throws IOException, InterruptedException {
+    private void awaitReady() throws IOException, InterruptedException {
         CommandLine ask = CommandLine.of(psql()).with("-c", "SELECT 1");
         long start = System.nanoTime();
         while (!ask.run().succeeded()) {
-            if (!process.isAlive() || System.nanoTime() - start > TimeUnit.SECONDS.toNanos(START_SECONDS)) {
+            if (!process.isAlive() || System.nanoTime() - start > TimeUnit.SECONDS.toNanos(START_TIMEOUT_SECONDS)) {
                 throw new IOException("PostgreSQL did not start:\n" + Files.readString(directory.resolve("log")));
             }
             Thread.sleep(20);

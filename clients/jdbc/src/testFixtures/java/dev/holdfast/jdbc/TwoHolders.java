@@ -72,7 +72,7 @@ abstract class TwoHolders {
         return holdfast.acquire("orders", "order-7", Duration.ZERO).orElseThrow();
     }
 
-    static PGSimpleDataSource plain() {
+    static PGSimpleDataSource unfencedDataSource() {
         PGSimpleDataSource database = new PGSimpleDataSource();
         database.setUrl(postgres.jdbcUrl());
         return database;
@@ -80,7 +80,7 @@ abstract class TwoHolders {
 
     /** Lets the next holder write the report "next". Returns when it has committed. */
     void takeOver() throws Exception {
-        takeOver(plain());
+        takeOver(unfencedDataSource());
     }
 
     void takeOver(DataSource database) throws Exception {
@@ -110,14 +110,14 @@ abstract class TwoHolders {
     }
 
     static void execute(String sql) throws SQLException {
-        try (Connection connection = plain().getConnection();
+        try (Connection connection = unfencedDataSource().getConnection();
                 Statement statement = connection.createStatement()) {
             statement.execute(sql);
         }
     }
 
     static List<String> reports() throws SQLException {
-        try (Connection connection = plain().getConnection();
+        try (Connection connection = unfencedDataSource().getConnection();
                 Statement query = connection.createStatement();
                 ResultSet rows = query.executeQuery("SELECT body FROM report ORDER BY body")) {
             List<String> bodies = new ArrayList<>();
