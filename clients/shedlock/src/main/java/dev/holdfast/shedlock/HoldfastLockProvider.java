@@ -33,8 +33,8 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
     private static final Duration EXTEND_TIMEOUT = Duration.ofSeconds(10);
 
     private final Holdfast holdfast;
-    private final String lock;
-    private final AtomicBoolean hasWarnedOfHolders = new AtomicBoolean();
+    private final String lockName;
+    private final AtomicBoolean hasWarnedOfMultipleHolders = new AtomicBoolean();
 
     /**
      * Creates a provider whose locks are keys of one DistributedLock.
@@ -44,15 +44,15 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
      */
     public HoldfastLockProvider(Holdfast holdfast, String lock) {
         this.holdfast = holdfast;
-        this.lock = lock;
+        this.lockName = lock;
     }
 
     @Override
     public Optional<SimpleLock> lock(LockConfiguration terms) {
         try {
-            Optional<Lease> acquired = holdfast.tryAcquire(lock, terms.getName());
-            acquired.ifPresent(this::warnOfSeveralHolders);
-            return acquired.map(lease -> new Held(TaskKey.of(holdfast, lock, terms.getName(), lease), terms));
+            Optional<Lease> acquired = holdfast.tryAcquire(lockName, terms.getName());
+            acquired.ifPresent(this::warnIfMultipleHolders);
+            return acquired.map(lease -> new HeldTaskLock(ReacquiringKey.of(holdfast, lockName, terms.getName(), lease), terms));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             return Optional.empty();
@@ -61,36 +61,36 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
         }
     }
 
-    private void warnOfSeveralHolders(Lease lease) {
-        if (lease.allowsSeveralHolders() && !hasWarnedOfHolders.getAndSet(true)) {
+    private void warnIfMultipleHolders(Lease lease) {
+        if (lease.allowsSeveralHolders() && !hasWarnedOfMultipleHolders.getAndSet(true)) {
             LOG.log(
                     Level.WARNING,
                     "ShedLock needs a lock with holders: 1, but {0} allows several holders, so each task can run in"
                             + " several pods; give the provider a separate lock",
-                    lock);
+                    lockName);
         }
     }
 
-    private static final class Held extends AbstractSimpleLock {
+    private static final class HeldTaskLock extends AbstractSimpleLock {
 
-        private final TaskKey key;
-        private final long lockedAt = System.nanoTime();
+        private final ReacquiringKey key;
+        private final long lockedAtNanos = System.nanoTime();
 
         /** Completes when the lock is unlocked or extended. */
-        private final CompletableFuture<Void> isOver = new CompletableFuture<>();
+        private final CompletableFuture<Void> unlockedOrExtended = new CompletableFuture<>();
 
         /**
-         * Completes when {@link #isOver} does, or after {@code lockAtMostFor} has expired and the key has been
+         * Completes when {@link #unlockedOrExtended} does, or after {@code lockAtMostFor} has expired and the key has been
          * released.
          */
-        private final CompletableFuture<Void> end;
+        private final CompletableFuture<Void> finished;
 
-        Held(TaskKey key, LockConfiguration terms) {
-            super(terms);
+        HeldTaskLock(ReacquiringKey key, LockConfiguration config) {
+            super(config);
             this.key = key;
-            end = isOver.orTimeout(terms.getLockAtMostFor().toNanos(), TimeUnit.NANOSECONDS)
+            finished = unlockedOrExtended.orTimeout(config.getLockAtMostFor().toNanos(), TimeUnit.NANOSECONDS)
                     .exceptionallyAsync(timeout -> {
-                        LOG.log(Level.WARNING, "{0} was unlocked, because lockAtMostFor has passed", terms.getName());
+                        LOG.log(Level.WARNING, "{0} was unlocked, because lockAtMostFor has passed", config.getName());
                         key.close();
                         return null;
                     });
@@ -98,34 +98,34 @@ public final class HoldfastLockProvider implements ExtensibleLockProvider {
 
         @Override
         protected void doUnlock() {
-            isOver.complete(null);
-            Duration rest = lockConfiguration.getLockAtLeastFor().minus(held());
-            if (rest.compareTo(MAX_KEEP_FOR) > 0) {
+            unlockedOrExtended.complete(null);
+            Duration remaining = lockConfiguration.getLockAtLeastFor().minus(heldDuration());
+            if (remaining.compareTo(MAX_KEEP_FOR) > 0) {
                 LOG.log(
                         Level.WARNING,
                         "{0} stays locked for 24 more hours, which is the limit, and not for its lockAtLeastFor of {1}",
                         lockConfiguration.getName(),
                         lockConfiguration.getLockAtLeastFor());
             }
-            key.closeAfter(rest.compareTo(MAX_KEEP_FOR) < 0 ? rest : MAX_KEEP_FOR);
+            key.closeAfter(remaining.compareTo(MAX_KEEP_FOR) < 0 ? remaining : MAX_KEEP_FOR);
         }
 
-        private Duration held() {
-            return Duration.ofNanos(System.nanoTime() - lockedAt);
+        private Duration heldDuration() {
+            return Duration.ofNanos(System.nanoTime() - lockedAtNanos);
         }
 
         @Override
-        protected Optional<SimpleLock> doExtend(LockConfiguration terms) {
+        protected Optional<SimpleLock> doExtend(LockConfiguration config) {
             // Compare the elapsed time too, because the expiry timer may fire late.
             boolean isExtended = key.awaitHeld(EXTEND_TIMEOUT)
-                    && held().compareTo(lockConfiguration.getLockAtMostFor()) < 0
-                    && isOver.complete(null);
+                    && heldDuration().compareTo(lockConfiguration.getLockAtMostFor()) < 0
+                    && unlockedOrExtended.complete(null);
             if (isExtended) {
-                return Optional.of(new Held(key, terms));
+                return Optional.of(new HeldTaskLock(key, config));
             }
             // ShedLock forbids unlock after extend, so unlock here, or nothing would stop the reacquisition.
             doUnlock();
-            end.join();
+            finished.join();
             return Optional.empty();
         }
     }

@@ -29,10 +29,10 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
      */
     private static final Duration PREVIOUS_LOCK_TIMEOUT = Duration.ofMinutes(1);
 
-    private static final Duration UNLIMITED = Duration.ofDays(36_500);
+    private static final Duration UNLIMITED_LOCK_DURATION = Duration.ofDays(36_500);
 
-    private final HoldfastLockProvider holdfast;
-    private final LockProvider previous;
+    private final HoldfastLockProvider holdfastProvider;
+    private final LockProvider previousProvider;
 
     /**
      * Creates a provider that takes both locks.
@@ -46,8 +46,8 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
             throw new IllegalArgumentException(
                     "the previous provider already uses Holdfast; pass the provider that Holdfast replaces");
         }
-        this.holdfast = holdfast;
-        this.previous = previous;
+        this.holdfastProvider = holdfast;
+        this.previousProvider = previous;
     }
 
     /**
@@ -58,8 +58,8 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
      */
     @Override
     public Optional<SimpleLock> lock(LockConfiguration terms) {
-        Duration atMost = holdfastLimit(terms);
-        Optional<SimpleLock> provisional = holdfast.lock(new LockConfiguration(
+        Duration atMost = holdfastLockAtMostFor(terms);
+        Optional<SimpleLock> provisional = holdfastProvider.lock(new LockConfiguration(
                 ClockProvider.now(),
                 terms.getName(),
                 atMost.compareTo(PREVIOUS_LOCK_TIMEOUT) > 0 ? atMost : PREVIOUS_LOCK_TIMEOUT,
@@ -67,73 +67,73 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
         if (provisional.isEmpty()) {
             return Optional.empty();
         }
-        Optional<SimpleLock> old = Optional.empty();
+        Optional<SimpleLock> previousLock = Optional.empty();
         try {
-            old = previous.lock(terms);
+            previousLock = previousProvider.lock(terms);
         } finally {
-            if (old.isEmpty()) {
+            if (previousLock.isEmpty()) {
                 provisional.get().unlock();
             }
         }
-        if (old.isEmpty()) {
+        if (previousLock.isEmpty()) {
             return Optional.empty();
         }
         // Extending restarts both durations after the previous provider's lock began, so Holdfast's lock is the last to
         // become free.
-        Optional<SimpleLock> ours = provisional.get().extend(atMost, terms.getLockAtLeastFor());
-        if (ours.isEmpty()) {
+        Optional<SimpleLock> holdfastLock = provisional.get().extend(atMost, terms.getLockAtLeastFor());
+        if (holdfastLock.isEmpty()) {
             LockException lost = new LockException("cannot lock " + terms.getName()
                     + ": Holdfast's lock was lost while the previous provider took its own; see the earlier warning");
             try {
-                releaseUnused(old.get(), terms);
+                releaseUnusedLock(previousLock.get(), terms);
             } catch (RuntimeException e) {
                 lost.addSuppressed(e);
             }
             throw lost;
         }
-        return Optional.of(new BothLocks(ours.get(), old.get(), terms));
+        return Optional.of(new CombinedLock(holdfastLock.get(), previousLock.get(), terms));
     }
 
     /**
      * Returns the {@code lockAtMostFor} of Holdfast's lock. A {@link KeepAliveLockProvider} holds its lock beyond the
      * configured value, so in that case Holdfast's lock must not expire either.
      */
-    private Duration holdfastLimit(LockConfiguration terms) {
-        return previous instanceof KeepAliveLockProvider ? UNLIMITED : terms.getLockAtMostFor();
+    private Duration holdfastLockAtMostFor(LockConfiguration config) {
+        return previousProvider instanceof KeepAliveLockProvider ? UNLIMITED_LOCK_DURATION : config.getLockAtMostFor();
     }
 
     /**
      * Releases the previous provider's lock for a task that will not run. It first extends the lock, if that is
      * supported, because only an extension can clear its {@code lockAtLeastFor}.
      */
-    private static void releaseUnused(SimpleLock old, LockConfiguration terms) {
+    private static void releaseUnusedLock(SimpleLock previousLock, LockConfiguration config) {
         Optional<SimpleLock> extended;
         try {
-            extended = old.extend(terms.getLockAtMostFor(), Duration.ZERO);
+            extended = previousLock.extend(config.getLockAtMostFor(), Duration.ZERO);
         } catch (UnsupportedOperationException e) {
-            extended = Optional.of(old);
+            extended = Optional.of(previousLock);
         }
         extended.ifPresent(SimpleLock::unlock);
     }
 
-    private static final class BothLocks extends AbstractSimpleLock {
+    private static final class CombinedLock extends AbstractSimpleLock {
 
-        private final SimpleLock ours;
-        private final SimpleLock old;
+        private final SimpleLock holdfastLock;
+        private final SimpleLock previousLock;
 
-        BothLocks(SimpleLock ours, SimpleLock old, LockConfiguration terms) {
-            super(terms);
-            this.ours = ours;
-            this.old = old;
+        CombinedLock(SimpleLock holdfastLock, SimpleLock previousLock, LockConfiguration config) {
+            super(config);
+            this.holdfastLock = holdfastLock;
+            this.previousLock = previousLock;
         }
 
         /** Unlocks in reverse order, so that a pod that gets Holdfast's lock also finds the other one free. */
         @Override
         protected void doUnlock() {
             try {
-                old.unlock();
+                previousLock.unlock();
             } finally {
-                ours.unlock();
+                holdfastLock.unlock();
             }
         }
 
@@ -142,18 +142,18 @@ public final class MigratingLockProvider implements ExtensibleLockProvider {
          * the other lock is released.
          */
         @Override
-        protected Optional<SimpleLock> doExtend(LockConfiguration terms) {
-            Optional<SimpleLock> nextOld = old.extend(terms.getLockAtMostFor(), terms.getLockAtLeastFor());
-            if (nextOld.isEmpty()) {
-                ours.unlock();
+        protected Optional<SimpleLock> doExtend(LockConfiguration config) {
+            Optional<SimpleLock> extendedPrevious = previousLock.extend(config.getLockAtMostFor(), config.getLockAtLeastFor());
+            if (extendedPrevious.isEmpty()) {
+                holdfastLock.unlock();
                 return Optional.empty();
             }
-            Optional<SimpleLock> nextOurs = ours.extend(terms.getLockAtMostFor(), terms.getLockAtLeastFor());
-            if (nextOurs.isEmpty()) {
-                nextOld.get().unlock();
+            Optional<SimpleLock> extendedHoldfast = holdfastLock.extend(config.getLockAtMostFor(), config.getLockAtLeastFor());
+            if (extendedHoldfast.isEmpty()) {
+                extendedPrevious.get().unlock();
                 return Optional.empty();
             }
-            return Optional.of(new BothLocks(nextOurs.get(), nextOld.get(), terms));
+            return Optional.of(new CombinedLock(extendedHoldfast.get(), extendedPrevious.get(), config));
         }
     }
 }

@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * acquisition. An older sidecar does not report the limit, but only that it has ended a lease. With such a sidecar,
  * each reacquisition restarts the count.
  */
-final class TaskKey {
+final class ReacquiringKey {
 
     private static final Logger LOG = System.getLogger(HoldfastLockProvider.class.getName());
 
@@ -34,25 +34,25 @@ final class TaskKey {
     private static final Duration MIN_KEEP_FOR = Duration.ofSeconds(1);
 
     private final Holdfast holdfast;
-    private final String lock;
+    private final String lockName;
     private final String key;
-    private final long acquiredNanos = System.nanoTime();
+    private final long firstAcquiredAtNanos = System.nanoTime();
     private final CompletableFuture<Void> closed = new CompletableFuture<>();
 
     // Guarded by this.
     private Lease lease;
-    private @Nullable Thread reacquirer;
+    private @Nullable Thread reacquireThread;
 
-    private TaskKey(Holdfast holdfast, String lock, String key, Lease lease) {
+    private ReacquiringKey(Holdfast holdfast, String lockName, String key, Lease lease) {
         this.holdfast = holdfast;
-        this.lock = lock;
+        this.lockName = lockName;
         this.key = key;
         this.lease = lease;
     }
 
-    static TaskKey of(Holdfast holdfast, String lock, String key, Lease lease) {
-        TaskKey held = new TaskKey(holdfast, lock, key, lease);
-        held.adopt(lease);
+    static ReacquiringKey of(Holdfast holdfast, String lockName, String key, Lease lease) {
+        ReacquiringKey held = new ReacquiringKey(holdfast, lockName, key, lease);
+        held.adoptLease(lease);
         return held;
     }
 
@@ -77,16 +77,16 @@ final class TaskKey {
     void closeAfter(Duration delay) {
         long deadline = System.nanoTime() + delay.toNanos();
         Lease last = lease();
-        boolean isForRedis = delay.compareTo(MIN_KEEP_FOR) >= 0;
-        if (delay.isNegative() || delay.isZero() || (isForRedis && last.release(delay))) {
+        boolean canRedisEnforceDelay = delay.compareTo(MIN_KEEP_FOR) >= 0;
+        if (delay.isNegative() || delay.isZero() || (canRedisEnforceDelay && last.release(delay))) {
             close();
             return;
         }
-        if (isForRedis) {
+        if (canRedisEnforceDelay) {
             LOG.log(Level.WARNING, "{0} could not be kept for lockAtLeastFor, so another pod may run it again", key);
             startReacquiring(last);
         }
-        unlessClosedWithin(deadline - System.nanoTime(), this::close);
+        scheduleUnlessClosed(deadline - System.nanoTime(), this::close);
     }
 
     /** Releases the key, and cancels a pending reacquisition, which could otherwise make all pods skip the next run. */
@@ -94,8 +94,8 @@ final class TaskKey {
         Lease last;
         synchronized (this) {
             closed.complete(null);
-            if (reacquirer != null) {
-                reacquirer.interrupt();
+            if (reacquireThread != null) {
+                reacquireThread.interrupt();
             }
             notifyAll();
             last = lease;
@@ -108,12 +108,12 @@ final class TaskKey {
     }
 
     /** Makes a lease the current one. Returns false if the key is already closed. */
-    private synchronized boolean adopt(Lease next) {
+    private synchronized boolean adoptLease(Lease next) {
         if (closed.isDone()) {
             return false;
         }
         lease = next;
-        reacquirer = null;
+        reacquireThread = null;
         notifyAll();
         // Keep the lease while the client closes, because the scheduler may wait for the task.
         next.onClientClose(() -> {});
@@ -125,10 +125,10 @@ final class TaskKey {
     }
 
     private synchronized void startReacquiring(Lease lost) {
-        if (!closed.isDone() && reacquirer == null && lease.equals(lost)) {
+        if (!closed.isDone() && reacquireThread == null && lease.equals(lost)) {
             Thread thread = new Thread(() -> reacquire(lost), "holdfast-shedlock");
             thread.setDaemon(true);
-            reacquirer = thread;
+            reacquireThread = thread;
             thread.start();
         }
     }
@@ -136,13 +136,13 @@ final class TaskKey {
     private void reacquire(Lease lost) {
         enforceMaxHold();
         try {
-            if (retry(() -> Optional.of(lost.wasEndedByMaxHold()))) {
+            if (retryUntilPresent(() -> Optional.of(lost.wasEndedByMaxHold()))) {
                 closeAtMaxHold();
                 return;
             }
             lost.close();
-            Lease next = retry(() -> holdfast.acquire(lock, key, ACQUIRE_TIMEOUT));
-            if (adopt(next)) {
+            Lease next = retryUntilPresent(() -> holdfast.acquire(lockName, key, ACQUIRE_TIMEOUT));
+            if (adoptLease(next)) {
                 LOG.log(Level.INFO, "the lock of {0} is held again", key);
                 enforceMaxHold();
             } else {
@@ -158,7 +158,7 @@ final class TaskKey {
     }
 
     /** Repeats a call until it has a result, or until {@link #close} interrupts this thread. */
-    private <T> T retry(RetriedCall<T> call) throws InterruptedException {
+    private <T> T retryUntilPresent(RetriedCall<T> call) throws InterruptedException {
         Level level = Level.WARNING;
         while (!closed.isDone()) {
             try {
@@ -181,9 +181,9 @@ final class TaskKey {
      */
     private void enforceMaxHold() {
         lease().maxHold().ifPresent(limit -> {
-            long leftNanos = TimeUnit.NANOSECONDS.convert(limit) - (System.nanoTime() - acquiredNanos);
-            if (leftNanos > 0) {
-                unlessClosedWithin(leftNanos, this::enforceMaxHold);
+            long remainingNanos = TimeUnit.NANOSECONDS.convert(limit) - (System.nanoTime() - firstAcquiredAtNanos);
+            if (remainingNanos > 0) {
+                scheduleUnlessClosed(remainingNanos, this::enforceMaxHold);
             } else {
                 closeAtMaxHold();
             }
@@ -191,12 +191,12 @@ final class TaskKey {
     }
 
     private void closeAtMaxHold() {
-        LOG.log(Level.WARNING, "{0} stays unlocked, because the maxHold of {1} has passed", key, lock);
+        LOG.log(Level.WARNING, "{0} stays unlocked, because the maxHold of {1} has passed", key, lockName);
         close();
     }
 
     /** Runs the action after a delay. Closing the key cancels the timer. */
-    private void unlessClosedWithin(long delayNanos, Runnable action) {
+    private void scheduleUnlessClosed(long delayNanos, Runnable action) {
         closed.copy().completeOnTimeout(null, delayNanos, TimeUnit.NANOSECONDS).thenRunAsync(() -> {
             if (!closed.isDone()) {
                 action.run();
