@@ -42,7 +42,7 @@ class ShedLockKitTest {
 
         @Override
         protected ExtensibleLockProvider getLockProvider() {
-            return pods.next();
+            return pods.nextProvider();
         }
 
         /** The default of 50 ms is too short for a busy machine. */
@@ -72,7 +72,7 @@ class ShedLockKitTest {
 
         @Override
         protected StorageBasedLockProvider getLockProvider() {
-            return new Table(pods.next());
+            return new Table(pods.nextProvider());
         }
 
         /** The default of 50 ms is too short for a busy machine. */

@@ -30,7 +30,7 @@ final class Pods implements AutoCloseable {
     final List<SidecarProcess> sidecars = new ArrayList<>();
     private final List<Holdfast> clients;
     private final Path configuration = Files.createTempDirectory("holdfast-shedlock");
-    private int last;
+    private int lastPodIndex;
 
     Pods() throws Exception {
         this(2, List.of());
@@ -106,9 +106,9 @@ final class Pods implements AutoCloseable {
     }
 
     /** Alternates between the pods. */
-    HoldfastLockProvider next() {
-        last = 1 - last;
-        return provider(last);
+    HoldfastLockProvider nextProvider() {
+        lastPodIndex = 1 - lastPodIndex;
+        return provider(lastPodIndex);
     }
 
     boolean hasQuorum() {
