@@ -39,7 +39,7 @@ import org.springframework.core.type.AnnotatedTypeMetadata;
          * condition before it loads the classes of the conditional beans.
          */
         Check() {
-            OptionalLibrary.readClassPath();
+            OptionalLibrary.addReadsToUnnamedModule();
         }
 
         @Override
@@ -60,16 +60,16 @@ import org.springframework.core.type.AnnotatedTypeMetadata;
                 if (!property.equals(StarterProperties.URL)) {
                     return ConditionOutcome.noMatch(property + " is not set");
                 }
-                if (!hasLocks(context)) {
+                if (!hasClientOrInMemoryLocksBean(context)) {
                     return ConditionOutcome.noMatch("neither HOLDFAST_URL nor holdfast.url is set");
                 }
             }
             return ConditionOutcome.match("the properties are set");
         }
 
-        private static boolean hasLocks(ConditionContext context) {
+        private static boolean hasClientOrInMemoryLocksBean(ConditionContext context) {
             ListableBeanFactory beans = Objects.requireNonNull(context.getBeanFactory());
-            return !StarterProperties.isSwitchedOff(context.getEnvironment())
+            return !StarterProperties.isExplicitlyDisabled(context.getEnvironment())
                     && Stream.of(Holdfast.class, InMemoryLocks.class)
                             .anyMatch(type -> beans.getBeanNamesForType(type, true, false).length > 0);
         }

@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 public final class CurrentLease {
 
     @SuppressWarnings("ThreadLocalUsage") // Each application context tracks its leases separately.
-    private final ThreadLocal<@Nullable Lease> current = new ThreadLocal<>();
+    private final ThreadLocal<@Nullable Lease> threadLease = new ThreadLocal<>();
 
     CurrentLease() {}
 
@@ -19,7 +19,7 @@ public final class CurrentLease {
      * @throws IllegalStateException if no such method is running on this thread
      */
     public Lease get() {
-        Lease lease = current.get();
+        Lease lease = threadLease.get();
         if (lease == null) {
             throw new IllegalStateException("this thread runs no @Locked or @LeaderOnly method; get the lease in that"
                     + " method, and pass it to other threads");
@@ -28,16 +28,16 @@ public final class CurrentLease {
     }
 
     @Nullable
-    Object proceed(MethodInvocation call, Lease lease) throws Throwable {
-        Lease outer = current.get();
-        current.set(lease);
+    Object proceedWithLease(MethodInvocation call, Lease lease) throws Throwable {
+        Lease outer = threadLease.get();
+        threadLease.set(lease);
         try {
             return call.proceed();
         } finally {
             if (outer == null) {
-                current.remove();
+                threadLease.remove();
             } else {
-                current.set(outer);
+                threadLease.set(outer);
             }
         }
     }

@@ -23,57 +23,57 @@ final class ElectionRunner implements SmartLifecycle {
     /** Uses the logger name of earlier releases, for compatibility. */
     private static final Logger LOG = System.getLogger("dev.holdfast.spring.HoldfastLeaderInitiator");
 
-    final String lock;
+    final String lockName;
     private final Holdfast holdfast;
-    private final Function<LeaderTerm, Listener> listeners;
+    private final Function<LeaderTerm, TermListener> listenerFactory;
 
     /** The thread that runs the election, or null before {@link #start} and after {@link #stop}. */
-    private volatile @Nullable Thread election;
+    private volatile @Nullable Thread electionThread;
 
     /**
      * The most recently started election thread, or null. After {@link #stop}, it stays alive until the term's work has
      * finished.
      */
-    private volatile @Nullable Thread last;
+    private volatile @Nullable Thread lastElectionThread;
 
-    /** The thread that runs {@link Listener#revoked}, or null. */
-    private volatile @Nullable Thread revocation;
+    /** The thread that runs {@link TermListener#onRevoked}, or null. */
+    private volatile @Nullable Thread revocationThread;
 
-    private volatile @Nullable LeaderTerm term;
+    private volatile @Nullable LeaderTerm latestTerm;
 
     /** The {@link System#nanoTime} at which the current election was started. */
-    private volatile long startedAt;
+    private volatile long startedAtNanos;
 
-    private final Set<Method> longRuns = ConcurrentHashMap.newKeySet();
+    private final Set<Method> methodsWarnedOfLongRun = ConcurrentHashMap.newKeySet();
 
     /** Receives the start and the end of one leadership term. */
-    interface Listener {
+    interface TermListener {
 
-        default void granted() {}
+        default void onGranted() {}
 
         /** Called when the term ends. The lock is handed to the next pod once this returns. */
-        default void revoked() {}
+        default void onRevoked() {}
 
         /**
          * Whether the calling thread is running one of the application's event listeners, which the end of the term
          * waits for.
          */
-        default boolean runsOnThisThread() {
+        default boolean isRunningOnCurrentThread() {
             return false;
         }
     }
 
-    private volatile Listener listener = new Listener() {};
+    private volatile TermListener listener = new TermListener() {};
 
-    ElectionRunner(Holdfast holdfast, String lock, Function<LeaderTerm, Listener> listeners) {
+    ElectionRunner(Holdfast holdfast, String lockName, Function<LeaderTerm, TermListener> listenerFactory) {
         this.holdfast = holdfast;
-        this.lock = lock;
-        this.listeners = listeners;
+        this.lockName = lockName;
+        this.listenerFactory = listenerFactory;
     }
 
     /** Returns the current or most recent term, or empty if this process has never led. */
-    Optional<LeaderTerm> term() {
-        return Optional.ofNullable(term);
+    Optional<LeaderTerm> latestTerm() {
+        return Optional.ofNullable(latestTerm);
     }
 
     /**
@@ -81,39 +81,39 @@ final class ElectionRunner implements SmartLifecycle {
      * lease duration from the start of the election, or one period of the task. A standby cannot give up sooner,
      * because the current holder may be a pod whose application has not started yet and that is about to hand over.
      */
-    void awaitFirstTerm(Schedules.FirstRun run) throws InterruptedException {
-        long begun = System.nanoTime();
-        if (begun - startedAt < run.delay().toNanos()) {
+    void awaitFirstTerm(FirstRunTracker.FirstRun run) throws InterruptedException {
+        long waitStartNanos = System.nanoTime();
+        if (waitStartNanos - startedAtNanos < run.initialDelay().toNanos()) {
             return; // Earlier than the task's initial delay, so the caller is not the scheduler.
         }
-        while (term == null
-                && election != null
-                && System.nanoTime() - startedAt
-                        < holdfast.leader(lock).leaseDuration().toNanos()
-                && Duration.ofNanos(System.nanoTime() - begun).compareTo(run.period()) < 0) {
+        while (latestTerm == null
+                && electionThread != null
+                && System.nanoTime() - startedAtNanos
+                        < holdfast.leader(lockName).leaseDuration().toNanos()
+                && Duration.ofNanos(System.nanoTime() - waitStartNanos).compareTo(run.period()) < 0) {
             Thread.sleep(10);
         }
     }
 
     private void warnOfLongRun(Method method) {
-        if (longRuns.add(method)) {
+        if (methodsWarnedOfLongRun.add(method)) {
             LOG.log(
                     Level.WARNING,
                     "{0} has run for more than {1} s, and a hand-over of {2} waits no longer, so two pods could run it at"
                             + " once; set spec.handOverTimeout of that lock above the longest run",
-                    Guard.nameOf(method),
-                    Long.toString(holdfast.leader(lock).handOverTimeout().toSeconds()),
-                    lock);
+                    GuardedMethod.qualifiedNameOf(method),
+                    Long.toString(holdfast.leader(lockName).handOverTimeout().toSeconds()),
+                    lockName);
         }
     }
 
     @Override
     public synchronized void start() {
-        if (election == null) {
-            startedAt = System.nanoTime();
-            Thread next = new Thread(this::campaign, "holdfast-" + lock);
-            election = next;
-            last = next;
+        if (electionThread == null) {
+            startedAtNanos = System.nanoTime();
+            Thread next = new Thread(this::campaign, "holdfast-" + lockName);
+            electionThread = next;
+            lastElectionThread = next;
             next.start();
         }
     }
@@ -126,25 +126,25 @@ final class ElectionRunner implements SmartLifecycle {
     public void stop() {
         Thread stopped;
         synchronized (this) {
-            election = null;
-            stopped = last;
+            electionThread = null;
+            stopped = lastElectionThread;
         }
-        if (stopped != null && isWork()) {
-            new Thread(() -> end(stopped), "holdfast-stop").start();
+        if (stopped != null && isCalledFromTermWork()) {
+            new Thread(() -> interruptAndJoin(stopped), "holdfast-stop").start();
         } else if (stopped != null) {
-            end(stopped);
+            interruptAndJoin(stopped);
         }
     }
 
     /**
      * Whether the calling thread does work that the end of the term waits for, so that it must not wait for that end.
      */
-    private boolean isWork() {
+    private boolean isCalledFromTermWork() {
         Thread current = Thread.currentThread();
-        return current == last
-                || current == revocation
-                || listener.runsOnThisThread()
-                || term().filter(LeaderTerm::runsOnThisThread).isPresent();
+        return current == lastElectionThread
+                || current == revocationThread
+                || listener.isRunningOnCurrentThread()
+                || latestTerm().filter(LeaderTerm::hasRunOnCurrentThread).isPresent();
     }
 
     /**
@@ -153,14 +153,14 @@ final class ElectionRunner implements SmartLifecycle {
      */
     @Override
     public void stop(Runnable callback) {
-        if (isWork()) {
+        if (isCalledFromTermWork()) {
             SmartLifecycle.super.stop(callback);
         } else {
             new Thread(() -> SmartLifecycle.super.stop(callback), "holdfast-stop").start();
         }
     }
 
-    private void end(Thread stopped) {
+    private void interruptAndJoin(Thread stopped) {
         try {
             do {
                 stopped.interrupt(); // Repeated, because a listener may swallow an interrupt.
@@ -177,17 +177,17 @@ final class ElectionRunner implements SmartLifecycle {
      */
     @Override
     public boolean isRunning() {
-        Thread thread = last;
+        Thread thread = lastElectionThread;
         return thread != null && thread.isAlive();
     }
 
     private void campaign() {
-        while (election == Thread.currentThread()) {
+        while (electionThread == Thread.currentThread()) {
             try {
                 try {
-                    holdfast.leader(lock).run(this::lead);
+                    holdfast.leader(lockName).run(this::runTerm);
                 } catch (RuntimeException | Error e) {
-                    LOG.log(Level.ERROR, "the election of " + lock + " failed and starts again", e);
+                    LOG.log(Level.ERROR, "the election of " + lockName + " failed and starts again", e);
                     Thread.sleep(1000);
                 }
             } catch (InterruptedException e) {
@@ -196,29 +196,29 @@ final class ElectionRunner implements SmartLifecycle {
         }
     }
 
-    private void lead(Lease lease) throws InterruptedException {
-        if (election != Thread.currentThread()) {
+    private void runTerm(Lease lease) throws InterruptedException {
+        if (electionThread != Thread.currentThread()) {
             throw new InterruptedException("the election was stopped");
         }
-        LeaderTerm begun = new LeaderTerm(lease, holdfast.leader(lock), this::warnOfLongRun);
-        Listener ofTerm = listeners.apply(begun);
-        listener = ofTerm;
-        term = begun;
-        lease.lost().thenRun(begun::finish); // A listener may have swallowed the interrupt, or may still block.
+        LeaderTerm newTerm = new LeaderTerm(lease, holdfast.leader(lockName), this::warnOfLongRun);
+        TermListener termListener = listenerFactory.apply(newTerm);
+        listener = termListener;
+        latestTerm = newTerm;
+        lease.lost().thenRun(newTerm::endAndAwaitRuns); // A listener may have swallowed the interrupt, or may still block.
         try {
-            ofTerm.granted();
-            begun.awaitEnd();
+            termListener.onGranted();
+            newTerm.awaitEnd();
         } finally {
-            begun.end();
+            newTerm.markEnded();
             // Run the revocation listeners on a separate thread that is never interrupted, and wait with join, which
             // ignores interrupts. Otherwise an interrupted listener could return early, and the next pod could lead
             // before the work has stopped.
-            CompletableFuture<Void> revoked = CompletableFuture.runAsync(ofTerm::revoked, task -> {
-                Thread thread = new Thread(task, "holdfast-" + lock + "-revoked");
-                revocation = thread;
+            CompletableFuture<Void> revoked = CompletableFuture.runAsync(termListener::onRevoked, task -> {
+                Thread thread = new Thread(task, "holdfast-" + lockName + "-revoked");
+                revocationThread = thread;
                 thread.start();
             });
-            begun.finish();
+            newTerm.endAndAwaitRuns();
             revoked.join();
         }
     }

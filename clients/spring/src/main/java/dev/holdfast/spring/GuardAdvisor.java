@@ -28,26 +28,26 @@ import org.springframework.util.function.SingletonSupplier;
  */
 final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
 
-    private final Guards guards;
+    private final GuardedMethodRegistry guardedMethodRegistry;
     private final JoinedElections elections;
-    private final Schedules schedules;
-    private final CurrentLease current;
+    private final FirstRunTracker firstRunTracker;
+    private final CurrentLease currentLease;
     private final Supplier<Holdfast> holdfast;
-    private final Supplier<List<DataSource>> databases;
+    private final Supplier<List<DataSource>> dataSources;
 
     GuardAdvisor(
             ListableBeanFactory beans,
-            Guards guards,
+            GuardedMethodRegistry guardedMethodRegistry,
             JoinedElections elections,
-            Schedules schedules,
-            CurrentLease current) {
-        this.schedules = schedules;
-        this.guards = guards;
+            FirstRunTracker firstRunTracker,
+            CurrentLease currentLease) {
+        this.firstRunTracker = firstRunTracker;
+        this.guardedMethodRegistry = guardedMethodRegistry;
         this.elections = elections;
-        this.current = current;
+        this.currentLease = currentLease;
         // Look these beans up lazily, because advisors are created before ordinary beans.
         holdfast = SingletonSupplier.of(() -> beans.getBean(Holdfast.class));
-        databases = SingletonSupplier.of(
+        dataSources = SingletonSupplier.of(
                 () -> List.copyOf(beans.getBeansOfType(DataSource.class).values()));
         setOrder(HIGHEST_PRECEDENCE);
         setClassFilter(type -> AnnotationUtils.isCandidateClass(type, Locked.class));
@@ -55,63 +55,63 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
     }
 
     /** Returns whether an object is a proxy with this advisor. */
-    static boolean guards(Object bean) {
+    static boolean isAppliedTo(Object bean) {
         return bean instanceof Advised proxy && Stream.of(proxy.getAdvisors()).anyMatch(GuardAdvisor.class::isInstance);
     }
 
     @Override
     public boolean matches(Method method, Class<?> type) {
-        return Guard.isOn(AopUtils.getMostSpecificMethod(method, type));
+        return GuardedMethod.hasGuardAnnotation(AopUtils.getMostSpecificMethod(method, type));
     }
 
-    private @Nullable Object invoke(MethodInvocation call) throws Throwable {
-        Class<?> type = AopUtils.getTargetClass(Objects.requireNonNull(call.getThis()));
-        Guard guard = guards.of(AopUtils.getMostSpecificMethod(call.getMethod(), type));
-        return guard.key().isEmpty()
-                ? lead(call, guard)
-                : lock(call, guard, guard.key().get().of(call.getArguments()));
+    private @Nullable Object invoke(MethodInvocation invocation) throws Throwable {
+        Class<?> type = AopUtils.getTargetClass(Objects.requireNonNull(invocation.getThis()));
+        GuardedMethod guardedMethod = guardedMethodRegistry.register(AopUtils.getMostSpecificMethod(invocation.getMethod(), type));
+        return guardedMethod.keyExpression().isEmpty()
+                ? invokeLeaderOnly(invocation, guardedMethod)
+                : invokeLocked(invocation, guardedMethod, guardedMethod.keyExpression().get().evaluate(invocation.getArguments()));
     }
 
-    private @Nullable Object lead(MethodInvocation call, Guard guard) throws Throwable {
-        schedules.takeFirstRun(guard.method()).ifPresent(run -> elections.awaitFirstTerm(guard.lock(), run));
-        Optional<LeaderTerm> term = elections.term(guard.lock());
-        if (term.filter(LeaderTerm::runsOnThisThread).isPresent()) {
+    private @Nullable Object invokeLeaderOnly(MethodInvocation invocation, GuardedMethod guardedMethod) throws Throwable {
+        firstRunTracker.takeFirstRun(guardedMethod.method()).ifPresent(run -> elections.awaitFirstTerm(guardedMethod.lockName(), run));
+        Optional<LeaderTerm> term = elections.latestTerm(guardedMethod.lockName());
+        if (term.filter(LeaderTerm::hasRunOnCurrentThread).isPresent()) {
             // A nested call always proceeds, or a hand-over could skip part of a run in progress.
-            return current.proceed(call, term.get().lease);
+            return currentLease.proceedWithLease(invocation, term.get().lease);
         }
-        if (term.isEmpty() || !term.get().enter(guard.method())) {
+        if (term.isEmpty() || !term.get().tryEnterRun(guardedMethod.method())) {
             return null;
         }
         try {
-            return current.proceed(call, term.get().lease);
+            return currentLease.proceedWithLease(invocation, term.get().lease);
         } finally {
-            term.get().leave();
+            term.get().exitRun();
         }
     }
 
-    private @Nullable Object lock(MethodInvocation call, Guard guard, String key) throws Exception {
-        boolean followsCommit = OptionalLibrary.TRANSACTIONS.isPresent() && OpenTransactions.check(guard.method());
-        boolean usesSessions = OptionalLibrary.JPA.isPresent() && !followsCommit;
-        if (usesSessions) {
-            OpenSessions.beforeWait(guard.method());
+    private @Nullable Object invokeLocked(MethodInvocation invocation, GuardedMethod guardedMethod, String key) throws Exception {
+        boolean isAfterTransactionCompletion = OptionalLibrary.SPRING_TRANSACTIONS.isPresent() && TransactionChecks.requireNoOpenTransaction(guardedMethod.method());
+        boolean refreshesJpaSessions = OptionalLibrary.JPA.isPresent() && !isAfterTransactionCompletion;
+        if (refreshesJpaSessions) {
+            OpenJpaSessions.prepareForKeyWait(guardedMethod.method());
         }
-        LockedCall locked = new LockedCall(call, usesSessions);
+        LockedCall locked = new LockedCall(invocation, refreshesJpaSessions);
         try {
-            if (!holdfast.get().tryWithKey(guard.lock(), key, guard.waitFor(), locked::fence)) {
-                throw new KeyHeldException("another caller has held " + guard.lock() + '/' + key
-                        + " for all of waitFor, " + guard.waitFor().toMillis() + " ms");
+            if (!holdfast.get().tryWithKey(guardedMethod.lockName(), key, guardedMethod.waitFor(), locked::runFenced)) {
+                throw new KeyHeldException("another caller has held " + guardedMethod.lockName() + '/' + key
+                        + " for all of waitFor, " + guardedMethod.waitFor().toMillis() + " ms");
             }
         } catch (InterruptedException | SQLException e) {
-            if (locked.hasBegun) {
+            if (locked.hasMethodStarted) {
                 throw e; // The method itself threw it, so it declares this exception.
             }
             if (e instanceof InterruptedException) {
                 Thread.currentThread().interrupt();
             }
-            throw new IllegalStateException(guard.method().getName() + " has not run: " + e, e);
+            throw new IllegalStateException(guardedMethod.method().getName() + " has not run: " + e, e);
         } finally {
-            if (usesSessions) {
-                OpenSessions.afterWait();
+            if (refreshesJpaSessions) {
+                OpenJpaSessions.clearRefreshPending();
             }
         }
         return locked.result;
@@ -120,32 +120,32 @@ final class GuardAdvisor extends StaticMethodMatcherPointcutAdvisor {
     /** One invocation of a {@link Locked} method, which runs once the key is held. */
     private final class LockedCall {
 
-        private final MethodInvocation call;
-        private final boolean usesSessions;
-        private boolean hasBegun;
+        private final MethodInvocation invocation;
+        private final boolean refreshesJpaSessions;
+        private boolean hasMethodStarted;
         private @Nullable Object result;
 
-        LockedCall(MethodInvocation call, boolean usesSessions) {
-            this.call = call;
-            this.usesSessions = usesSessions;
+        LockedCall(MethodInvocation invocation, boolean refreshesJpaSessions) {
+            this.invocation = invocation;
+            this.refreshesJpaSessions = refreshesJpaSessions;
         }
 
-        void fence(Lease lease) throws Exception {
-            if (OptionalLibrary.FENCING.isPresent()) {
-                Fences.run(databases.get(), lease, this::run);
+        void runFenced(Lease lease) throws Exception {
+            if (OptionalLibrary.HOLDFAST_JDBC.isPresent()) {
+                DataSourceFencing.runFenced(dataSources.get(), lease, this::invokeMethod);
             } else {
-                run(lease);
+                invokeMethod(lease);
             }
         }
 
-        private void run(Lease lease) throws Exception {
-            if (usesSessions) {
+        private void invokeMethod(Lease lease) throws Exception {
+            if (refreshesJpaSessions) {
                 // Refresh only after the token is stored, because until then the previous holder may still commit.
-                OpenSessions.refresh();
+                OpenJpaSessions.refreshEntities();
             }
-            hasBegun = true;
+            hasMethodStarted = true;
             try {
-                result = current.proceed(call, lease);
+                result = currentLease.proceedWithLease(invocation, lease);
             } catch (Exception | Error e) {
                 throw e;
             } catch (Throwable e) {

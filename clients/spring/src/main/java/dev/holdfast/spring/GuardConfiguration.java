@@ -35,39 +35,39 @@ class GuardConfiguration {
 
     @Bean
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-    static Guards holdfastGuards(
+    static GuardedMethodRegistry holdfastGuards(
             ConfigurableListableBeanFactory beans, Environment environment, JoinedElections elections) {
-        return new Guards(beans, environment, elections);
+        return new GuardedMethodRegistry(beans, environment, elections);
     }
 
     @Bean
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
     static GuardAdvisor holdfastGuardAdvisor(
             ConfigurableListableBeanFactory beans,
-            Guards guards,
+            GuardedMethodRegistry guardedMethodRegistry,
             JoinedElections elections,
-            Schedules schedules,
+            FirstRunTracker firstRunTracker,
             CurrentLease current) {
-        return new GuardAdvisor(beans, guards, elections, schedules, current);
+        return new GuardAdvisor(beans, guardedMethodRegistry, elections, firstRunTracker, current);
     }
 
     @Bean
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-    static Schedules holdfastSchedules(ConfigurableListableBeanFactory beans, Guards guards) {
-        return new Schedules(beans, guards);
+    static FirstRunTracker holdfastSchedules(ConfigurableListableBeanFactory beans, GuardedMethodRegistry guardedMethodRegistry) {
+        return new FirstRunTracker(beans, guardedMethodRegistry);
     }
 
     @Bean
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
     static GuardWarnings holdfastGuardWarnings(
-            ConfigurableListableBeanFactory beans, Environment environment, Guards guards) {
-        return new GuardWarnings(beans, environment, guards);
+            ConfigurableListableBeanFactory beans, Environment environment, GuardedMethodRegistry guardedMethodRegistry) {
+        return new GuardWarnings(beans, environment, guardedMethodRegistry);
     }
 
     @Bean
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
-    static CircularReferences holdfastCircularReferences(ConfigurableListableBeanFactory beans) {
-        return new CircularReferences(beans);
+    static CircularReferenceProxyPostProcessor holdfastCircularReferences(ConfigurableListableBeanFactory beans) {
+        return new CircularReferenceProxyPostProcessor(beans);
     }
 
     /**

@@ -36,19 +36,19 @@ final class GuardWarnings implements SmartInitializingSingleton {
      * The simple names of annotations that mark a message listener. The listener annotations of Kafka, RabbitMQ, JMS
      * and Pulsar are covered by their meta-annotation {@code MessageMapping}.
      */
-    private static final Set<String> OF_MESSAGES =
+    private static final Set<String> MESSAGE_LISTENER_ANNOTATIONS =
             Set.of("MessageMapping", "ServiceActivator", "SqsListener", "SqsHandler", "StreamListener");
 
-    private static final String NOT_LEADER_ONLY = "remove @LeaderOnly, and use @Locked if calls must not overlap";
+    private static final String REMOVE_LEADER_ONLY_HINT = "remove @LeaderOnly, and use @Locked if calls must not overlap";
 
-    private final ConfigurableListableBeanFactory beans;
+    private final ConfigurableListableBeanFactory beanFactory;
     private final Environment environment;
-    private final Guards guards;
+    private final GuardedMethodRegistry guardedMethodRegistry;
 
-    GuardWarnings(ConfigurableListableBeanFactory beans, Environment environment, Guards guards) {
-        this.beans = beans;
+    GuardWarnings(ConfigurableListableBeanFactory beanFactory, Environment environment, GuardedMethodRegistry guardedMethodRegistry) {
+        this.beanFactory = beanFactory;
         this.environment = environment;
-        this.guards = guards;
+        this.guardedMethodRegistry = guardedMethodRegistry;
     }
 
     /**
@@ -57,36 +57,36 @@ final class GuardWarnings implements SmartInitializingSingleton {
      */
     @Override
     public void afterSingletonsInstantiated() {
-        List<Class<?>> jobs = quartzJobs();
+        List<Class<?>> jobs = quartzJobClasses();
         for (Class<?> job : jobs) {
             try {
-                guards.ofClass(job); // This also joins the job's election before its first run.
+                guardedMethodRegistry.registerClass(job); // This also joins the job's election before its first run.
             } catch (IllegalStateException e) {
                 LOG.log(Level.WARNING, "no pod will run this Quartz job: {0}", e.getMessage());
             }
         }
-        Stream.concat(jobs.stream(), Stream.of(beans.getBeanDefinitionNames()).flatMap(this::typeOf))
+        Stream.concat(jobs.stream(), Stream.of(beanFactory.getBeanDefinitionNames()).flatMap(this::beanTypeOf))
                 .distinct()
-                .forEach(this::check);
+                .forEach(this::warnOfMisuse);
     }
 
-    private Stream<Class<?>> typeOf(String bean) {
+    private Stream<Class<?>> beanTypeOf(String bean) {
         try {
-            return Stream.ofNullable(beans.getType(bean, false)).map(ClassUtils::getUserClass);
+            return Stream.ofNullable(beanFactory.getType(bean, false)).map(ClassUtils::getUserClass);
         } catch (RuntimeException | LinkageError e) {
             return Stream.empty(); // Ignore a type that cannot be loaded. The application may never use this bean.
         }
     }
 
-    private List<Class<?>> quartzJobs() {
-        if (!ClassUtils.isPresent("org.quartz.JobDetail", beans.getBeanClassLoader())) {
+    private List<Class<?>> quartzJobClasses() {
+        if (!ClassUtils.isPresent("org.quartz.JobDetail", beanFactory.getBeanClassLoader())) {
             return List.of();
         }
-        Class<?> detail = ClassUtils.resolveClassName("org.quartz.JobDetail", beans.getBeanClassLoader());
+        Class<?> detail = ClassUtils.resolveClassName("org.quartz.JobDetail", beanFactory.getBeanClassLoader());
         Method jobClass = ReflectionUtils.findMethod(detail, "getJobClass");
         return jobClass == null // A native image may lack reflection data for the method.
                 ? List.of()
-                : beans.getBeansOfType(detail, false, false).values().stream()
+                : beanFactory.getBeansOfType(detail, false, false).values().stream()
                         .map(job -> ReflectionUtils.invokeMethod(jobClass, job))
                         .filter(Objects::nonNull)
                         .<Class<?>>map(type -> (Class<?>) type)
@@ -94,18 +94,18 @@ final class GuardWarnings implements SmartInitializingSingleton {
                         .toList();
     }
 
-    private void check(Class<?> type) {
+    private void warnOfMisuse(Class<?> type) {
         try {
-            for (Method method : Guard.methodsOf(type)) {
+            for (Method method : GuardedMethod.findAnnotatedMethods(type)) {
                 boolean isLocked = AnnotatedElementUtils.hasAnnotation(method, Locked.class);
-                (isLocked ? staleEntity(method) : lostWork(type, method))
-                        .or(() -> bypassedProxy(type, method))
-                        .ifPresent(fault -> LOG.log(
+                (isLocked ? staleEntityWarning(method) : lostWorkWarning(type, method))
+                        .or(() -> bypassedProxyWarning(type, method))
+                        .ifPresent(warning -> LOG.log(
                                 Level.WARNING,
                                 "{0} on {1}: {2}",
                                 isLocked ? "@Locked" : "@LeaderOnly",
-                                Guard.nameOf(method),
-                                fault));
+                                GuardedMethod.qualifiedNameOf(method),
+                                warning));
             }
         } catch (IllegalStateException | TypeNotPresentException | LinkageError e) {
             LOG.log(Level.DEBUG, () -> "a class that " + type + " needs is missing", e);
@@ -116,43 +116,43 @@ final class GuardWarnings implements SmartInitializingSingleton {
      * Returns a warning if a framework that calls this {@link LeaderOnly} method would lose work. In a standby the
      * method returns immediately, which web, messaging, batch, job and event frameworks treat as success.
      */
-    private Optional<String> lostWork(Class<?> type, Method method) {
-        if (hasAny(method, Set.of("RequestMapping", "HttpExchange", "HttpMethod"))) {
-            return Optional.of("a standby responds with success, and does nothing; " + NOT_LEADER_ONLY
+    private Optional<String> lostWorkWarning(Class<?> type, Method method) {
+        if (hasAnyAnnotation(method, Set.of("RequestMapping", "HttpExchange", "HttpMethod"))) {
+            return Optional.of("a standby responds with success, and does nothing; " + REMOVE_LEADER_ONLY_HINT
                     + ", or send the requests only to the leader, with exposure.service of the lock");
         }
-        if (receivesMessages(method) || overrides(type, method, ".*(MessageListener|MessageHandler)")) {
-            return Optional.of("a standby acknowledges its messages, which are then lost; " + NOT_LEADER_ONLY
+        if (isMessageListener(method) || overridesMethodOf(type, method, ".*(MessageListener|MessageHandler)")) {
+            return Optional.of("a standby acknowledges its messages, which are then lost; " + REMOVE_LEADER_ONLY_HINT
                     + ", or set autoStartup to false, and start and stop the listener with OnGrantedEvent and"
                     + " OnRevokedEvent");
         }
-        if (overrides(type, method, "org\\.springframework\\.batch\\..*")) {
+        if (overridesMethodOf(type, method, "org\\.springframework\\.batch\\..*")) {
             return Optional.of(
                     "in a standby, the step completes without its work; put @LeaderOnly on the scheduled method"
                             + " that launches the job");
         }
         boolean hasSharedStore = "jdbc".equalsIgnoreCase(environment.getProperty("spring.quartz.job-store-type"));
-        if (hasAny(method, Set.of("Recurring", "Job", "XxlJob"))
-                || (hasSharedStore && overrides(type, method, "org\\.quartz\\.Job|.*\\.QuartzJobBean"))) {
-            return Optional.of("its scheduler gives each run to one pod, and a standby skips it; " + NOT_LEADER_ONLY);
+        if (hasAnyAnnotation(method, Set.of("Recurring", "Job", "XxlJob"))
+                || (hasSharedStore && overridesMethodOf(type, method, "org\\.quartz\\.Job|.*\\.QuartzJobBean"))) {
+            return Optional.of("its scheduler gives each run to one pod, and a standby skips it; " + REMOVE_LEADER_ONLY_HINT);
         }
-        if (Guard.eventsOf(method).anyMatch(event -> !event.getName().contains(".integration.leader."))) {
+        if (GuardedMethod.listenedEventTypes(method).anyMatch(event -> !event.getName().contains(".integration.leader."))) {
             return Optional.of("an event reaches only the process that has published it, and a standby drops it; "
-                    + NOT_LEADER_ONLY + ", or store the work for a scheduled @LeaderOnly method");
+                    + REMOVE_LEADER_ONLY_HINT + ", or store the work for a scheduled @LeaderOnly method");
         }
         return Optional.empty();
     }
 
-    static boolean receivesMessages(Method method) {
-        return hasAny(method, OF_MESSAGES);
+    static boolean isMessageListener(Method method) {
+        return hasAnyAnnotation(method, MESSAGE_LISTENER_ANNOTATIONS);
     }
 
-    private static Optional<String> staleEntity(Method method) {
+    private static Optional<String> staleEntityWarning(Method method) {
         return IntStream.range(0, method.getParameterCount())
                 .mapToObj(index -> ResolvableType.forMethodParameter(method, index))
                 .flatMap(type -> Stream.concat(Stream.of(type, type.getComponentType()), Stream.of(type.getGenerics())))
                 .map(ResolvableType::toClass)
-                .filter(type -> hasAny(type, Set.of("Entity", "MappedSuperclass", "Table", "Document")))
+                .filter(type -> hasAnyAnnotation(type, Set.of("Entity", "MappedSuperclass", "Table", "Document")))
                 .findFirst()
                 .map(entity ->
                         "its " + entity.getSimpleName() + " is read before the key is acquired, so an update can be"
@@ -162,22 +162,22 @@ final class GuardWarnings implements SmartInitializingSingleton {
 
     /**
      * Returns a warning if the bean appears to pass {@code this} to a scheduler, which would bypass the proxy.
-     * {@link SelfCalls} cannot detect that.
+     * {@link SelfInvocationDetector} cannot detect that.
      */
-    private static Optional<String> bypassedProxy(Class<?> type, Method method) {
+    private static Optional<String> bypassedProxyWarning(Class<?> type, Method method) {
         boolean schedules = SchedulingConfigurer.class.isAssignableFrom(type)
-                || (overrides(type, method, "java\\.lang\\.Runnable")
+                || (overridesMethodOf(type, method, "java\\.lang\\.Runnable")
                         && Stream.of(type.getDeclaredFields())
                                 .anyMatch(field -> TaskScheduler.class.isAssignableFrom(field.getType())
                                         || Executor.class.isAssignableFrom(field.getType())));
-        return schedules && !hasAny(method, Set.of("Scheduled", "Schedules"))
+        return schedules && !hasAnyAnnotation(method, Set.of("Scheduled", "Schedules"))
                 ? Optional.of(
                         "if this bean schedules the method itself, the calls do not pass Spring's proxy, and all pods"
                                 + " run it; use @Scheduled, or move the method to another bean")
                 : Optional.empty();
     }
 
-    private static boolean hasAny(AnnotatedElement element, Set<String> simpleNames) {
+    private static boolean hasAnyAnnotation(AnnotatedElement element, Set<String> simpleNames) {
         return MergedAnnotations.from(element, SearchStrategy.TYPE_HIERARCHY).stream()
                 .anyMatch(
                         annotation -> simpleNames.contains(annotation.getType().getSimpleName()));
@@ -186,11 +186,11 @@ final class GuardWarnings implements SmartInitializingSingleton {
     /**
      * Whether a matching supertype declares a method with the same name.
      *
-     * @param names a regular expression for the qualified names of the supertypes to search
+     * @param supertypePattern a regular expression for the qualified names of the supertypes to search
      */
-    private static boolean overrides(Class<?> type, Method method, String names) {
+    private static boolean overridesMethodOf(Class<?> type, Method method, String supertypePattern) {
         return supertypes(type)
-                .filter(each -> each != type && each.getName().matches(names))
+                .filter(each -> each != type && each.getName().matches(supertypePattern))
                 .flatMap(each -> Stream.of(each.getDeclaredMethods()))
                 .anyMatch(inherited -> inherited.getName().equals(method.getName()));
     }

@@ -36,14 +36,14 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 public class HoldfastAutoConfiguration {
 
     @Bean
-    MissingBeans holdfastMissingBeans(ApplicationContext application, Guards guards, JoinedElections elections) {
-        return new MissingBeans(application, guards, elections);
+    IgnoredPropertyWarnings holdfastMissingBeans(ApplicationContext application, GuardedMethodRegistry guardedMethodRegistry, JoinedElections elections) {
+        return new IgnoredPropertyWarnings(application, guardedMethodRegistry, elections);
     }
 
     @Bean
-    LockCheck holdfastLockCheck(
-            ObjectProvider<Holdfast> clients, Environment environment, Guards guards, JoinedElections elections) {
-        return new LockCheck(clients, environment, guards, elections);
+    LockConfigurationCheck holdfastLockCheck(
+            ObjectProvider<Holdfast> clients, Environment environment, GuardedMethodRegistry guardedMethodRegistry, JoinedElections elections) {
+        return new LockConfigurationCheck(clients, environment, guardedMethodRegistry, elections);
     }
 
     @Bean
@@ -60,8 +60,8 @@ public class HoldfastAutoConfiguration {
     }
 
     /** Returns the lock name from a property, or empty if it is not set or the starter is disabled for this client. */
-    private static Optional<String> lockOf(@Nullable Holdfast holdfast, Environment environment, String property) {
-        return StarterProperties.isOn(environment, holdfast)
+    private static Optional<String> configuredLockName(@Nullable Holdfast holdfast, Environment environment, String property) {
+        return StarterProperties.isStarterEnabled(environment, holdfast)
                 ? StarterProperties.read(environment, property)
                 : Optional.empty();
     }
@@ -72,8 +72,8 @@ public class HoldfastAutoConfiguration {
     static class TransactionBeans {
 
         @Bean
-        static KeyWarnings holdfastKeyWarnings() {
-            return new KeyWarnings();
+        static LostUpdateWarnings holdfastKeyWarnings() {
+            return new LostUpdateWarnings();
         }
     }
 
@@ -83,12 +83,12 @@ public class HoldfastAutoConfiguration {
      */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(LockRegistry.class)
-    @ImportRuntimeHints(TermEvents.Hints.class)
+    @ImportRuntimeHints(TermEventPublisher.ReflectionRuntimeHints.class)
     static class ListenerBeans {
 
         @Bean
-        static AsyncListeners holdfastAsyncListeners() {
-            return new AsyncListeners();
+        static AsyncListenerTracker holdfastAsyncListeners() {
+            return new AsyncListenerTracker();
         }
     }
 
@@ -106,7 +106,7 @@ public class HoldfastAutoConfiguration {
         @Nullable
         HoldfastLockProvider holdfastLockProvider(
                 @Autowired(required = false) @Nullable Holdfast holdfast, Environment environment) {
-            Optional<String> lock = lockOf(holdfast, environment, StarterProperties.SHEDLOCK);
+            Optional<String> lock = configuredLockName(holdfast, environment, StarterProperties.SHEDLOCK);
             return holdfast == null || lock.isEmpty() ? null : new HoldfastLockProvider(holdfast, lock.get());
         }
     }
@@ -127,7 +127,7 @@ public class HoldfastAutoConfiguration {
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(LockRegistry.class)
     @ConditionalOnSettings({StarterProperties.URL, StarterProperties.LOCK})
-    @ImportRuntimeHints(DistributedLocks.Hints.class)
+    @ImportRuntimeHints(DistributedLockAdapter.ProxyRuntimeHints.class)
     static class LockBeans {
 
         @Bean
@@ -135,7 +135,7 @@ public class HoldfastAutoConfiguration {
         @Nullable
         HoldfastLockRegistry holdfastLockRegistry(
                 @Autowired(required = false) @Nullable Holdfast holdfast, Environment environment) {
-            Optional<String> lock = lockOf(holdfast, environment, StarterProperties.LOCK);
+            Optional<String> lock = configuredLockName(holdfast, environment, StarterProperties.LOCK);
             return holdfast == null || lock.isEmpty() ? null : new HoldfastLockRegistry(holdfast, lock.get());
         }
     }
@@ -153,7 +153,7 @@ public class HoldfastAutoConfiguration {
                 @Autowired(required = false) @Nullable Holdfast holdfast,
                 Environment environment,
                 ApplicationEventPublisher events) {
-            Optional<String> lock = lockOf(holdfast, environment, StarterProperties.LEADER);
+            Optional<String> lock = configuredLockName(holdfast, environment, StarterProperties.LEADER);
             return holdfast == null || lock.isEmpty()
                     ? null
                     : new HoldfastLeaderInitiator(holdfast, lock.get(), events);
@@ -173,13 +173,13 @@ public class HoldfastAutoConfiguration {
         @Bean
         @ConditionalOnMissingBean(name = "holdfastHealthIndicator")
         org.springframework.boot.actuate.health.@Nullable HealthIndicator holdfastHealthIndicator(
-                @Autowired(required = false) @Nullable Holdfast holdfast, Environment environment, LockCheck locks) {
-            if (holdfast == null || !StarterProperties.isOn(environment, holdfast)) {
+                @Autowired(required = false) @Nullable Holdfast holdfast, Environment environment, LockConfigurationCheck locks) {
+            if (holdfast == null || !StarterProperties.isStarterEnabled(environment, holdfast)) {
                 return null;
             }
             return () -> {
                 try {
-                    LockCheck.Result result = locks.check(holdfast);
+                    LockConfigurationCheck.HealthResult result = locks.checkHealth(holdfast);
                     return (result.isUp()
                                     ? org.springframework.boot.actuate.health.Health.up()
                                     : org.springframework.boot.actuate.health.Health.down())
@@ -205,13 +205,13 @@ public class HoldfastAutoConfiguration {
         @Bean
         @ConditionalOnMissingBean(name = "holdfastHealthIndicator")
         org.springframework.boot.health.contributor.@Nullable HealthIndicator holdfastHealthIndicator(
-                @Autowired(required = false) @Nullable Holdfast holdfast, Environment environment, LockCheck locks) {
-            if (holdfast == null || !StarterProperties.isOn(environment, holdfast)) {
+                @Autowired(required = false) @Nullable Holdfast holdfast, Environment environment, LockConfigurationCheck locks) {
+            if (holdfast == null || !StarterProperties.isStarterEnabled(environment, holdfast)) {
                 return null;
             }
             return () -> {
                 try {
-                    LockCheck.Result result = locks.check(holdfast);
+                    LockConfigurationCheck.HealthResult result = locks.checkHealth(holdfast);
                     return (result.isUp()
                                     ? org.springframework.boot.health.contributor.Health.up()
                                     : org.springframework.boot.health.contributor.Health.down())

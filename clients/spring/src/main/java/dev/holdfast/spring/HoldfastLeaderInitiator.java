@@ -17,7 +17,7 @@ import org.springframework.integration.leader.event.OnRevokedEvent;
  */
 public final class HoldfastLeaderInitiator implements SmartLifecycle {
 
-    final ElectionRunner election;
+    final ElectionRunner electionRunner;
 
     /**
      * Creates an initiator, which Spring starts together with the application.
@@ -28,9 +28,9 @@ public final class HoldfastLeaderInitiator implements SmartLifecycle {
      *     {@link OnRevokedEvent} even if another one throws, and the hand-over also waits for asynchronous listeners.
      */
     public HoldfastLeaderInitiator(Holdfast holdfast, String lock, ApplicationEventPublisher events) {
-        election = new ElectionRunner(holdfast, lock, term -> {
+        electionRunner = new ElectionRunner(holdfast, lock, term -> {
             Leadership leadership = new Leadership(lock, term);
-            return new TermEvents(
+            return new TermEventPublisher(
                     term,
                     events,
                     new OnGrantedEvent(this, leadership, lock),
@@ -40,7 +40,7 @@ public final class HoldfastLeaderInitiator implements SmartLifecycle {
 
     @Override
     public void start() {
-        election.start();
+        electionRunner.start();
     }
 
     /**
@@ -49,12 +49,12 @@ public final class HoldfastLeaderInitiator implements SmartLifecycle {
      */
     @Override
     public void stop() {
-        election.stop();
+        electionRunner.stop();
     }
 
     @Override
     public void stop(Runnable callback) {
-        election.stop(callback);
+        electionRunner.stop(callback);
     }
 
     /**
@@ -63,17 +63,17 @@ public final class HoldfastLeaderInitiator implements SmartLifecycle {
      */
     @Override
     public boolean isRunning() {
-        return election.isRunning();
+        return electionRunner.isRunning();
     }
 
     /** One leadership term of this pod, which the events carry as their {@link Context}. */
     public static final class Leadership implements Context {
 
-        private final String lock;
+        private final String lockName;
         private final LeaderTerm term;
 
         private Leadership(String lock, LeaderTerm term) {
-            this.lock = lock;
+            this.lockName = lock;
             this.term = term;
         }
 
@@ -94,12 +94,12 @@ public final class HoldfastLeaderInitiator implements SmartLifecycle {
         /** Resigns: ends this term, so that another pod can become the leader. */
         @Override
         public void yield() {
-            term.end();
+            term.markEnded();
         }
 
         @Override
         public String getRole() {
-            return lock;
+            return lockName;
         }
     }
 }

@@ -32,25 +32,25 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
     private static final Logger LOG = System.getLogger(HoldfastLockRegistry.class.getName());
 
     /** The number of cached locks at which {@link #obtain} starts to evict unused ones. */
-    private static final int MANY = 100_000;
+    private static final int EVICTION_SIZE_THRESHOLD = 100_000;
 
-    private static final long UNUSED_MILLISECONDS = 60_000;
+    private static final long EVICTION_IDLE_MILLIS = 60_000;
 
     /**
      * The minimum time between two eviction scans. A scan visits every lock, and evicts nothing if all were used
      * recently.
      */
-    private static final Duration EXPIRY_PERIOD = Duration.ofSeconds(10);
+    private static final Duration MIN_EVICTION_INTERVAL = Duration.ofSeconds(10);
 
     /** The substitute for the empty key, which Spring's registries accept but the sidecar does not. */
-    private static final String EMPTY = "(empty)";
+    private static final String EMPTY_KEY_SUBSTITUTE = "(empty)";
 
     private final Holdfast holdfast;
-    private final String lock;
-    private final Map<String, KeyLock> locks = new ConcurrentHashMap<>();
+    private final String lockName;
+    private final Map<String, KeyLock> locksByKey = new ConcurrentHashMap<>();
     private final AtomicBoolean hasWarnedOfTtl = new AtomicBoolean();
-    private final AtomicBoolean hasWarnedOfHolders = new AtomicBoolean();
-    private volatile long expiredAt = System.nanoTime();
+    private final AtomicBoolean hasWarnedOfMultipleHolders = new AtomicBoolean();
+    private volatile long lastEvictionNanos = System.nanoTime();
 
     /**
      * Creates a registry whose locks are keys of one DistributedLock.
@@ -60,7 +60,7 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
      */
     public HoldfastLockRegistry(Holdfast holdfast, String lock) {
         this.holdfast = holdfast;
-        this.lock = lock;
+        this.lockName = lock;
     }
 
     /**
@@ -72,11 +72,11 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
      */
     @Override
     public Lock obtain(Object lockKey) {
-        if (locks.size() >= MANY && System.nanoTime() - expiredAt > EXPIRY_PERIOD.toNanos()) {
-            expiredAt = System.nanoTime();
-            expireUnusedOlderThan(UNUSED_MILLISECONDS);
+        if (locksByKey.size() >= EVICTION_SIZE_THRESHOLD && System.nanoTime() - lastEvictionNanos > MIN_EVICTION_INTERVAL.toNanos()) {
+            lastEvictionNanos = System.nanoTime();
+            expireUnusedOlderThan(EVICTION_IDLE_MILLIS);
         }
-        return locks.computeIfAbsent(lockKey.toString(), KeyLock::new).view;
+        return locksByKey.computeIfAbsent(lockKey.toString(), KeyLock::new).exposedLock;
     }
 
     /**
@@ -86,7 +86,7 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
      */
     @Override
     public void renewLock(Object lockKey) {
-        KeyLock held = locks.get(lockKey.toString());
+        KeyLock held = locksByKey.get(lockKey.toString());
         if (held == null || !held.isHeld()) {
             throw new IllegalStateException("this thread does not hold " + lockKey);
         }
@@ -97,33 +97,33 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
      * The time to live is ignored, because a lock is renewed until it is unlocked.
      */
     public void renewLock(Object lockKey, Duration ttl) {
-        ignoreTimeToLive();
+        warnThatTtlIsIgnored();
         renewLock(lockKey);
     }
 
-    private void ignoreTimeToLive() {
+    private void warnThatTtlIsIgnored() {
         if (!hasWarnedOfTtl.getAndSet(true)) {
             LOG.log(
                     Level.WARNING,
                     "a time to live has no effect on the keys of {0}, which are held until they are unlocked; to limit"
                             + " that, set maxHold on the DistributedLock",
-                    lock);
+                    lockName);
         }
     }
 
-    private void warnOfSeveralHolders(Lease lease) {
-        if (lease.allowsSeveralHolders() && !hasWarnedOfHolders.getAndSet(true)) {
+    private void warnIfMultipleHolders(Lease lease) {
+        if (lease.allowsSeveralHolders() && !hasWarnedOfMultipleHolders.getAndSet(true)) {
             LOG.log(
                     Level.WARNING,
                     "a LockRegistry needs a lock with holders: 1, but {0} allows several holders, so several pods can"
                             + " hold each key at once; give the registry a separate lock",
-                    lock);
+                    lockName);
         }
     }
 
     @Override
     public void expireUnusedOlderThan(long age) {
-        locks.values().removeIf(each -> each.isUnusedFor(age));
+        locksByKey.values().removeIf(each -> each.isUnusedFor(age));
     }
 
     private final class KeyLock implements Lock {
@@ -131,25 +131,25 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
         private final String key;
 
         /** The object handed to callers: this lock, or its {@code DistributedLock} proxy with Spring Integration 7. */
-        private final Lock view = DistributedLocks.of(this, HoldfastLockRegistry.this::ignoreTimeToLive);
+        private final Lock exposedLock = DistributedLockAdapter.adapt(this, HoldfastLockRegistry.this::warnThatTtlIsIgnored);
 
         /** The in-process lock, which lets only one thread use the lease and provides reentrancy. */
-        private final ReentrantLock local = new ReentrantLock();
+        private final ReentrantLock localLock = new ReentrantLock();
 
-        private volatile long lastUsed = System.nanoTime();
+        private volatile long lastUsedNanos = System.nanoTime();
         private @Nullable Lease lease;
-        private boolean isInterrupted;
+        private boolean hasInterruptedOwner;
 
         KeyLock(String key) {
-            this.key = key.isEmpty() ? EMPTY : key;
+            this.key = key.isEmpty() ? EMPTY_KEY_SUBSTITUTE : key;
         }
 
         boolean isHeld() {
-            return local.isHeldByCurrentThread() && lease != null && lease.isHeld();
+            return localLock.isHeldByCurrentThread() && lease != null && lease.isHeld();
         }
 
         boolean isUnusedFor(long milliseconds) {
-            return !local.isLocked() && System.nanoTime() - lastUsed > milliseconds * 1_000_000;
+            return !localLock.isLocked() && System.nanoTime() - lastUsedNanos > milliseconds * 1_000_000;
         }
 
         @Override
@@ -196,54 +196,54 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
 
         @Override
         public boolean tryLock(long time, TimeUnit unit) throws InterruptedException {
-            long begun = System.nanoTime();
-            if (!local.tryLock(time, unit)) {
+            long startNanos = System.nanoTime();
+            if (!localLock.tryLock(time, unit)) {
                 return false;
             }
             boolean isLocked = false;
             try {
                 // Keep a positive timeout above zero. Zero would wait for a crashed holder's lease, which could exceed
                 // the caller's timeout.
-                isLocked = acquire(time > 0 ? Math.max(unit.toNanos(time) - (System.nanoTime() - begun), 1) : 0);
+                isLocked = acquireLease(time > 0 ? Math.max(unit.toNanos(time) - (System.nanoTime() - startNanos), 1) : 0);
                 return isLocked;
             } finally {
                 if (!isLocked) {
-                    local.unlock();
+                    localLock.unlock();
                 }
             }
         }
 
-        private boolean acquire(long waitNanos) throws InterruptedException {
-            if (local.getHoldCount() > 1) {
+        private boolean acquireLease(long waitNanos) throws InterruptedException {
+            if (localLock.getHoldCount() > 1) {
                 if (!isHeld()) {
                     throw new ConcurrentModificationException(key + " was lost while this thread held it");
                 }
                 return true;
             }
-            Optional<Lease> acquired = holdfast.tryAcquire(lock, key, Duration.ofNanos(waitNanos));
+            Optional<Lease> acquired = holdfast.tryAcquire(lockName, key, Duration.ofNanos(waitNanos));
             acquired.ifPresent(held -> {
-                warnOfSeveralHolders(held);
+                warnIfMultipleHolders(held);
                 lease = held;
                 Thread owner = Thread.currentThread();
-                held.lost().thenRun(() -> interrupt(held, owner));
-                held.onClientClose(() -> interrupt(held, owner));
+                held.lost().thenRun(() -> interruptOwner(held, owner));
+                held.onClientClose(() -> interruptOwner(held, owner));
             });
             return acquired.isPresent();
         }
 
-        private synchronized void interrupt(Lease lost, Thread owner) {
+        private synchronized void interruptOwner(Lease lost, Thread owner) {
             if (lease == lost) {
-                isInterrupted = true;
+                hasInterruptedOwner = true;
                 owner.interrupt();
             }
         }
 
         /** Removes and returns the current lease, and clears the interrupt that its loss may have caused. */
-        private synchronized Lease forget() {
+        private synchronized Lease detachLease() {
             Lease last = Objects.requireNonNull(lease);
             lease = null;
-            if (isInterrupted) {
-                isInterrupted = false;
+            if (hasInterruptedOwner) {
+                hasInterruptedOwner = false;
                 Thread.interrupted(); // Clears an interrupt that the work did not notice.
             }
             return last;
@@ -257,12 +257,12 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
          */
         @Override
         public void unlock() {
-            if (!local.isHeldByCurrentThread()) {
+            if (!localLock.isHeldByCurrentThread()) {
                 throw new IllegalMonitorStateException("this thread does not hold " + key);
             }
             try {
-                if (local.getHoldCount() == 1) {
-                    Lease last = forget();
+                if (localLock.getHoldCount() == 1) {
+                    Lease last = detachLease();
                     boolean wasHeld = last.isHeld();
                     last.close();
                     if (!wasHeld) {
@@ -270,8 +270,8 @@ public final class HoldfastLockRegistry implements ExpirableLockRegistry, Renewa
                     }
                 }
             } finally {
-                lastUsed = System.nanoTime();
-                local.unlock();
+                lastUsedNanos = System.nanoTime();
+                localLock.unlock();
             }
         }
 

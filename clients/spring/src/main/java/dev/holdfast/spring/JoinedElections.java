@@ -20,38 +20,38 @@ import org.springframework.context.SmartLifecycle;
  */
 final class JoinedElections implements SmartLifecycle {
 
-    private final BeanFactory beans;
-    private final Set<String> locks = new ConcurrentSkipListSet<>();
-    private final Map<String, ElectionRunner> elections = new ConcurrentHashMap<>();
-    private final List<ElectionRunner> own = new CopyOnWriteArrayList<>();
+    private final BeanFactory beanFactory;
+    private final Set<String> lockNames = new ConcurrentSkipListSet<>();
+    private final Map<String, ElectionRunner> runnersByLock = new ConcurrentHashMap<>();
+    private final List<ElectionRunner> ownedRunners = new CopyOnWriteArrayList<>();
     private volatile boolean isStarted;
 
-    JoinedElections(BeanFactory beans) {
-        this.beans = beans;
+    JoinedElections(BeanFactory beanFactory) {
+        this.beanFactory = beanFactory;
     }
 
     /** Joins the election for a lock, immediately if the application has started, and otherwise when it starts. */
     void join(String lock) {
-        if (locks.add(lock) && isStarted) {
+        if (lockNames.add(lock) && isStarted) {
             start();
         }
     }
 
-    Set<String> locks() {
-        return locks;
+    Set<String> lockNames() {
+        return lockNames;
     }
 
     /** Returns this process's current or most recent term for a lock, or empty if it has never led. */
-    Optional<LeaderTerm> term(String lock) {
-        return Optional.ofNullable(elections.get(lock)).flatMap(ElectionRunner::term);
+    Optional<LeaderTerm> latestTerm(String lock) {
+        return Optional.ofNullable(runnersByLock.get(lock)).flatMap(ElectionRunner::latestTerm);
     }
 
     /**
      * Calls {@link ElectionRunner#awaitFirstTerm} for the lock's election. If interrupted, returns with the interrupt
      * status set.
      */
-    void awaitFirstTerm(String lock, Schedules.FirstRun run) {
-        ElectionRunner election = elections.get(lock);
+    void awaitFirstTerm(String lock, FirstRunTracker.FirstRun run) {
+        ElectionRunner election = runnersByLock.get(lock);
         try {
             if (election != null) {
                 election.awaitFirstTerm(run);
@@ -64,21 +64,21 @@ final class JoinedElections implements SmartLifecycle {
     @Override
     public void start() {
         isStarted = true;
-        if (locks.isEmpty()) {
+        if (lockNames.isEmpty()) {
             return;
         }
-        if (OptionalLibrary.INTEGRATION.isPresent()) {
-            beans.getBeanProvider(HoldfastLeaderInitiator.class)
-                    .forEach(initiator -> elections.putIfAbsent(initiator.election.lock, initiator.election));
+        if (OptionalLibrary.SPRING_INTEGRATION.isPresent()) {
+            beanFactory.getBeanProvider(HoldfastLeaderInitiator.class)
+                    .forEach(initiator -> runnersByLock.putIfAbsent(initiator.electionRunner.lockName, initiator.electionRunner));
         }
-        beans.getBeanProvider(Holdfast.class)
-                .ifAvailable(holdfast -> locks.forEach(lock -> elections.computeIfAbsent(lock, absent -> {
+        beanFactory.getBeanProvider(Holdfast.class)
+                .ifAvailable(holdfast -> lockNames.forEach(lock -> runnersByLock.computeIfAbsent(lock, absent -> {
                     ElectionRunner election =
-                            new ElectionRunner(holdfast, lock, term -> new ElectionRunner.Listener() {});
-                    own.add(election);
+                            new ElectionRunner(holdfast, lock, term -> new ElectionRunner.TermListener() {});
+                    ownedRunners.add(election);
                     return election;
                 })));
-        own.forEach(ElectionRunner::start);
+        ownedRunners.forEach(ElectionRunner::start);
     }
 
     @Override
@@ -94,7 +94,7 @@ final class JoinedElections implements SmartLifecycle {
     private CompletableFuture<Void> stopAll() {
         isStarted = false;
         List<CompletableFuture<Boolean>> stops = new ArrayList<>();
-        for (ElectionRunner election : own) {
+        for (ElectionRunner election : ownedRunners) {
             CompletableFuture<Boolean> stopped = new CompletableFuture<>();
             election.stop(() -> stopped.complete(true));
             stops.add(stopped);
@@ -104,6 +104,6 @@ final class JoinedElections implements SmartLifecycle {
 
     @Override
     public boolean isRunning() {
-        return isStarted || own.stream().anyMatch(ElectionRunner::isRunning);
+        return isStarted || ownedRunners.stream().anyMatch(ElectionRunner::isRunning);
     }
 }

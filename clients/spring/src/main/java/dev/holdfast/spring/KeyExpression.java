@@ -24,9 +24,9 @@ final class KeyExpression {
      * Matches the default {@code toString} of an object or array, such as {@code com.example.Order@1b6d3586}, anywhere
      * in a key.
      */
-    private static final Pattern IDENTITY = Pattern.compile("[.\\[][A-Z][\\w$]*+;?@[0-9a-f]{5,8}(?![\\w.-])");
+    private static final Pattern DEFAULT_TO_STRING = Pattern.compile("[.\\[][A-Z][\\w$]*+;?@[0-9a-f]{5,8}(?![\\w.-])");
 
-    private final ParameterNameDiscoverer names = new DefaultParameterNameDiscoverer();
+    private final ParameterNameDiscoverer parameterNameDiscoverer = new DefaultParameterNameDiscoverer();
     private final Method method;
     private final SpelExpression expression;
 
@@ -42,14 +42,14 @@ final class KeyExpression {
         } catch (ParseException | IllegalStateException e) {
             throw new IllegalArgumentException("the key " + text + " is no SpEL; write #id or 'order-' + #id", e);
         }
-        check(expression.getAST());
+        validateReferences(expression.getAST());
     }
 
     /**
      * Rejects references to anything but the method's parameters. SpEL evaluates an unknown variable as null, which
      * would give all calls the same key.
      */
-    private void check(SpelNode node) {
+    private void validateReferences(SpelNode node) {
         String text = node.toStringAST();
         if (node instanceof PropertyOrFieldReference) {
             throw new IllegalArgumentException("the key has the word " + text + "; write #" + text
@@ -65,12 +65,12 @@ final class KeyExpression {
         }
         // In a.b.c, only a must be a parameter. The other parts are its properties.
         for (int i = 0; i < (node instanceof CompoundExpression ? 1 : node.getChildCount()); i++) {
-            check(node.getChild(i));
+            validateReferences(node.getChild(i));
         }
     }
 
     private boolean isParameter(String name) {
-        return List.of(Objects.requireNonNullElse(names.getParameterNames(method), new String[0]))
+        return List.of(Objects.requireNonNullElse(parameterNameDiscoverer.getParameterNames(method), new String[0]))
                         .contains(name)
                 || (name.matches("[ap]\\d{1,3}") && Integer.parseInt(name.substring(1)) < method.getParameterCount());
     }
@@ -81,8 +81,8 @@ final class KeyExpression {
      * @throws IllegalArgumentException if the value is null, empty, a collection or an array, or its string form would
      *     differ between pods
      */
-    String of(Object[] arguments) {
-        Object value = expression.getValue(new MethodBasedEvaluationContext(method, method, arguments, names));
+    String evaluate(Object[] arguments) {
+        Object value = expression.getValue(new MethodBasedEvaluationContext(method, method, arguments, parameterNameDiscoverer));
         String problem = "the key " + expression.getExpressionString() + " of " + method.getName();
         if (value == null || value.toString().isEmpty()) {
             throw new IllegalArgumentException(problem + " is null or empty");
@@ -91,7 +91,7 @@ final class KeyExpression {
             throw new IllegalArgumentException(problem + " has several values; call Holdfast.withKeys");
         }
         String text = value.toString();
-        if (IDENTITY.matcher(text).find()) {
+        if (DEFAULT_TO_STRING.matcher(text).find()) {
             throw new IllegalArgumentException(problem + " has an object with no toString of its own; use its id");
         }
         return text;

@@ -10,17 +10,17 @@ import java.util.Set;
 public final class LeaderStatus {
 
     private final JoinedElections elections;
-    private final Optional<String> configured;
+    private final Optional<String> defaultLockName;
 
     /**
      * Creates the bean, and joins the election of the configured lock.
      *
-     * @param configured the lock that the property {@code holdfast.leader} names, if any
+     * @param defaultLockName the lock that the property {@code holdfast.leader} names, if any
      */
-    LeaderStatus(JoinedElections elections, Optional<String> configured) {
+    LeaderStatus(JoinedElections elections, Optional<String> defaultLockName) {
         this.elections = elections;
-        this.configured = configured;
-        configured.ifPresent(elections::join);
+        this.defaultLockName = defaultLockName;
+        defaultLockName.ifPresent(elections::join);
     }
 
     /**
@@ -30,7 +30,7 @@ public final class LeaderStatus {
      * @throws IllegalStateException if there is no such lock
      */
     public boolean isLeader() {
-        Set<String> locks = configured.map(Set::of).orElseGet(elections::locks);
+        Set<String> locks = defaultLockName.map(Set::of).orElseGet(elections::lockNames);
         if (locks.size() != 1) {
             throw new IllegalStateException(
                     "this process takes part in the elections " + locks + "; set holdfast.leader, or pass a lock");
@@ -44,10 +44,10 @@ public final class LeaderStatus {
      * @throws IllegalArgumentException if neither {@code holdfast.leader} nor a {@link LeaderOnly} names it
      */
     public boolean isLeader(String lock) {
-        if (!elections.locks().contains(lock)) {
-            throw new IllegalArgumentException("this process takes part in the elections " + elections.locks()
+        if (!elections.lockNames().contains(lock)) {
+            throw new IllegalArgumentException("this process takes part in the elections " + elections.lockNames()
                     + "; name " + lock + " in holdfast.leader or in @LeaderOnly");
         }
-        return elections.term(lock).filter(LeaderTerm::isLeader).isPresent();
+        return elections.latestTerm(lock).filter(LeaderTerm::isLeader).isPresent();
     }
 }

@@ -21,24 +21,24 @@ final class LeaderTerm {
      * The minimum time from the start of the latest run to the end of the term. The schedulers of two pods do not fire
      * at the same instant, so a successor that took over sooner could repeat a short run.
      */
-    private static final Duration SHORTEST_RUN = Duration.ofMillis(500);
+    private static final Duration MIN_HOLD_AFTER_RUN_START = Duration.ofMillis(500);
 
-    private static final long POLL_MILLISECONDS = 20;
+    private static final long POLL_INTERVAL_MILLIS = 20;
 
     final Lease lease;
     private final Leader leader;
     private final Consumer<Method> onLongRun;
     private final CountDownLatch ended = new CountDownLatch(1);
-    private final Map<Thread, Run> running = new HashMap<>();
-    private final Set<Thread> interrupted = new HashSet<>();
-    private long lastRunAt = System.nanoTime() - SHORTEST_RUN.toNanos();
+    private final Map<Thread, ActiveRun> runsByThread = new HashMap<>();
+    private final Set<Thread> interruptedThreads = new HashSet<>();
+    private long lastRunStartNanos = System.nanoTime() - MIN_HOLD_AFTER_RUN_START.toNanos();
 
     /**
      * One running call of a {@link LeaderOnly} method.
      *
-     * @param begunAt the {@link System#nanoTime} at which the call started
+     * @param startNanos the {@link System#nanoTime} at which the call started
      */
-    private record Run(Method method, long begunAt) {}
+    private record ActiveRun(Method method, long startNanos) {}
 
     /**
      * Creates a term for a newly acquired lease.
@@ -60,7 +60,7 @@ final class LeaderTerm {
     }
 
     /** Marks the term as ended, so that no new run can start. Does not wait for runs in progress. */
-    void end() {
+    void markEnded() {
         ended.countDown();
     }
 
@@ -71,37 +71,37 @@ final class LeaderTerm {
     }
 
     private synchronized void reportLongRuns() {
-        running.values().stream()
-                .filter(run -> isOverdue(run.begunAt()))
-                .map(Run::method)
+        runsByThread.values().stream()
+                .filter(run -> exceedsHandOverTimeout(run.startNanos()))
+                .map(ActiveRun::method)
                 .forEach(onLongRun);
     }
 
-    private boolean isOverdue(long begunAt) {
-        return System.nanoTime() - begunAt > handOverTimeout().toNanos();
+    private boolean exceedsHandOverTimeout(long startNanos) {
+        return System.nanoTime() - startNanos > handOverTimeout().toNanos();
     }
 
     /**
      * Registers a run on the calling thread if the term is active. If this returns true, the caller must call
-     * {@link #leave}.
+     * {@link #exitRun}.
      */
-    synchronized boolean enter(Method method) {
+    synchronized boolean tryEnterRun(Method method) {
         if (!isLeader()) {
             return false;
         }
-        lastRunAt = System.nanoTime();
-        running.put(Thread.currentThread(), new Run(method, lastRunAt));
+        lastRunStartNanos = System.nanoTime();
+        runsByThread.put(Thread.currentThread(), new ActiveRun(method, lastRunStartNanos));
         return true;
     }
 
-    synchronized boolean runsOnThisThread() {
-        return running.containsKey(Thread.currentThread());
+    synchronized boolean hasRunOnCurrentThread() {
+        return runsByThread.containsKey(Thread.currentThread());
     }
 
-    synchronized void leave() {
+    synchronized void exitRun() {
         reportLongRuns();
-        running.remove(Thread.currentThread());
-        if (interrupted.remove(Thread.currentThread())) {
+        runsByThread.remove(Thread.currentThread());
+        if (interruptedThreads.remove(Thread.currentThread())) {
             Thread.interrupted(); // Clears an interrupt that the run did not notice.
         }
         notifyAll();
@@ -111,16 +111,16 @@ final class LeaderTerm {
      * Ends the term, and waits for its runs to finish. Interrupts them if the lease is lost or the hand-over timeout
      * passes.
      */
-    synchronized void finish() {
-        end();
-        long begun = System.nanoTime();
-        while (!running.isEmpty() || System.nanoTime() - lastRunAt < SHORTEST_RUN.toNanos()) {
+    synchronized void endAndAwaitRuns() {
+        markEnded();
+        long startNanos = System.nanoTime();
+        while (!runsByThread.isEmpty() || System.nanoTime() - lastRunStartNanos < MIN_HOLD_AFTER_RUN_START.toNanos()) {
             boolean isCovered = lease.isHeld() || lease.isHandingOver();
-            if (!isCovered || isOverdue(begun)) {
-                running.keySet().stream().filter(interrupted::add).forEach(Thread::interrupt);
+            if (!isCovered || exceedsHandOverTimeout(startNanos)) {
+                runsByThread.keySet().stream().filter(interruptedThreads::add).forEach(Thread::interrupt);
             }
             try {
-                wait(POLL_MILLISECONDS);
+                wait(POLL_INTERVAL_MILLIS);
             } catch (InterruptedException e) {
                 // Keep waiting, because returning would let the next pod lead. If the interrupt was meant to stop the
                 // election, ElectionRunner repeats it.

@@ -5,11 +5,11 @@ import org.springframework.util.ClassUtils;
 
 /** The optional dependencies of the starter. Check that one is present before using any of its classes. */
 enum OptionalLibrary {
-    INTEGRATION("org.springframework.integration.support.locks.LockRegistry"),
-    TRANSACTIONS("org.springframework.transaction.support.TransactionSynchronizationManager"),
+    SPRING_INTEGRATION("org.springframework.integration.support.locks.LockRegistry"),
+    SPRING_TRANSACTIONS("org.springframework.transaction.support.TransactionSynchronizationManager"),
     JPA("org.springframework.orm.jpa.EntityManagerHolder", "jakarta.persistence.EntityManager"),
     HIBERNATE("org.hibernate.Session"),
-    FENCING("dev.holdfast.jdbc.FencedDataSource"),
+    HOLDFAST_JDBC("dev.holdfast.jdbc.FencedDataSource"),
     SHEDLOCK("net.javacrumbs.shedlock.core.LockProvider");
 
     private final boolean isPresent;
@@ -23,14 +23,14 @@ enum OptionalLibrary {
      * Makes this module read the unnamed module. An application on the module path may leave the optional libraries on
      * the class path, which a named module cannot access by default.
      */
-    static void readClassPath() {
+    static void addReadsToUnnamedModule() {
         OptionalLibrary.class
                 .getModule()
                 .addReads(ClassLoader.getSystemClassLoader().getUnnamedModule());
     }
 
     boolean isPresent() {
-        readClassPath();
+        addReadsToUnnamedModule();
         return isPresent;
     }
 }

@@ -20,24 +20,24 @@ import org.springframework.context.ApplicationContext;
  */
 final class ShedLockMigration implements BeanPostProcessor, SmartInitializingSingleton {
 
-    private final ApplicationContext application;
+    private final ApplicationContext applicationContext;
 
     /**
      * Set while a thread is inside a wrapped provider. One provider bean may delegate to another, which must not take
      * Holdfast's lock a second time.
      */
-    private final ThreadLocal<Boolean> isLocking = new ThreadLocal<>();
+    private final ThreadLocal<Boolean> isInsideWrappedProvider = new ThreadLocal<>();
 
-    ShedLockMigration(ApplicationContext application) {
-        this.application = application;
+    ShedLockMigration(ApplicationContext applicationContext) {
+        this.applicationContext = applicationContext;
     }
 
     @Override
     public Object postProcessAfterInitialization(Object bean, String name) {
-        if (bean instanceof LockProvider previous && !usesHoldfast(previous)) {
+        if (bean instanceof LockProvider previousProvider && !usesHoldfast(previousProvider)) {
             Optional<HoldfastLockProvider> holdfast = holdfastProvider();
             if (holdfast.isPresent()) {
-                return new Replacement(new MigratingLockProvider(holdfast.get(), previous), previous);
+                return new MigratingProviderWrapper(new MigratingLockProvider(holdfast.get(), previousProvider), previousProvider);
             }
         }
         return bean;
@@ -49,12 +49,12 @@ final class ShedLockMigration implements BeanPostProcessor, SmartInitializingSin
         if (holdfastProvider().isEmpty()) {
             return;
         }
-        Optional<String> finalLock = read(StarterProperties.SHEDLOCK);
-        if (finalLock.isPresent() && !finalLock.equals(read(StarterProperties.SHEDLOCK_MIGRATION))) {
+        Optional<String> finalLock = readProperty(StarterProperties.SHEDLOCK);
+        if (finalLock.isPresent() && !finalLock.equals(readProperty(StarterProperties.SHEDLOCK_MIGRATION))) {
             throw new IllegalStateException(
                     "holdfast.shedlock and holdfast.shedlock-migration name different locks; name the same lock in both steps");
         }
-        Map<String, LockProvider> providers = application.getBeansOfType(LockProvider.class);
+        Map<String, LockProvider> providers = applicationContext.getBeansOfType(LockProvider.class);
         providers.forEach((name, provider) -> {
             if (!usesHoldfast(provider)) {
                 throw new IllegalStateException("holdfast.shedlock-migration cannot add Holdfast's lock to the bean "
@@ -71,7 +71,7 @@ final class ShedLockMigration implements BeanPostProcessor, SmartInitializingSin
     private static boolean usesHoldfast(LockProvider provider) {
         return provider instanceof HoldfastLockProvider
                 || provider instanceof MigratingLockProvider
-                || provider instanceof Replacement;
+                || provider instanceof MigratingProviderWrapper;
     }
 
     /**
@@ -79,38 +79,38 @@ final class ShedLockMigration implements BeanPostProcessor, SmartInitializingSin
      * Spring AOT build always includes this bean.
      */
     private Optional<HoldfastLockProvider> holdfastProvider() {
-        return read(StarterProperties.SHEDLOCK_MIGRATION)
+        return readProperty(StarterProperties.SHEDLOCK_MIGRATION)
                 .flatMap(lock -> Optional.ofNullable(
-                                application.getBeanProvider(Holdfast.class).getIfAvailable())
-                        .filter(holdfast -> StarterProperties.isOn(application.getEnvironment(), holdfast))
+                                applicationContext.getBeanProvider(Holdfast.class).getIfAvailable())
+                        .filter(holdfast -> StarterProperties.isStarterEnabled(applicationContext.getEnvironment(), holdfast))
                         .map(holdfast -> new HoldfastLockProvider(holdfast, lock)));
     }
 
-    private Optional<String> read(String property) {
-        return StarterProperties.read(application.getEnvironment(), property);
+    private Optional<String> readProperty(String property) {
+        return StarterProperties.read(applicationContext.getEnvironment(), property);
     }
 
     /** Wraps one provider bean. It takes both locks, or only the previous one when called from another wrapped bean. */
-    private final class Replacement implements ExtensibleLockProvider {
+    private final class MigratingProviderWrapper implements ExtensibleLockProvider {
 
-        private final LockProvider both;
-        private final LockProvider previous;
+        private final LockProvider migratingProvider;
+        private final LockProvider previousProvider;
 
-        Replacement(LockProvider both, LockProvider previous) {
-            this.both = both;
-            this.previous = previous;
+        MigratingProviderWrapper(LockProvider migratingProvider, LockProvider previousProvider) {
+            this.migratingProvider = migratingProvider;
+            this.previousProvider = previousProvider;
         }
 
         @Override
-        public Optional<SimpleLock> lock(LockConfiguration terms) {
-            if (isLocking.get() != null) {
-                return previous.lock(terms);
+        public Optional<SimpleLock> lock(LockConfiguration config) {
+            if (isInsideWrappedProvider.get() != null) {
+                return previousProvider.lock(config);
             }
-            isLocking.set(true);
+            isInsideWrappedProvider.set(true);
             try {
-                return both.lock(terms);
+                return migratingProvider.lock(config);
             } finally {
-                isLocking.remove();
+                isInsideWrappedProvider.remove();
             }
         }
     }

@@ -24,7 +24,7 @@ final class StarterProperties {
      * Returns the {@code holdfast.*} properties that the starter does not recognize. Environment variables are ignored,
      * because the pod has unrelated ones with the prefix {@code HOLDFAST_}.
      */
-    static List<String> unknown(Environment environment) {
+    static List<String> findUnknownProperties(Environment environment) {
         if (!(environment instanceof ConfigurableEnvironment configurable)) {
             return List.of();
         }
@@ -43,12 +43,12 @@ final class StarterProperties {
      * Whether the starter's properties take effect: either {@code holdfast.url} is set, or the client is an in-memory
      * one and that property is not {@code false}. A sidecar client that the application declares itself is not enough.
      */
-    static boolean isOn(Environment environment, @Nullable Holdfast holdfast) {
+    static boolean isStarterEnabled(Environment environment, @Nullable Holdfast holdfast) {
         return read(environment, URL).isPresent()
-                || (holdfast != null && holdfast.isInMemory() && !isSwitchedOff(environment));
+                || (holdfast != null && holdfast.isInMemory() && !isExplicitlyDisabled(environment));
     }
 
-    static boolean isSwitchedOff(Environment environment) {
+    static boolean isExplicitlyDisabled(Environment environment) {
         return environment.getProperty(URL, "").strip().equalsIgnoreCase("false");
     }
 

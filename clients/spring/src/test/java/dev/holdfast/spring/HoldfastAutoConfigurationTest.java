@@ -41,7 +41,7 @@ class HoldfastAutoConfigurationTest {
 
     @Test
     void unknownPropertyGetsAWarning() {
-        Logger logger = Logger.getLogger(MissingBeans.class.getName());
+        Logger logger = Logger.getLogger("dev.holdfast.spring.MissingBeans");
         List<Object> reported = new ArrayList<>();
         logger.setFilter(entry -> !reported.add(entry.getParameters()[0]));
         try {

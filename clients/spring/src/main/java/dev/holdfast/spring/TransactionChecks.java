@@ -9,21 +9,21 @@ import org.springframework.transaction.event.TransactionalEventListener;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /** Keeps a {@link Locked} method from joining a transaction that began before its key was acquired. */
-final class OpenTransactions {
+final class TransactionChecks {
 
-    private static final String OWN = "@Transactional(propagation = REQUIRES_NEW)";
+    private static final String REQUIRES_NEW_ANNOTATION = "@Transactional(propagation = REQUIRES_NEW)";
 
-    private OpenTransactions() {}
+    private TransactionChecks() {}
 
     /**
      * Rejects a transactional event listener that would join the transaction of its event. This is checked at startup,
      * because at run time Spring would only log the failure for each event.
      */
-    static void checkListener(Method method) {
+    static void validateTransactionalListener(Method method) {
         if (AnnotatedElementUtils.hasAnnotation(method, TransactionalEventListener.class)
                 && !isAsync(method)
-                && !beginsItsOwn(method)) {
-            throw Guard.refusal(method, "it would join the transaction of its event; add " + OWN + ", or @Async");
+                && !requiresNewTransaction(method)) {
+            throw GuardedMethod.cannotGuardError(method, "it would join the transaction of its event; add " + REQUIRES_NEW_ANNOTATION + ", or @Async");
         }
     }
 
@@ -35,19 +35,19 @@ final class OpenTransactions {
      * @throws IllegalStateException if the thread has an open transaction, or a completed one that the method would
      *     join
      */
-    static boolean check(Method method) {
+    static boolean requireNoOpenTransaction(Method method) {
         if (!TransactionSynchronizationManager.isActualTransactionActive()) {
             return false;
         }
         String transaction = "the transaction " + TransactionSynchronizationManager.getCurrentTransactionName();
-        if (!hasEnded()) {
-            throw Guard.refusal(
+        if (!isAfterCompletion()) {
+            throw GuardedMethod.cannotGuardError(
                     method,
                     transaction + " is already open; call this method outside it, or put @Locked on the method that"
                             + " begins it");
         }
-        if (!beginsItsOwn(method)) {
-            throw Guard.refusal(method, transaction + " has ended, and would not commit its writes; add " + OWN);
+        if (!requiresNewTransaction(method)) {
+            throw GuardedMethod.cannotGuardError(method, transaction + " has ended, and would not commit its writes; add " + REQUIRES_NEW_ANNOTATION);
         }
         return true;
     }
@@ -56,7 +56,7 @@ final class OpenTransactions {
      * Whether the thread's transaction has completed but is still bound to the thread. That is the case while Spring
      * calls the listeners of a commit or a rollback.
      */
-    static boolean hasEnded() {
+    static boolean isAfterCompletion() {
         return TransactionSynchronizationManager.isActualTransactionActive()
                 && !TransactionSynchronizationManager.isSynchronizationActive();
     }
@@ -66,7 +66,7 @@ final class OpenTransactions {
                 || AnnotatedElementUtils.hasAnnotation(method.getDeclaringClass(), Async.class);
     }
 
-    private static boolean beginsItsOwn(Method method) {
+    private static boolean requiresNewTransaction(Method method) {
         Transactional own = AnnotatedElementUtils.findMergedAnnotation(method, Transactional.class);
         return own != null && own.propagation() == Propagation.REQUIRES_NEW;
     }

@@ -29,14 +29,14 @@ import org.springframework.util.ReflectionUtils;
 /**
  * A method annotated with {@link Locked} or {@link LeaderOnly}, with the annotation's validated and resolved settings.
  *
- * @param key the expression that computes the key, or empty for {@link LeaderOnly}
+ * @param keyExpression the expression that computes the key, or empty for {@link LeaderOnly}
  */
-record Guard(Method method, String lock, Optional<KeyExpression> key, Duration waitFor) {
+record GuardedMethod(Method method, String lockName, Optional<KeyExpression> keyExpression, Duration waitFor) {
 
-    private static final Set<String> ASYNC_RESPONSES =
+    private static final Set<String> ASYNC_RESPONSE_TYPE_NAMES =
             Set.of("DeferredResult", "WebAsyncTask", "ResponseBodyEmitter", "SseEmitter", "StreamingResponseBody");
 
-    static boolean isOn(Method method) {
+    static boolean hasGuardAnnotation(Method method) {
         return AnnotatedElementUtils.hasAnnotation(method, Locked.class)
                 || AnnotatedElementUtils.hasAnnotation(method, LeaderOnly.class);
     }
@@ -46,58 +46,58 @@ record Guard(Method method, String lock, Optional<KeyExpression> key, Duration w
      *
      * @throws IllegalStateException if no proxy can intercept the method, or the annotation is invalid
      */
-    static Guard of(Method method, Environment environment) {
+    static GuardedMethod of(Method method, Environment environment) {
         LeaderOnly leader = AnnotatedElementUtils.findMergedAnnotation(method, LeaderOnly.class);
         Locked locked = AnnotatedElementUtils.findMergedAnnotation(method, Locked.class);
         try {
-            checkCallsPassTheProxy(method);
+            requireInterceptable(method);
             require(leader == null || locked == null, "it has both annotations; put one on a method of another bean");
             require(
-                    !returnsBeforeItsWork(method),
+                    !hasAsyncOrLazyResult(method),
                     "its work goes on after it has returned; wait for the work in the method, and return a plain result");
             if (locked != null) {
-                if (OptionalLibrary.TRANSACTIONS.isPresent()) {
-                    OpenTransactions.checkListener(method);
+                if (OptionalLibrary.SPRING_TRANSACTIONS.isPresent()) {
+                    TransactionChecks.validateTransactionalListener(method);
                 }
-                return new Guard(
+                return new GuardedMethod(
                         method,
-                        lock(locked.lock(), StarterProperties.LOCK, environment),
+                        resolveLockName(locked.lock(), StarterProperties.LOCK, environment),
                         Optional.of(new KeyExpression(environment.resolveRequiredPlaceholders(locked.key()), method)),
-                        duration(environment.resolveRequiredPlaceholders(locked.waitFor())));
+                        parseWaitFor(environment.resolveRequiredPlaceholders(locked.waitFor())));
             }
             require(method.getReturnType() == void.class, "a standby would have no result; make the method void");
             require(
-                    !runsAtTheStart(method),
+                    !isStartupCallback(method),
                     "a process rarely leads when it starts, so no pod would run it; call Holdfast.once, or listen for"
                             + " OnGrantedEvent");
             String name = leader == null ? "" : leader.value();
-            return new Guard(
-                    method, lock(name, StarterProperties.LEADER, environment), Optional.empty(), Duration.ZERO);
+            return new GuardedMethod(
+                    method, resolveLockName(name, StarterProperties.LEADER, environment), Optional.empty(), Duration.ZERO);
         } catch (IllegalArgumentException e) {
-            throw refusal(method, String.valueOf(e.getMessage()));
+            throw cannotGuardError(method, String.valueOf(e.getMessage()));
         }
     }
 
-    static IllegalStateException refusal(Method method, String why) {
+    static IllegalStateException cannotGuardError(Method method, String why) {
         String annotation = AnnotatedElementUtils.hasAnnotation(method, Locked.class) ? "@Locked" : "@LeaderOnly";
-        return new IllegalStateException(annotation + " cannot guard " + nameOf(method) + ": " + why);
+        return new IllegalStateException(annotation + " cannot guard " + qualifiedNameOf(method) + ": " + why);
     }
 
-    static String nameOf(Method method) {
+    static String qualifiedNameOf(Method method) {
         return method.getDeclaringClass().getName() + '.' + method.getName();
     }
 
     /** Returns the methods of a class that are annotated with {@link Locked} or {@link LeaderOnly}. */
-    static List<Method> methodsOf(Class<?> type) {
+    static List<Method> findAnnotatedMethods(Class<?> type) {
         if (!AnnotationUtils.isCandidateClass(type, Locked.class)) {
             return List.of();
         }
         return Stream.of(ReflectionUtils.getUniqueDeclaredMethods(type, ReflectionUtils.USER_DECLARED_METHODS))
-                .filter(Guard::isOn)
+                .filter(GuardedMethod::hasGuardAnnotation)
                 .toList();
     }
 
-    private static void checkCallsPassTheProxy(Method method) {
+    private static void requireInterceptable(Method method) {
         int modifiers = method.getModifiers() & (Modifier.PRIVATE | Modifier.STATIC | Modifier.FINAL);
         require(
                 modifiers == 0,
@@ -109,18 +109,18 @@ record Guard(Method method, String lock, Optional<KeyExpression> key, Duration w
         require(!isCallback, "Spring calls it without its proxy; call it later, from another bean");
     }
 
-    private static boolean runsAtTheStart(Method method) {
+    private static boolean isStartupCallback(Method method) {
         Class<?> bean = method.getDeclaringClass();
         boolean isRunner =
                 ApplicationRunner.class.isAssignableFrom(bean) || CommandLineRunner.class.isAssignableFrom(bean);
         return (isRunner && method.getName().equals("run"))
-                || eventsOf(method)
+                || listenedEventTypes(method)
                         .anyMatch(event -> SpringApplicationEvent.class.isAssignableFrom(event)
                                 || event == ContextRefreshedEvent.class);
     }
 
     /** Returns the event types that the method listens for, or none if it is not an event listener. */
-    static Stream<Class<?>> eventsOf(Method method) {
+    static Stream<Class<?>> listenedEventTypes(Method method) {
         EventListener listener = AnnotatedElementUtils.findMergedAnnotation(method, EventListener.class);
         if (listener == null) {
             return method.getName().equals("onApplicationEvent")
@@ -131,7 +131,7 @@ record Guard(Method method, String lock, Optional<KeyExpression> key, Duration w
     }
 
     /** Whether the method's result is asynchronous or lazy, so that its work continues after it has returned. */
-    static boolean returnsBeforeItsWork(Method method) {
+    static boolean hasAsyncOrLazyResult(Method method) {
         Class<?> type = method.getReturnType();
         if (type.getSimpleName().equals("ResponseEntity")) {
             type = ResolvableType.forMethodReturnType(method).getGeneric().toClass();
@@ -145,11 +145,11 @@ record Guard(Method method, String lock, Optional<KeyExpression> key, Duration w
                                 Callable.class,
                                 BaseStream.class)
                         .anyMatch(lazy -> lazy.isAssignableFrom(result))
-                || ASYNC_RESPONSES.contains(result.getSimpleName())
+                || ASYNC_RESPONSE_TYPE_NAMES.contains(result.getSimpleName())
                 || ReactiveAdapterRegistry.getSharedInstance().getAdapter(result) != null;
     }
 
-    private static String lock(String given, String property, Environment environment) {
+    private static String resolveLockName(String given, String property, Environment environment) {
         String name = given.isEmpty()
                 ? StarterProperties.read(environment, property).orElse("")
                 : environment.resolveRequiredPlaceholders(given).strip();
@@ -157,7 +157,7 @@ record Guard(Method method, String lock, Optional<KeyExpression> key, Duration w
         return name;
     }
 
-    private static Duration duration(String text) {
+    private static Duration parseWaitFor(String text) {
         require(
                 text.equals("0") || !text.matches("\\d+"),
                 "waitFor has no unit; write " + text + "s or " + text + "ms");
@@ -166,9 +166,9 @@ record Guard(Method method, String lock, Optional<KeyExpression> key, Duration w
         return wait;
     }
 
-    private static void require(boolean condition, String otherwise) {
+    private static void require(boolean condition, String errorMessage) {
         if (!condition) {
-            throw new IllegalArgumentException(otherwise);
+            throw new IllegalArgumentException(errorMessage);
         }
     }
 }

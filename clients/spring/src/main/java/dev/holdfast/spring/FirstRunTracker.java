@@ -24,31 +24,31 @@ import org.springframework.util.ClassUtils;
  * delay. That run would come before any leader is elected, so it has to wait for the election. Cron tasks are excluded,
  * because the previous leader may already have done the run. Thread-safe.
  */
-final class Schedules implements SmartInitializingSingleton {
+final class FirstRunTracker implements SmartInitializingSingleton {
 
-    private static final Logger LOG = System.getLogger(Schedules.class.getName());
+    private static final Logger LOG = System.getLogger("dev.holdfast.spring.Schedules");
 
     /**
      * The task period from which a warning says that rollouts can starve the task. Applications are rarely deployed
      * more often than this, so a task with a shorter period still runs between two rollouts.
      */
-    private static final Duration LONG_PERIOD = Duration.ofHours(1);
+    private static final Duration LONG_PERIOD_WARNING_THRESHOLD = Duration.ofHours(1);
 
-    private final ListableBeanFactory beans;
-    private final Guards guards;
-    private final Map<Method, FirstRun> pending = new ConcurrentHashMap<>();
+    private final ListableBeanFactory beanFactory;
+    private final GuardedMethodRegistry guardedMethodRegistry;
+    private final Map<Method, FirstRun> pendingFirstRuns = new ConcurrentHashMap<>();
 
     /**
      * The timing of a scheduled task's first run.
      *
-     * @param delay the time from the start of the scheduler to the first run
+     * @param initialDelay the time from the start of the scheduler to the first run
      * @param period the time from the first run to the second
      */
-    record FirstRun(Duration delay, Duration period) {}
+    record FirstRun(Duration initialDelay, Duration period) {}
 
-    Schedules(ListableBeanFactory beans, Guards guards) {
-        this.beans = beans;
-        this.guards = guards;
+    FirstRunTracker(ListableBeanFactory beanFactory, GuardedMethodRegistry guardedMethodRegistry) {
+        this.beanFactory = beanFactory;
+        this.guardedMethodRegistry = guardedMethodRegistry;
     }
 
     /**
@@ -56,23 +56,23 @@ final class Schedules implements SmartInitializingSingleton {
      * methods.
      */
     Optional<FirstRun> takeFirstRun(Method method) {
-        return Optional.ofNullable(pending.remove(method));
+        return Optional.ofNullable(pendingFirstRuns.remove(method));
     }
 
     @Override
     public void afterSingletonsInstantiated() {
-        List<Guard> all = guards.leaderOnly();
+        List<GuardedMethod> all = guardedMethodRegistry.leaderOnlyMethods();
         if (all.isEmpty()) {
             return;
         }
-        List<Task> tasks = beans.getBeansOfType(ScheduledTaskHolder.class, false, false).values().stream()
+        List<Task> tasks = beanFactory.getBeansOfType(ScheduledTaskHolder.class, false, false).values().stream()
                 .flatMap(holder -> holder.getScheduledTasks().stream())
                 .map(ScheduledTask::getTask)
                 .toList();
-        for (Guard guard : all) {
+        for (GuardedMethod guardedMethod : all) {
             for (Task task : tasks) {
-                if (calls(task, guard.method())) {
-                    firstRun(task).ifPresent(run -> add(guard.method(), run));
+                if (invokesMethod(task, guardedMethod.method())) {
+                    firstRun(task).ifPresent(run -> addPendingFirstRun(guardedMethod.method(), run));
                 }
             }
         }
@@ -82,7 +82,7 @@ final class Schedules implements SmartInitializingSingleton {
      * Whether the scheduled task invokes the method. It compares the task's string form, which is the qualified method
      * name that Actuator shows. With a JDK proxy, that name is qualified by an interface.
      */
-    private static boolean calls(Task task, Method method) {
+    private static boolean invokesMethod(Task task, Method method) {
         Class<?> type = method.getDeclaringClass();
         return Stream.concat(Stream.of(type), ClassUtils.getAllInterfacesForClassAsSet(type).stream())
                 .anyMatch(each -> task.toString().equals(each.getName() + '.' + method.getName()));
@@ -97,15 +97,15 @@ final class Schedules implements SmartInitializingSingleton {
                 : Optional.empty();
     }
 
-    private void add(Method method, FirstRun run) {
-        pending.put(method, run);
-        if (run.period().compareTo(LONG_PERIOD) >= 0) {
+    private void addPendingFirstRun(Method method, FirstRun run) {
+        pendingFirstRuns.put(method, run);
+        if (run.period().compareTo(LONG_PERIOD_WARNING_THRESHOLD) >= 0) {
             LOG.log(
                     Level.WARNING,
                     "rollouts can keep {0} from running: its schedule begins with each process, and a pod that starts as a"
                             + " standby skips the first run; use a cron expression, or call Holdfast.once from a task with"
                             + " a short period",
-                    Guard.nameOf(method));
+                    GuardedMethod.qualifiedNameOf(method));
         }
     }
 }

@@ -13,24 +13,24 @@ import org.springframework.util.ClassUtils;
  * Warns at startup about {@code holdfast.*} properties that have no effect, because they are unknown or their beans
  * were not created. Otherwise the pod could hold its lock while the application waits for an event that never comes.
  */
-final class MissingBeans implements SmartInitializingSingleton {
+final class IgnoredPropertyWarnings implements SmartInitializingSingleton {
 
-    private static final Logger LOG = System.getLogger(MissingBeans.class.getName());
-    private static final String INTEGRATION = "org.springframework.integration.support.locks.LockRegistry";
+    private static final Logger LOG = System.getLogger("dev.holdfast.spring.MissingBeans");
+    private static final String LOCK_REGISTRY_CLASS_NAME = "org.springframework.integration.support.locks.LockRegistry";
 
-    private final ApplicationContext application;
-    private final Guards guards;
+    private final ApplicationContext applicationContext;
+    private final GuardedMethodRegistry guardedMethodRegistry;
     private final JoinedElections elections;
 
-    MissingBeans(ApplicationContext application, Guards guards, JoinedElections elections) {
-        this.guards = guards;
+    IgnoredPropertyWarnings(ApplicationContext applicationContext, GuardedMethodRegistry guardedMethodRegistry, JoinedElections elections) {
+        this.guardedMethodRegistry = guardedMethodRegistry;
         this.elections = elections;
-        this.application = application;
+        this.applicationContext = applicationContext;
     }
 
     @Override
     public void afterSingletonsInstantiated() {
-        for (String name : StarterProperties.unknown(application.getEnvironment())) {
+        for (String name : StarterProperties.findUnknownProperties(applicationContext.getEnvironment())) {
             LOG.log(
                     Level.WARNING,
                     "the starter ignores {0}; it knows holdfast.url, holdfast.leader, holdfast.lock,"
@@ -42,13 +42,13 @@ final class MissingBeans implements SmartInitializingSingleton {
                         StarterProperties.LOCK,
                         StarterProperties.SHEDLOCK,
                         StarterProperties.SHEDLOCK_MIGRATION)
-                .filter(this::isSet)
+                .filter(this::isPropertySet)
                 .toList();
-        if (named.isEmpty() || StarterProperties.isSwitchedOff(application.getEnvironment())) {
+        if (named.isEmpty() || StarterProperties.isExplicitlyDisabled(applicationContext.getEnvironment())) {
             return;
         }
-        Holdfast holdfast = application.getBeanProvider(Holdfast.class).getIfUnique();
-        if (!StarterProperties.isOn(application.getEnvironment(), holdfast)) {
+        Holdfast holdfast = applicationContext.getBeanProvider(Holdfast.class).getIfUnique();
+        if (!StarterProperties.isStarterEnabled(applicationContext.getEnvironment(), holdfast)) {
             LOG.log(
                     Level.WARNING,
                     "the starter ignores {0}, because HOLDFAST_URL is not set; label the pod with holdfast.dev/inject, or"
@@ -57,22 +57,22 @@ final class MissingBeans implements SmartInitializingSingleton {
             return;
         }
         // Only a warning, because the application may read these properties itself.
-        boolean isUnused = (isSet(StarterProperties.LEADER) && elections.locks().isEmpty())
-                || (isSet(StarterProperties.LOCK) && guards.mutexes().isEmpty());
-        if (isUnused && !ClassUtils.isPresent(INTEGRATION, application.getClassLoader())) {
+        boolean isUnused = (isPropertySet(StarterProperties.LEADER) && elections.lockNames().isEmpty())
+                || (isPropertySet(StarterProperties.LOCK) && guardedMethodRegistry.mutexLockNames().isEmpty());
+        if (isUnused && !ClassUtils.isPresent(LOCK_REGISTRY_CLASS_NAME, applicationContext.getClassLoader())) {
             LOG.log(
                     Level.WARNING,
                     "holdfast.leader and holdfast.lock give no events and no LockRegistry;"
                             + " add spring-boot-starter-integration");
         }
-        if (isSet(StarterProperties.SHEDLOCK_MIGRATION)) {
-            if (!application.containsBean("holdfastShedLockMigration")) {
+        if (isPropertySet(StarterProperties.SHEDLOCK_MIGRATION)) {
+            if (!applicationContext.containsBean("holdfastShedLockMigration")) {
                 LOG.log(
                         Level.WARNING,
                         "the starter ignores {0}; add shedlock-spring",
                         StarterProperties.SHEDLOCK_MIGRATION);
             }
-        } else if (isSet(StarterProperties.SHEDLOCK) && !application.containsBean("holdfastLockProvider")) {
+        } else if (isPropertySet(StarterProperties.SHEDLOCK) && !applicationContext.containsBean("holdfastLockProvider")) {
             LOG.log(
                     Level.WARNING,
                     "the starter ignores {0}; add shedlock-spring, and remove any other LockProvider bean. To switch"
@@ -81,7 +81,7 @@ final class MissingBeans implements SmartInitializingSingleton {
         }
     }
 
-    private boolean isSet(String property) {
-        return StarterProperties.read(application.getEnvironment(), property).isPresent();
+    private boolean isPropertySet(String property) {
+        return StarterProperties.read(applicationContext.getEnvironment(), property).isPresent();
     }
 }

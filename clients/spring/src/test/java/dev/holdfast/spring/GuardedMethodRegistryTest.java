@@ -26,7 +26,7 @@ import reactor.core.publisher.Mono;
 
 /** A method that would run unguarded stops the start. */
 @SuppressWarnings("UnusedMethod")
-class GuardsTest {
+class GuardedMethodRegistryTest {
 
     private final ApplicationContextRunner application =
             Applications.with(new InMemoryLocks()).withPropertyValues("holdfast.lock=orders");

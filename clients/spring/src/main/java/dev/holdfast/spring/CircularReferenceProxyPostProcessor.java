@@ -25,15 +25,15 @@ import org.springframework.util.ReflectionUtils;
  * call the raw bean, without the lock. This class passes the proxy to the later post-processors instead, as for any
  * other bean. Thread-safe.
  */
-final class CircularReferences implements SmartInstantiationAwareBeanPostProcessor, Ordered {
+final class CircularReferenceProxyPostProcessor implements SmartInstantiationAwareBeanPostProcessor, Ordered {
 
-    private static final Logger LOG = System.getLogger(CircularReferences.class.getName());
+    private static final Logger LOG = System.getLogger("dev.holdfast.spring.CircularReferences");
 
-    private final ConfigurableListableBeanFactory beans;
+    private final ConfigurableListableBeanFactory beanFactory;
     private final Map<String, Object> earlyProxies = new ConcurrentHashMap<>();
 
-    CircularReferences(ConfigurableListableBeanFactory beans) {
-        this.beans = beans;
+    CircularReferenceProxyPostProcessor(ConfigurableListableBeanFactory beanFactory) {
+        this.beanFactory = beanFactory;
     }
 
     /** Orders this post-processor directly after the auto-proxy creator. */
@@ -44,7 +44,7 @@ final class CircularReferences implements SmartInstantiationAwareBeanPostProcess
 
     @Override
     public Object getEarlyBeanReference(Object bean, String name) {
-        if (GuardAdvisor.guards(bean)) {
+        if (GuardAdvisor.isAppliedTo(bean)) {
             earlyProxies.put(name, bean);
         }
         return bean;
@@ -60,7 +60,7 @@ final class CircularReferences implements SmartInstantiationAwareBeanPostProcess
         if (proxy == null) {
             return bean;
         }
-        if (!(beans instanceof AbstractBeanFactory factory) || !reachesAllEndpoints(proxy)) {
+        if (!(beanFactory instanceof AbstractBeanFactory factory) || !canProxyAllEndpoints(proxy)) {
             LOG.log(
                     Level.WARNING,
                     "schedulers and listeners call the bean {0} without @LeaderOnly and @Locked, because it is part of a"
@@ -79,16 +79,16 @@ final class CircularReferences implements SmartInstantiationAwareBeanPostProcess
      * Whether all scheduled and message listener methods can be called through the proxy. Spring refuses to call a
      * private method through a proxy, and a final method would see the proxy's fields instead of the bean's.
      */
-    private static boolean reachesAllEndpoints(Object proxy) {
+    private static boolean canProxyAllEndpoints(Object proxy) {
         return AopUtils.isCglibProxy(proxy)
                 && Stream.of(ReflectionUtils.getUniqueDeclaredMethods(AopUtils.getTargetClass(proxy)))
                         .filter(method -> (method.getModifiers() & (Modifier.PRIVATE | Modifier.FINAL)) != 0)
-                        .noneMatch(CircularReferences::isEndpoint);
+                        .noneMatch(CircularReferenceProxyPostProcessor::isScheduledOrMessageListener);
     }
 
-    private static boolean isEndpoint(Method method) {
+    private static boolean isScheduledOrMessageListener(Method method) {
         return !AnnotatedElementUtils.getMergedRepeatableAnnotations(method, Scheduled.class)
                         .isEmpty()
-                || GuardWarnings.receivesMessages(method);
+                || GuardWarnings.isMessageListener(method);
     }
 }

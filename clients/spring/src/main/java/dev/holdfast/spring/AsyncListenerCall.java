@@ -7,26 +7,26 @@ import java.util.concurrent.TimeUnit;
  * One invocation of an asynchronous event listener. It runs at most once, on its executor or on a thread that takes it
  * over. Thread-safe.
  */
-final class AsyncCall implements Runnable {
+final class AsyncListenerCall implements Runnable {
 
     /**
      * How long the executor gets to start the call before the waiting thread runs it itself. This is short, because
      * after a lock is lost, the work has only a tenth of the lease duration to stop.
      */
-    private static final long START_MILLISECONDS = 200;
+    private static final long START_TIMEOUT_MILLIS = 200;
 
     private final Runnable listener;
-    private final long submittedAt = System.nanoTime();
-    private final CompletableFuture<Thread> started = new CompletableFuture<>();
+    private final long submittedAtNanos = System.nanoTime();
+    private final CompletableFuture<Thread> claimingThread = new CompletableFuture<>();
     private final CompletableFuture<Boolean> done = new CompletableFuture<>();
 
-    AsyncCall(Runnable listener) {
+    AsyncListenerCall(Runnable listener) {
         this.listener = listener;
     }
 
     @Override
     public void run() {
-        if (started.complete(Thread.currentThread())) {
+        if (claimingThread.complete(Thread.currentThread())) {
             try {
                 listener.run();
             } finally {
@@ -40,13 +40,13 @@ final class AsyncCall implements Runnable {
      * with the very work that the listener is meant to stop.
      */
     void runUnlessStarted() {
-        await(started, submittedAt + TimeUnit.MILLISECONDS.toNanos(START_MILLISECONDS));
+        await(claimingThread, submittedAtNanos + TimeUnit.MILLISECONDS.toNanos(START_TIMEOUT_MILLIS));
         run();
     }
 
     /** Prevents the call from running. Has no effect once it has started. */
     void cancel() {
-        if (started.complete(Thread.currentThread())) {
+        if (claimingThread.complete(Thread.currentThread())) {
             done.complete(true);
         }
     }
@@ -55,22 +55,22 @@ final class AsyncCall implements Runnable {
         return done.isDone();
     }
 
-    boolean runsOnThisThread() {
-        return !isDone() && started.isDone() && started.join() == Thread.currentThread();
+    boolean isRunningOnCurrentThread() {
+        return !isDone() && claimingThread.isDone() && claimingThread.join() == Thread.currentThread();
     }
 
     /**
      * Waits until the call has finished or been cancelled, or until the deadline.
      *
-     * @param deadline a {@link System#nanoTime} value
+     * @param deadlineNanos a {@link System#nanoTime} value
      */
-    void await(long deadline) {
-        await(done, deadline);
+    void await(long deadlineNanos) {
+        await(done, deadlineNanos);
     }
 
-    private static void await(CompletableFuture<?> future, long deadline) {
+    private static void await(CompletableFuture<?> future, long deadlineNanos) {
         future.thenApply(any -> true)
-                .completeOnTimeout(false, deadline - System.nanoTime(), TimeUnit.NANOSECONDS)
+                .completeOnTimeout(false, deadlineNanos - System.nanoTime(), TimeUnit.NANOSECONDS)
                 .join();
     }
 }

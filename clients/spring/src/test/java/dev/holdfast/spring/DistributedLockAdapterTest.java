@@ -13,7 +13,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Compiles and runs a program with Spring Integration 7. All other tests have version 6. */
 @Timeout(120)
-class DistributedLocksTest {
+class DistributedLockAdapterTest {
 
     private static final String PROGRAM = """
             import dev.holdfast.client.InMemoryLocks;

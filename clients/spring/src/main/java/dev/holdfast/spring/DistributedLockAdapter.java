@@ -19,16 +19,16 @@ import org.springframework.util.ClassUtils;
  * Adapts a lock to the {@code DistributedLock} interface of Spring Integration 7. It uses a dynamic proxy, because this
  * starter is compiled against version 6, which lacks that interface.
  */
-final class DistributedLocks {
+final class DistributedLockAdapter {
 
-    private static final String NAME = "org.springframework.integration.support.locks.DistributedLock";
-    private static final @Nullable Class<?> TYPE = find();
+    private static final String INTERFACE_NAME = "org.springframework.integration.support.locks.DistributedLock";
+    private static final @Nullable Class<?> INTERFACE_TYPE = loadInterfaceIfPresent();
 
-    private DistributedLocks() {}
+    private DistributedLockAdapter() {}
 
-    private static @Nullable Class<?> find() {
+    private static @Nullable Class<?> loadInterfaceIfPresent() {
         try {
-            return Class.forName(NAME, false, LockRegistry.class.getClassLoader());
+            return Class.forName(INTERFACE_NAME, false, LockRegistry.class.getClassLoader());
         } catch (ClassNotFoundException olderVersion) {
             return null;
         }
@@ -39,18 +39,18 @@ final class DistributedLocks {
      *
      * @param onTimeToLive called whenever a caller passes a time to live
      */
-    static Lock of(Lock lock, Runnable onTimeToLive) {
-        return TYPE == null
+    static Lock adapt(Lock lock, Runnable onTimeToLive) {
+        return INTERFACE_TYPE == null
                 ? lock
                 : (Lock) Proxy.newProxyInstance(
-                        TYPE.getClassLoader(), new Class<?>[] {TYPE}, new Calls(lock, onTimeToLive));
+                        INTERFACE_TYPE.getClassLoader(), new Class<?>[] {INTERFACE_TYPE}, new LockInvocationHandler(lock, onTimeToLive));
     }
 
     /**
      * Forwards the proxy's calls to the lock, ignoring any time to live. A lock is renewed until it is unlocked, and a
      * dead pod's lock expires with its lease.
      */
-    private record Calls(Lock lock, Runnable onTimeToLive) implements InvocationHandler {
+    private record LockInvocationHandler(Lock lock, Runnable onTimeToLive) implements InvocationHandler {
 
         @Override
         public @Nullable Object invoke(Object proxy, Method method, Object @Nullable [] given) throws Exception {
@@ -63,14 +63,14 @@ final class DistributedLocks {
                 case "lockInterruptibly" -> lock.lockInterruptibly();
                 case "unlock" -> lock.unlock();
                 default -> {
-                    return answer(proxy, method, arguments);
+                    return invokeNonVoid(proxy, method, arguments);
                 }
             }
             return null;
         }
 
         @SuppressWarnings("ReferenceEquality") // Calling equals on the proxy would recurse into this method.
-        private Object answer(Object proxy, Method method, Object[] arguments) throws InterruptedException {
+        private Object invokeNonVoid(Object proxy, Method method, Object[] arguments) throws InterruptedException {
             return switch (method.getName()) {
                 case "tryLock" -> tryLock(arguments);
                 case "newCondition" -> lock.newCondition();
@@ -92,13 +92,13 @@ final class DistributedLocks {
     }
 
     /** Registers the proxy for GraalVM native images, which support only proxies that are declared at build time. */
-    static final class Hints implements RuntimeHintsRegistrar {
+    static final class ProxyRuntimeHints implements RuntimeHintsRegistrar {
 
         @Override
         public void registerHints(RuntimeHints hints, @Nullable ClassLoader loader) {
-            if (ClassUtils.isPresent(NAME, loader)) {
-                hints.reflection().registerType(TypeReference.of(NAME));
-                hints.proxies().registerJdkProxy(TypeReference.of(NAME));
+            if (ClassUtils.isPresent(INTERFACE_NAME, loader)) {
+                hints.reflection().registerType(TypeReference.of(INTERFACE_NAME));
+                hints.proxies().registerJdkProxy(TypeReference.of(INTERFACE_NAME));
             }
         }
     }

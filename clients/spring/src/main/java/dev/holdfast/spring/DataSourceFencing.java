@@ -10,16 +10,16 @@ import java.util.Set;
 import javax.sql.DataSource;
 
 /**
- * Runs work inside {@code FencedDataSource.run} of every DataSource that is fenced. This class is loaded only if
+ * Runs work inside {@code FencedDataSource.runFenced} of every DataSource that is fenced. This class is loaded only if
  * {@code holdfast-jdbc} is on the class path.
  */
-final class Fences {
+final class DataSourceFencing {
 
-    private Fences() {}
+    private DataSourceFencing() {}
 
-    static void run(List<DataSource> databases, Lease lease, Work<Exception> work) throws Exception {
+    static void runFenced(List<DataSource> dataSources, Lease lease, Work<Exception> work) throws Exception {
         Set<FencedDataSource> fenced = new LinkedHashSet<>();
-        for (DataSource database : databases) {
+        for (DataSource database : dataSources) {
             if (isFenced(database)) {
                 fenced.add(database.unwrap(FencedDataSource.class));
             }

@@ -29,7 +29,7 @@ import reactor.core.publisher.Mono;
 
 /** The successor leads only after each listener of the revocation has returned. */
 @Timeout(60)
-class TermEventsTest {
+class TermEventPublisherTest {
 
     private final InMemoryLocks locks = new InMemoryLocks();
     private final Steps steps = new Steps(new CopyOnWriteArrayList<>());
@@ -128,7 +128,7 @@ class TermEventsTest {
     @ValueSource(classes = {Listeners.class, AsyncEnd.class})
     void shutdownWaitsForEachListener(Class<?> listeners) {
         ApplicationContextRunner runner =
-                application.withBean(listeners).withBean("taskExecutor", Executor.class, TermEventsTest::oneThread);
+                application.withBean(listeners).withBean("taskExecutor", Executor.class, TermEventPublisherTest::oneThread);
 
         assertThat(endTerm(runner, ConfigurableApplicationContext::close))
                 .containsExactly("granted", "revoked", "successor");
@@ -149,7 +149,7 @@ class TermEventsTest {
     void workThatBeginsAfterTheRevocationIsRevokedToo() {
         ApplicationContextRunner runner = application
                 .withBean(SlowBeginning.class)
-                .withBean("taskExecutor", Executor.class, TermEventsTest::oneThread);
+                .withBean("taskExecutor", Executor.class, TermEventPublisherTest::oneThread);
 
         assertThat(endTerm(runner, _ -> locks.handOver("reports")))
                 .containsExactly("granted", "revoked", "work begins", "revoked", "successor");

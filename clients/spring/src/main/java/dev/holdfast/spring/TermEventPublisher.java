@@ -30,37 +30,37 @@ import org.springframework.util.ReflectionUtils;
  * that throws, and does not report when asynchronous listeners have finished. So this class gets the listeners from the
  * application's event multicaster, and invokes them itself.
  */
-final class TermEvents implements ElectionRunner.Listener {
+final class TermEventPublisher implements ElectionRunner.TermListener {
 
     private static final Logger LOG = System.getLogger(HoldfastLeaderInitiator.class.getName());
 
     // These two methods are protected, and the application chooses the multicaster, so they are called by reflection.
-    private static final Method LISTENERS = method(
+    private static final Method GET_LISTENERS_METHOD = findAccessibleMethod(
             AbstractApplicationEventMulticaster.class,
             "getApplicationListeners",
             ApplicationEvent.class,
             ResolvableType.class);
-    private static final Method EXECUTOR = method(SimpleApplicationEventMulticaster.class, "getTaskExecutor");
+    private static final Method GET_TASK_EXECUTOR_METHOD = findAccessibleMethod(SimpleApplicationEventMulticaster.class, "getTaskExecutor");
 
     private final LeaderTerm term;
     private final ApplicationEventPublisher publisher;
-    private final ApplicationEvent granted;
-    private final Supplier<ApplicationEvent> revoked;
-    private final List<AsyncCall> grants = new CopyOnWriteArrayList<>();
-    private final List<AsyncCall> revocations = new CopyOnWriteArrayList<>();
+    private final ApplicationEvent grantedEvent;
+    private final Supplier<ApplicationEvent> revokedEventFactory;
+    private final List<AsyncListenerCall> grantedListenerCalls = new CopyOnWriteArrayList<>();
+    private final List<AsyncListenerCall> revokedListenerCalls = new CopyOnWriteArrayList<>();
 
-    TermEvents(
+    TermEventPublisher(
             LeaderTerm term,
             ApplicationEventPublisher publisher,
             ApplicationEvent granted,
             Supplier<ApplicationEvent> revoked) {
         this.term = term;
         this.publisher = publisher;
-        this.granted = granted;
-        this.revoked = revoked;
+        this.grantedEvent = granted;
+        this.revokedEventFactory = revoked;
     }
 
-    private static Method method(Class<?> type, String name, Class<?>... parameters) {
+    private static Method findAccessibleMethod(Class<?> type, String name, Class<?>... parameters) {
         Method method = Objects.requireNonNull(ReflectionUtils.findMethod(type, name, parameters), name);
         ReflectionUtils.makeAccessible(method);
         return method;
@@ -68,34 +68,34 @@ final class TermEvents implements ElectionRunner.Listener {
 
     /** Publishes the granted event. An exception from a synchronous listener propagates, and ends the term. */
     @Override
-    public void granted() {
-        publish(publisher, granted, grants, Runnable::run);
+    public void onGranted() {
+        publish(publisher, grantedEvent, grantedListenerCalls, Runnable::run);
     }
 
     @Override
-    public void revoked() {
-        long deadline = System.nanoTime() + term.handOverTimeout().toNanos();
-        grants.forEach(AsyncCall::cancel);
-        boolean isGranting = !grants.stream().allMatch(AsyncCall::isDone);
-        revoke(deadline);
+    public void onRevoked() {
+        long deadlineNanos = System.nanoTime() + term.handOverTimeout().toNanos();
+        grantedListenerCalls.forEach(AsyncListenerCall::cancel);
+        boolean isGrantedListenerRunning = !grantedListenerCalls.stream().allMatch(AsyncListenerCall::isDone);
+        publishRevokedAndWait(deadlineNanos);
         // A granted listener that is still running may start its work after the revoked listeners have run, so wait for
         // it and publish the revocation again.
-        if (isGranting) {
-            grants.forEach(call -> call.await(deadline));
-            revoke(deadline);
+        if (isGrantedListenerRunning) {
+            grantedListenerCalls.forEach(call -> call.await(deadlineNanos));
+            publishRevokedAndWait(deadlineNanos);
         }
     }
 
-    private void revoke(long deadline) {
-        publish(publisher, revoked.get(), revocations, TermEvents::logFailure);
-        for (int i = 0; i < revocations.size(); i++) { // Indexed, because a running call may append another.
-            AsyncCall call = revocations.get(i);
-            logFailure(call::runUnlessStarted);
-            call.await(deadline);
+    private void publishRevokedAndWait(long deadlineNanos) {
+        publish(publisher, revokedEventFactory.get(), revokedListenerCalls, TermEventPublisher::runLoggingFailure);
+        for (int i = 0; i < revokedListenerCalls.size(); i++) { // Indexed, because a running call may append another.
+            AsyncListenerCall call = revokedListenerCalls.get(i);
+            runLoggingFailure(call::runUnlessStarted);
+            call.await(deadlineNanos);
         }
     }
 
-    private static void logFailure(Runnable listener) {
+    private static void runLoggingFailure(Runnable listener) {
         try {
             listener.run();
         } catch (RuntimeException | Error e) {
@@ -107,9 +107,9 @@ final class TermEvents implements ElectionRunner.Listener {
     }
 
     @Override
-    public boolean runsOnThisThread() {
-        return grants.stream().anyMatch(AsyncCall::runsOnThisThread)
-                || revocations.stream().anyMatch(AsyncCall::runsOnThisThread);
+    public boolean isRunningOnCurrentThread() {
+        return grantedListenerCalls.stream().anyMatch(AsyncListenerCall::isRunningOnCurrentThread)
+                || revokedListenerCalls.stream().anyMatch(AsyncListenerCall::isRunningOnCurrentThread);
     }
 
     /**
@@ -119,26 +119,26 @@ final class TermEvents implements ElectionRunner.Listener {
      * @param caller runs the synchronous part of each delivery, and decides how an exception is handled
      */
     private static void publish(
-            ApplicationEventPublisher to, ApplicationEvent event, List<AsyncCall> pending, Consumer<Runnable> caller) {
+            ApplicationEventPublisher to, ApplicationEvent event, List<AsyncListenerCall> pending, Consumer<Runnable> caller) {
         if (!(to instanceof ApplicationContext context
                 && context.getBean(AbstractApplicationContext.APPLICATION_EVENT_MULTICASTER_BEAN_NAME)
                         instanceof AbstractApplicationEventMulticaster multicaster)) {
             caller.accept(() -> to.publishEvent(event));
             return;
         }
-        AsyncListeners methods = context.getBeanProvider(AsyncListeners.class).getIfAvailable(AsyncListeners::new);
+        AsyncListenerTracker asyncTracker = context.getBeanProvider(AsyncListenerTracker.class).getIfAvailable(AsyncListenerTracker::new);
         Executor executor = multicaster instanceof SimpleApplicationEventMulticaster
-                ? (Executor) ReflectionUtils.invokeMethod(EXECUTOR, multicaster)
+                ? (Executor) ReflectionUtils.invokeMethod(GET_TASK_EXECUTOR_METHOD, multicaster)
                 : null;
-        Invoker invoker = new Invoker();
-        Object found = ReflectionUtils.invokeMethod(LISTENERS, multicaster, event, ResolvableType.forInstance(event));
+        ListenerInvoker invoker = new ListenerInvoker();
+        Object found = ReflectionUtils.invokeMethod(GET_LISTENERS_METHOD, multicaster, event, ResolvableType.forInstance(event));
         for (Object each : (Collection<?>) Objects.requireNonNull(found)) {
             ApplicationListener<?> listener = (ApplicationListener<?>) each;
-            Runnable call = () -> methods.track(pending, () -> invoker.invoke(listener, event));
+            Runnable call = () -> asyncTracker.track(pending, () -> invoker.invoke(listener, event));
             if (executor == null || !listener.supportsAsyncExecution()) {
                 caller.accept(call);
             } else {
-                caller.accept(() -> submit(executor, new AsyncCall(call), pending));
+                caller.accept(() -> submit(executor, new AsyncListenerCall(call), pending));
             }
         }
         if (context.getParent() != null) {
@@ -146,7 +146,7 @@ final class TermEvents implements ElectionRunner.Listener {
         }
     }
 
-    private static void submit(Executor executor, AsyncCall call, List<AsyncCall> pending) {
+    private static void submit(Executor executor, AsyncListenerCall call, List<AsyncListenerCall> pending) {
         pending.add(call);
         try {
             executor.execute(call);
@@ -158,7 +158,7 @@ final class TermEvents implements ElectionRunner.Listener {
     /**
      * Exposes Spring's protected {@code invokeListener}, which skips a lambda listener that expects another event type.
      */
-    private static final class Invoker extends SimpleApplicationEventMulticaster {
+    private static final class ListenerInvoker extends SimpleApplicationEventMulticaster {
 
         void invoke(ApplicationListener<?> listener, ApplicationEvent event) {
             invokeListener(listener, event);
@@ -166,13 +166,13 @@ final class TermEvents implements ElectionRunner.Listener {
     }
 
     /** Registers the reflectively called multicaster methods for GraalVM native images. */
-    static final class Hints implements RuntimeHintsRegistrar {
+    static final class ReflectionRuntimeHints implements RuntimeHintsRegistrar {
 
         @Override
         public void registerHints(RuntimeHints hints, @Nullable ClassLoader loader) {
             hints.reflection()
-                    .registerMethod(LISTENERS, ExecutableMode.INVOKE)
-                    .registerMethod(EXECUTOR, ExecutableMode.INVOKE);
+                    .registerMethod(GET_LISTENERS_METHOD, ExecutableMode.INVOKE)
+                    .registerMethod(GET_TASK_EXECUTOR_METHOD, ExecutableMode.INVOKE);
         }
     }
 }

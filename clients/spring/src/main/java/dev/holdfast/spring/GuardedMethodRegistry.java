@@ -19,22 +19,22 @@ import org.springframework.util.ClassUtils;
  * The registry of all {@link Locked} and {@link LeaderOnly} methods. It collects them as beans are created, and fails
  * the startup if one would run without its lock. Thread-safe.
  */
-final class Guards implements BeanPostProcessor, PriorityOrdered, SmartInitializingSingleton {
+final class GuardedMethodRegistry implements BeanPostProcessor, PriorityOrdered, SmartInitializingSingleton {
 
-    private final ConfigurableListableBeanFactory beans;
+    private final ConfigurableListableBeanFactory beanFactory;
     private final Environment environment;
     private final JoinedElections elections;
-    private final Map<Method, Guard> ofMethods = new ConcurrentHashMap<>();
-    private final Map<Class<?>, List<Guard>> ofClasses = new ConcurrentHashMap<>();
+    private final Map<Method, GuardedMethod> guardsByMethod = new ConcurrentHashMap<>();
+    private final Map<Class<?>, List<GuardedMethod>> guardsByClass = new ConcurrentHashMap<>();
 
     /**
      * One guarded method of each bean that has any, by bean name. Used to verify after startup that the bean has a
      * proxy.
      */
-    private final Map<String, Method> ofBeans = new ConcurrentHashMap<>();
+    private final Map<String, Method> guardedMethodByBeanName = new ConcurrentHashMap<>();
 
-    Guards(ConfigurableListableBeanFactory beans, Environment environment, JoinedElections elections) {
-        this.beans = beans;
+    GuardedMethodRegistry(ConfigurableListableBeanFactory beanFactory, Environment environment, JoinedElections elections) {
+        this.beanFactory = beanFactory;
         this.environment = environment;
         this.elections = elections;
     }
@@ -44,24 +44,24 @@ final class Guards implements BeanPostProcessor, PriorityOrdered, SmartInitializ
      *
      * @param method the method as declared by the bean's class, not by a proxy or an interface
      */
-    Guard of(Method method) {
-        Guard guard = ofMethods.computeIfAbsent(method, absent -> Guard.of(method, environment));
-        if (guard.key().isEmpty()) {
-            elections.join(guard.lock());
+    GuardedMethod register(Method method) {
+        GuardedMethod guardedMethod = guardsByMethod.computeIfAbsent(method, absent -> GuardedMethod.of(method, environment));
+        if (guardedMethod.keyExpression().isEmpty()) {
+            elections.join(guardedMethod.lockName());
         }
-        return guard;
+        return guardedMethod;
     }
 
-    List<Guard> leaderOnly() {
-        return ofMethods.values().stream()
-                .filter(guard -> guard.key().isEmpty())
+    List<GuardedMethod> leaderOnlyMethods() {
+        return guardsByMethod.values().stream()
+                .filter(guardedMethod -> guardedMethod.keyExpression().isEmpty())
                 .toList();
     }
 
-    List<String> mutexes() {
-        return ofMethods.values().stream()
-                .filter(guard -> guard.key().isPresent())
-                .map(Guard::lock)
+    List<String> mutexLockNames() {
+        return guardsByMethod.values().stream()
+                .filter(guardedMethod -> guardedMethod.keyExpression().isPresent())
+                .map(GuardedMethod::lockName)
                 .toList();
     }
 
@@ -76,7 +76,7 @@ final class Guards implements BeanPostProcessor, PriorityOrdered, SmartInitializ
 
     @Override
     public Object postProcessBeforeInitialization(Object bean, String name) {
-        ofClass(ClassUtils.getUserClass(bean)).forEach(guard -> ofBeans.put(name, guard.method()));
+        registerClass(ClassUtils.getUserClass(bean)).forEach(guardedMethod -> guardedMethodByBeanName.put(name, guardedMethod.method()));
         return bean;
     }
 
@@ -85,23 +85,23 @@ final class Guards implements BeanPostProcessor, PriorityOrdered, SmartInitializ
      *
      * @throws IllegalStateException if one of them would run without its lock
      */
-    List<Guard> ofClass(Class<?> type) {
-        if (!ofClasses.containsKey(type)) {
-            ofClasses.put(type, find(type));
+    List<GuardedMethod> registerClass(Class<?> type) {
+        if (!guardsByClass.containsKey(type)) {
+            guardsByClass.put(type, findAndValidate(type));
         }
-        return ofClasses.getOrDefault(type, List.of());
+        return guardsByClass.getOrDefault(type, List.of());
     }
 
-    private List<Guard> find(Class<?> type) {
-        List<Guard> guards = Guard.methodsOf(type).stream().map(this::of).toList();
-        for (Guard guard : guards) {
-            Method method = guard.method();
+    private List<GuardedMethod> findAndValidate(Class<?> type) {
+        List<GuardedMethod> guards = GuardedMethod.findAnnotatedMethods(type).stream().map(this::register).toList();
+        for (GuardedMethod guardedMethod : guards) {
+            Method method = guardedMethod.method();
             if ((method.getModifiers() & (Modifier.PUBLIC | Modifier.PROTECTED)) == 0
                     && !method.getDeclaringClass().getPackageName().equals(type.getPackageName())) {
-                throw Guard.refusal(method, "the proxy of " + type.getName() + " cannot override it; make it public");
+                throw GuardedMethod.cannotGuardError(method, "the proxy of " + type.getName() + " cannot override it; make it public");
             }
         }
-        SelfCalls.refuse(type, guards, this::runsOnTheProxy);
+        SelfInvocationDetector.rejectSelfInvocations(type, guards, this::areSelfCallsProxied);
         return guards;
     }
 
@@ -110,26 +110,26 @@ final class Guards implements BeanPostProcessor, PriorityOrdered, SmartInitializ
      * {@code QuartzJobBean} with class-based proxies, because its {@code execute} method is final and so runs on the
      * proxy itself.
      */
-    private boolean runsOnTheProxy(Class<?> caller) {
+    private boolean areSelfCallsProxied(Class<?> caller) {
         return caller.getName().equals("org.springframework.scheduling.quartz.QuartzJobBean")
-                && beans.getSingleton(AopConfigUtils.AUTO_PROXY_CREATOR_BEAN_NAME) instanceof ProxyConfig proxies
+                && beanFactory.getSingleton(AopConfigUtils.AUTO_PROXY_CREATOR_BEAN_NAME) instanceof ProxyConfig proxies
                 && proxies.isProxyTargetClass();
     }
 
     @Override
     public void afterSingletonsInstantiated() {
-        ofBeans.forEach((name, method) -> {
-            if (beans.getBeanProvider(Holdfast.class).getIfAvailable() == null) {
-                throw Guard.refusal(
+        guardedMethodByBeanName.forEach((name, method) -> {
+            if (beanFactory.getBeanProvider(Holdfast.class).getIfAvailable() == null) {
+                throw GuardedMethod.cannotGuardError(
                         method,
                         "HOLDFAST_URL is not set; label the pod with holdfast.dev/inject, set it to the address of"
                                 + " ./holdfast local, or declare a bean of InMemoryLocks in a test");
             }
-            Object bean = beans.getSingleton(name);
+            Object bean = beanFactory.getSingleton(name);
             if (bean != null
-                    && !GuardAdvisor.guards(bean)
+                    && !GuardAdvisor.isAppliedTo(bean)
                     && method.getDeclaringClass().isInstance(bean)) {
-                throw Guard.refusal(
+                throw GuardedMethod.cannotGuardError(
                         method, "its bean was created too early for a proxy; inject it into no BeanPostProcessor");
             }
         });

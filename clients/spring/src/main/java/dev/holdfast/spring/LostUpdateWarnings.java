@@ -15,11 +15,11 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  * Logs a warning if a key of a {@link Holdfast} bean is acquired after JPA has loaded entities, or is released before
  * its transaction commits. Either can cause a lost update. Each warning is logged once per lock.
  */
-final class KeyWarnings implements BeanPostProcessor, KeyListener {
+final class LostUpdateWarnings implements BeanPostProcessor, KeyListener {
 
-    private static final Logger LOG = System.getLogger(KeyWarnings.class.getName());
+    private static final Logger LOG = System.getLogger("dev.holdfast.spring.KeyWarnings");
 
-    private final Set<String> given = ConcurrentHashMap.newKeySet();
+    private final Set<String> loggedWarnings = ConcurrentHashMap.newKeySet();
 
     @Override
     public Object postProcessAfterInitialization(Object bean, String name) {
@@ -31,8 +31,8 @@ final class KeyWarnings implements BeanPostProcessor, KeyListener {
 
     @Override
     public void acquired(Lease lease) {
-        if (OptionalLibrary.JPA.isPresent() && !OpenTransactions.hasEnded() && OpenSessions.haveStaleEntities()) {
-            warn(
+        if (OptionalLibrary.JPA.isPresent() && !TransactionChecks.isAfterCompletion() && OpenJpaSessions.haveStaleEntities()) {
+            warnOnce(
                     lease,
                     "{0} was acquired after this thread had read entities, which JPA does not read again, so an update can"
                             + " be lost; write @Locked on the @Transactional method, or call EntityManager.clear() first");
@@ -51,7 +51,7 @@ final class KeyWarnings implements BeanPostProcessor, KeyListener {
                 @Override
                 public void beforeCommit(boolean isReadOnly) {
                     if (!isReadOnly) {
-                        warn(
+                        warnOnce(
                                 lease,
                                 "{0} was released before its transaction committed, so an update can be lost; write @Locked"
                                         + " on the @Transactional method, or begin the transaction inside withKey");
@@ -61,8 +61,8 @@ final class KeyWarnings implements BeanPostProcessor, KeyListener {
         }
     }
 
-    private void warn(Lease lease, String message) {
-        if (given.add(lease.fence().split("/", 2)[0] + message)) {
+    private void warnOnce(Lease lease, String message) {
+        if (loggedWarnings.add(lease.fence().split("/", 2)[0] + message)) {
             LOG.log(Level.WARNING, message, lease.fence());
         }
     }

@@ -26,20 +26,20 @@ import org.springframework.util.ReflectionUtils;
  * Scans a bean's bytecode for self-invocations of its guarded methods, which bypass the proxy. A call is reported only
  * if the calling method uses no other instance of the same class, because that instance could be the proxy.
  */
-final class SelfCalls extends ClassVisitor {
+final class SelfInvocationDetector extends ClassVisitor {
 
-    private final String owner;
-    private final Map<String, Guard> guards;
+    private final String ownerInternalName;
+    private final Map<String, GuardedMethod> guardsBySignature;
 
     /**
      * Creates a visitor for one class of the bean's hierarchy.
      *
-     * @param guards the guarded methods, keyed by name plus JVM descriptor, including those of their bridge methods
+     * @param guardsBySignature the guarded methods, keyed by name plus JVM descriptor, including those of their bridge methods
      */
-    private SelfCalls(Class<?> type, Map<String, Guard> guards) {
+    private SelfInvocationDetector(Class<?> type, Map<String, GuardedMethod> guardsBySignature) {
         super(SpringAsmInfo.ASM_VERSION);
-        this.owner = Type.getInternalName(type);
-        this.guards = guards;
+        this.ownerInternalName = Type.getInternalName(type);
+        this.guardsBySignature = guardsBySignature;
     }
 
     /**
@@ -48,23 +48,23 @@ final class SelfCalls extends ClassVisitor {
      * @param isExempt selects the supertypes whose self-invocations do go through the proxy
      * @throws IllegalStateException for the first self-invocation found
      */
-    static void refuse(Class<?> bean, List<Guard> found, Predicate<Class<?>> isExempt) {
+    static void rejectSelfInvocations(Class<?> bean, List<GuardedMethod> found, Predicate<Class<?>> isExempt) {
         if (found.isEmpty()) {
             return;
         }
-        Map<String, Guard> guards = new HashMap<>();
+        Map<String, GuardedMethod> guardsBySignature = new HashMap<>();
         // Include bridge methods, because a generic base class calls the bridge instead of the guarded method.
         for (Method method : ReflectionUtils.getAllDeclaredMethods(bean)) {
             found.stream()
-                    .filter(guard -> guard.method().getName().equals(method.getName())
-                            && guard.method().equals(BridgeMethodResolver.findBridgedMethod(method)))
-                    .forEach(guard -> guards.put(method.getName() + Type.getMethodDescriptor(method), guard));
+                    .filter(guardedMethod -> guardedMethod.method().getName().equals(method.getName())
+                            && guardedMethod.method().equals(BridgeMethodResolver.findBridgedMethod(method)))
+                    .forEach(guardedMethod -> guardsBySignature.put(method.getName() + Type.getMethodDescriptor(method), guardedMethod));
         }
         for (Class<?> type :
-                hierarchy(bean).distinct().filter(isExempt.negate()).toList()) {
+                typeHierarchy(bean).distinct().filter(isExempt.negate()).toList()) {
             try (InputStream file = type.getResourceAsStream(ClassUtils.getClassFileName(type))) {
                 if (file != null) { // A native image has no class files.
-                    new ClassReader(file).accept(new SelfCalls(type, guards), ClassReader.SKIP_DEBUG);
+                    new ClassReader(file).accept(new SelfInvocationDetector(type, guardsBySignature), ClassReader.SKIP_DEBUG);
                 }
             } catch (IOException e) {
                 throw new UncheckedIOException(e);
@@ -75,61 +75,61 @@ final class SelfCalls extends ClassVisitor {
     @Override
     public @Nullable MethodVisitor visitMethod(
             int access, String name, String descriptor, @Nullable String signature, String @Nullable [] exceptions) {
-        return (access & (Opcodes.ACC_BRIDGE | Opcodes.ACC_STATIC)) == 0 ? new CallingMethod(name, descriptor) : null;
+        return (access & (Opcodes.ACC_BRIDGE | Opcodes.ACC_STATIC)) == 0 ? new CallerMethodVisitor(name, descriptor) : null;
     }
 
     /**
      * Returns a type and its supertypes, except for JDK and Spring interfaces, whose default methods are rarely called.
      */
-    private static Stream<Class<?>> hierarchy(@Nullable Class<?> type) {
+    private static Stream<Class<?>> typeHierarchy(@Nullable Class<?> type) {
         if (type == null
                 || type == Object.class
                 || (type.isInterface() && type.getName().matches("(java|org\\.springframework)\\..*"))) {
             return Stream.empty();
         }
         return Stream.concat(
-                Stream.concat(Stream.of(type), hierarchy(type.getSuperclass())),
-                Stream.of(type.getInterfaces()).flatMap(SelfCalls::hierarchy));
+                Stream.concat(Stream.of(type), typeHierarchy(type.getSuperclass())),
+                Stream.of(type.getInterfaces()).flatMap(SelfInvocationDetector::typeHierarchy));
     }
 
-    private List<Guard> guardsOf(String name, String descriptor) {
-        Guard guard = guards.get(name + descriptor);
-        return guard == null ? List.of() : List.of(guard);
+    private List<GuardedMethod> guardsOf(String name, String descriptor) {
+        GuardedMethod guardedMethod = guardsBySignature.get(name + descriptor);
+        return guardedMethod == null ? List.of() : List.of(guardedMethod);
     }
 
-    private final class CallingMethod extends MethodVisitor {
+    private final class CallerMethodVisitor extends MethodVisitor {
 
         private final String name;
-        private final List<Guard> own;
-        private final List<Guard> called = new ArrayList<>();
-        private boolean hasOtherObject;
+        private final List<GuardedMethod> callerGuards;
+        private final List<GuardedMethod> calledGuards = new ArrayList<>();
+        private boolean usesOtherInstance;
 
-        CallingMethod(String name, String descriptor) {
+        CallerMethodVisitor(String name, String descriptor) {
             super(SpringAsmInfo.ASM_VERSION);
             this.name = name;
-            this.own = guardsOf(name, descriptor);
-            sees(descriptor);
+            this.callerGuards = guardsOf(name, descriptor);
+            checkForOtherInstance(descriptor);
         }
 
-        private void sees(String descriptor) {
-            hasOtherObject |= descriptor.contains('L' + owner + ';');
+        private void checkForOtherInstance(String descriptor) {
+            usesOtherInstance |= descriptor.contains('L' + ownerInternalName + ';');
         }
 
         @Override
         public void visitFieldInsn(int opcode, String of, String field, String descriptor) {
-            sees(descriptor);
+            checkForOtherInstance(descriptor);
         }
 
         @Override
         public void visitTypeInsn(int opcode, String type) {
-            sees('L' + type + ';');
+            checkForOtherInstance('L' + type + ';');
         }
 
         @Override
         public void visitMethodInsn(int opcode, String of, String method, String descriptor, boolean isInterface) {
-            sees(Type.getReturnType(descriptor).getDescriptor());
-            if (of.equals(owner)) {
-                called.addAll(guardsOf(method, descriptor));
+            checkForOtherInstance(Type.getReturnType(descriptor).getDescriptor());
+            if (of.equals(ownerInternalName)) {
+                calledGuards.addAll(guardsOf(method, descriptor));
             }
         }
 
@@ -140,21 +140,21 @@ final class SelfCalls extends ClassVisitor {
         public void visitInvokeDynamicInsn(String method, String descriptor, Handle factory, Object... arguments) {
             for (Object argument : arguments) {
                 if (argument instanceof Handle target
-                        && target.getOwner().equals(owner)
+                        && target.getOwner().equals(ownerInternalName)
                         && Type.getArgumentTypes(descriptor).length == 1) {
-                    called.addAll(guardsOf(target.getName(), target.getDesc()));
+                    calledGuards.addAll(guardsOf(target.getName(), target.getDesc()));
                 }
             }
         }
 
         @Override
         public void visitEnd() {
-            for (Guard guard : called) {
-                boolean leadsAlready = guard.key().isEmpty()
-                        && own.stream().anyMatch(outer -> outer.lock().equals(guard.lock()));
-                if (!hasOtherObject && !leadsAlready) {
-                    throw Guard.refusal(
-                            guard.method(),
+            for (GuardedMethod guardedMethod : calledGuards) {
+                boolean leadsAlready = guardedMethod.keyExpression().isEmpty()
+                        && callerGuards.stream().anyMatch(outer -> outer.lockName().equals(guardedMethod.lockName()));
+                if (!usesOtherInstance && !leadsAlready) {
+                    throw GuardedMethod.cannotGuardError(
+                            guardedMethod.method(),
                             name + " calls it on this, which does not pass Spring's proxy; move it to another bean");
                 }
             }

@@ -25,10 +25,10 @@ import org.springframework.scheduling.annotation.AsyncAnnotationAdvisor;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * Intercepts {@code @Async} event listeners, so that {@link TermEvents} can wait for them to finish. This
+ * Intercepts {@code @Async} event listeners, so that {@link TermEventPublisher} can wait for them to finish. This
  * post-processor is deliberately unordered, so that it runs after Spring has added the {@code @Async} advice.
  */
-final class AsyncListeners implements BeanPostProcessor {
+final class AsyncListenerTracker implements BeanPostProcessor {
 
     private static final Logger LOG = System.getLogger(HoldfastLeaderInitiator.class.getName());
 
@@ -36,15 +36,15 @@ final class AsyncListeners implements BeanPostProcessor {
      * The list that collects asynchronous listener calls while this thread publishes a leadership event, or else null.
      */
     @SuppressWarnings("ThreadLocalUsage") // Each application context tracks its calls separately.
-    private final ThreadLocal<@Nullable List<AsyncCall>> calls = new ThreadLocal<>();
+    private final ThreadLocal<@Nullable List<AsyncListenerCall>> pendingCalls = new ThreadLocal<>();
 
     /** Invokes a listener. If it is asynchronous, its call is added to {@code pending}. */
-    void track(List<AsyncCall> pending, Runnable listener) {
-        calls.set(pending);
+    void track(List<AsyncListenerCall> pending, Runnable listener) {
+        pendingCalls.set(pending);
         try {
             listener.run();
         } finally {
-            calls.remove();
+            pendingCalls.remove();
         }
     }
 
@@ -55,7 +55,7 @@ final class AsyncListeners implements BeanPostProcessor {
             for (Advisor each : proxy.getAdvisors()) {
                 if (each instanceof AsyncAnnotationAdvisor async
                         && async.getAdvice() instanceof MethodInterceptor advice) {
-                    MethodInterceptor tracking = call -> submit(advice, call);
+                    MethodInterceptor tracking = invocation -> submitTracked(advice, invocation);
                     isTracked = proxy.replaceAdvisor(async, new DefaultPointcutAdvisor(async.getPointcut(), tracking));
                 }
             }
@@ -68,53 +68,53 @@ final class AsyncListeners implements BeanPostProcessor {
                             Level.WARNING,
                             "the next leader does not wait for the result of {0}; make it void, and block until the work has stopped",
                             method),
-                    method -> Guard.returnsBeforeItsWork(method) && getsRevocations(method));
+                    method -> GuardedMethod.hasAsyncOrLazyResult(method) && listensForRevokedEvent(method));
         }
         return bean;
     }
 
-    private static boolean getsRevocations(Method method) {
-        return Guard.eventsOf(method)
+    private static boolean listensForRevokedEvent(Method method) {
+        return GuardedMethod.listenedEventTypes(method)
                 .anyMatch(type -> type != ApplicationEvent.class && type.isAssignableFrom(OnRevokedEvent.class));
     }
 
-    private @Nullable Object submit(MethodInterceptor async, MethodInvocation call) throws Throwable {
-        List<AsyncCall> pending = calls.get();
-        if (pending == null || !isListener(call)) {
-            return async.invoke(call);
+    private @Nullable Object submitTracked(MethodInterceptor async, MethodInvocation invocation) throws Throwable {
+        List<AsyncListenerCall> pending = pendingCalls.get();
+        if (pending == null || !isListener(invocation)) {
+            return async.invoke(invocation);
         }
-        Tracked tracked = new Tracked(call);
-        pending.add(tracked.once);
+        TrackedInvocation trackedInvocation = new TrackedInvocation(invocation);
+        pending.add(trackedInvocation.asyncCall);
         try {
-            return async.invoke(tracked);
+            return async.invoke(trackedInvocation);
         } catch (RejectedExecutionException e) { // The executor is full, or was shut down with the application.
-            return tracked.proceed();
+            return trackedInvocation.proceed();
         }
     }
 
-    private static boolean isListener(MethodInvocation call) {
-        Object bean = call.getThis();
-        Method method = AopUtils.getMostSpecificMethod(call.getMethod(), bean == null ? null : bean.getClass());
+    private static boolean isListener(MethodInvocation invocation) {
+        Object bean = invocation.getThis();
+        Method method = AopUtils.getMostSpecificMethod(invocation.getMethod(), bean == null ? null : bean.getClass());
         return AnnotatedElementUtils.hasAnnotation(method, EventListener.class)
                 || (bean instanceof ApplicationListener && method.getName().equals("onApplicationEvent"));
     }
 
     /**
-     * Wraps a method invocation, so that the rest of its advice chain and the listener run through {@link AsyncCall}.
+     * Wraps a method invocation, so that the rest of its advice chain and the listener run through {@link AsyncListenerCall}.
      */
-    private static final class Tracked implements MethodInvocation {
+    private static final class TrackedInvocation implements MethodInvocation {
 
-        private final MethodInvocation call;
-        private final AsyncCall once = new AsyncCall(this::callListener);
+        private final MethodInvocation invocation;
+        private final AsyncListenerCall asyncCall = new AsyncListenerCall(this::callListener);
         private volatile @Nullable Object result;
 
-        Tracked(MethodInvocation call) {
-            this.call = call;
+        TrackedInvocation(MethodInvocation invocation) {
+            this.invocation = invocation;
         }
 
         private void callListener() {
             try {
-                result = call.proceed();
+                result = invocation.proceed();
             } catch (Throwable e) {
                 ReflectionUtils.rethrowRuntimeException(e);
             }
@@ -122,28 +122,28 @@ final class AsyncListeners implements BeanPostProcessor {
 
         @Override
         public @Nullable Object proceed() {
-            once.run();
+            asyncCall.run();
             return result;
         }
 
         @Override
         public Method getMethod() {
-            return call.getMethod();
+            return invocation.getMethod();
         }
 
         @Override
         public Object[] getArguments() {
-            return call.getArguments();
+            return invocation.getArguments();
         }
 
         @Override
         public @Nullable Object getThis() {
-            return call.getThis();
+            return invocation.getThis();
         }
 
         @Override
         public AccessibleObject getStaticPart() {
-            return call.getStaticPart();
+            return invocation.getStaticPart();
         }
     }
 }
