@@ -35,37 +35,37 @@ public record CandidateReport(Cause cause, String message) {
         /** Another pod still uses a different shard count. */
         OTHER_SHARD_COUNT(ConditionReasons.NOT_HELD, "other-shard-count", "shards and this pod has");
 
-        private static final Pattern CODE = Pattern.compile("(?:^|[,;] )([a-z-]+)(?::|$)");
+        private static final Pattern CODE_PATTERN = Pattern.compile("(?:^|[,;] )([a-z-]+)(?::|$)");
 
         private final String reason;
         private final String code;
-        private final String releasedWords;
+        private final String legacyPhrase;
 
         /**
          * Defines how a cause is written in a pod condition.
          *
          * @param code the machine-readable prefix of the message; empty if the reason alone identifies the cause
-         * @param releasedWords the phrase that sidecars up to 0.0.4 write instead of the code. Operators and plugins of
+         * @param legacyPhrase the phrase that sidecars up to 0.0.4 write instead of the code. Operators and plugins of
          *     those versions search for it, so messages must still contain it
          */
-        Cause(String reason, String code, String releasedWords) {
+        Cause(String reason, String code, String legacyPhrase) {
             this.reason = reason;
             this.code = code;
-            this.releasedWords = releasedWords;
+            this.legacyPhrase = legacyPhrase;
         }
 
         /** Parses the cause from a condition's reason and report text. See {@link ConditionMessage#cause}. */
         static Optional<Cause> of(@Nullable String reason, String text) {
-            Matcher found = CODE.matcher(text);
+            Matcher found = CODE_PATTERN.matcher(text);
             // The message takes precedence over the reason, because sidecars of compatibility format 0 always write the
             // reason NotHeld.
             Optional<Cause> byMessage = found.find()
-                    ? first(cause -> cause.code.equals(found.group(1)))
-                    : first(cause -> !cause.releasedWords.isEmpty() && text.contains(cause.releasedWords));
-            return byMessage.or(() -> first(cause -> cause.code.isEmpty() && cause.reason.equals(reason)));
+                    ? findFirst(cause -> cause.code.equals(found.group(1)))
+                    : findFirst(cause -> !cause.legacyPhrase.isEmpty() && text.contains(cause.legacyPhrase));
+            return byMessage.or(() -> findFirst(cause -> cause.code.isEmpty() && cause.reason.equals(reason)));
         }
 
-        private static Optional<Cause> first(Predicate<Cause> matches) {
+        private static Optional<Cause> findFirst(Predicate<Cause> matches) {
             return Stream.of(values()).filter(matches).findFirst();
         }
     }

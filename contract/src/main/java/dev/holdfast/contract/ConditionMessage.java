@@ -28,7 +28,7 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
     /** The maximum message length in characters. Operators ignore anything beyond it. */
     public static final int LONGEST = 160;
 
-    private static final Pattern NEXT_SHARDS = Pattern.compile("ready for ([1-9]\\d{0,8}) shards; ");
+    private static final Pattern NEXT_SHARDS_PATTERN = Pattern.compile("ready for ([1-9]\\d{0,8}) shards; ");
 
     /**
      * Facts about a pod that the condition's reason does not show, in the order in which they are written. Add new
@@ -82,9 +82,9 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
      */
     public static ConditionMessage of(String lock, HoldReport hold, Set<Flag> flags) {
         ConditionMessage message = new ConditionMessage(0, flags, hold.message(lock));
-        for (Flag spare :
+        for (Flag droppable :
                 List.of(Flag.SHORT_OF_CPU, Flag.FAILING, Flag.ASKING, Flag.NEVER_ASKED, Flag.HAND_OVER_TIMEOUT)) {
-            message = message.text().length() <= LONGEST ? message : message.only(flag -> flag != spare);
+            message = message.text().length() <= LONGEST ? message : message.retainFlags(flag -> flag != droppable);
         }
         return message;
     }
@@ -97,10 +97,10 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
     /** Creates the message of a pod that holds nothing. Flags that do not apply to the cause are omitted. */
     public static ConditionMessage of(CandidateReport candidate, Set<Flag> flags) {
         return new ConditionMessage(0, flags, candidate.conditionMessage())
-                .only(flag -> flag.isShownWith(candidate.cause()));
+                .retainFlags(flag -> flag.isShownWith(candidate.cause()));
     }
 
-    private ConditionMessage only(Predicate<Flag> isKept) {
+    private ConditionMessage retainFlags(Predicate<Flag> isKept) {
         return new ConditionMessage(nextShards, flags.stream().filter(isKept).collect(toSet()), report);
     }
 
@@ -123,7 +123,7 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
     public static ConditionMessage parse(@Nullable String text) {
         String rest = Objects.requireNonNullElse(text, "");
         int nextShards = 0;
-        Matcher confirmation = NEXT_SHARDS.matcher(rest);
+        Matcher confirmation = NEXT_SHARDS_PATTERN.matcher(rest);
         if (confirmation.lookingAt()) {
             nextShards = Integer.parseInt(confirmation.group(1));
             rest = rest.substring(confirmation.end());
@@ -144,7 +144,7 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
 
     /** Returns the holder's fencing token and slot; empty unless the message says that the pod holds a Leader lock. */
     public Optional<HoldReport> hold() {
-        return HoldReport.inMessage(report);
+        return HoldReport.parseFromMessage(report);
     }
 
     /**
@@ -158,6 +158,6 @@ public record ConditionMessage(int nextShards, Set<Flag> flags, String report) {
 
     /** Returns why a sidecar without a quorum cannot reach the Redis nodes. Always empty for sidecars up to 0.0.5. */
     public Optional<ConnectionFailure> connectionFailure() {
-        return ConnectionFailure.in(report);
+        return ConnectionFailure.parseFromMessage(report);
     }
 }

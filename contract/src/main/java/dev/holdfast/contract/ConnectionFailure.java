@@ -18,20 +18,20 @@ public enum ConnectionFailure {
     CONNECTION_REFUSED("connection refused"),
     TIMEOUT("timeout");
 
-    private final String suffix;
+    private final String messageSuffix;
 
     ConnectionFailure(String text) {
-        this.suffix = " (" + text + ")";
+        this.messageSuffix = " (" + text + ")";
     }
 
     /** Returns a copy of the report with this failure appended to its message. */
     public CandidateReport addTo(CandidateReport report) {
-        return new CandidateReport(report.cause(), report.message() + suffix);
+        return new CandidateReport(report.cause(), report.message() + messageSuffix);
     }
 
     /** Parses the failure at the end of a message. See {@link ConditionMessage#connectionFailure}. */
-    static Optional<ConnectionFailure> in(String message) {
-        return Stream.of(values()).filter(it -> message.endsWith(it.suffix)).findFirst();
+    static Optional<ConnectionFailure> parseFromMessage(String message) {
+        return Stream.of(values()).filter(it -> message.endsWith(it.messageSuffix)).findFirst();
     }
 
     /**

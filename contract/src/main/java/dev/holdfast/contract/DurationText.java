@@ -22,19 +22,19 @@ public final class DurationText {
     public static final String RESOURCE_PATTERN = "^(0|(([0-9]+[.]?[0-9]*|[.][0-9]+)(ns|us|µs|ms|s|m|h))+)$";
 
     /** Matches one component of a duration: a number with at least one digit, followed by its unit. */
-    private static final Pattern PART = Pattern.compile("(?=\\.?\\d)((\\d*)(?:\\.\\d*)?)(\\p{L}*)");
+    private static final Pattern COMPONENT_PATTERN = Pattern.compile("(?=\\.?\\d)((\\d*)(?:\\.\\d*)?)(\\p{L}*)");
 
-    private static final Pattern SPACE = Pattern.compile("[\\s\\p{Z}\\p{Cf}]");
+    private static final Pattern INVISIBLE_CHARACTER_PATTERN = Pattern.compile("[\\s\\p{Z}\\p{Cf}]");
 
     /**
      * The maximum number of digits before a decimal point. It is limited because parsing a number takes quadratic time.
      */
-    private static final int MOST_DIGITS = 12;
+    private static final int MAX_INTEGER_DIGITS = 12;
 
     /** The maximum length of a duration in a custom resource. */
-    private static final int LONGEST_OF_RESOURCE = 64;
+    private static final int MAX_RESOURCE_DURATION_CHARS = 64;
 
-    private static final BigInteger NANOS_OF_A_SECOND = BigInteger.valueOf(1_000_000_000);
+    private static final BigInteger NANOS_PER_SECOND = BigInteger.valueOf(1_000_000_000);
 
     /** The Greek letter mu. Go prints the micro sign, but also parses this lookalike. */
     private static final String GREEK_MU = "\u03bc";
@@ -61,9 +61,9 @@ public final class DurationText {
         if (text.startsWith("P") || text.startsWith("p")) {
             return parseIso(text);
         }
-        BigInteger[] seconds = nanos(text, MOST_DIGITS).divideAndRemainder(NANOS_OF_A_SECOND);
+        BigInteger[] seconds = parseNanos(text, MAX_INTEGER_DIGITS).divideAndRemainder(NANOS_PER_SECOND);
         if (seconds[0].bitLength() >= Long.SIZE) {
-            throw mistake(text, "it is too long");
+            throw invalidDuration(text, "it is too long");
         }
         return Duration.ofSeconds(seconds[0].longValue(), seconds[1].longValue());
     }
@@ -75,32 +75,32 @@ public final class DurationText {
      * @return empty if the text is not a duration, has a sign, or exceeds Go's maximum of 292 years
      */
     public static Optional<Duration> ofResource(String text) {
-        if (text.length() > LONGEST_OF_RESOURCE || text.startsWith("+") || text.contains(GREEK_MU)) {
+        if (text.length() > MAX_RESOURCE_DURATION_CHARS || text.startsWith("+") || text.contains(GREEK_MU)) {
             return Optional.empty();
         }
         try {
             return Optional.of(
-                    Duration.ofMillis(nanos(text, LONGEST_OF_RESOURCE).longValueExact() / 1_000_000));
+                    Duration.ofMillis(parseNanos(text, MAX_RESOURCE_DURATION_CHARS).longValueExact() / 1_000_000));
         } catch (IllegalArgumentException | ArithmeticException _) {
             return Optional.empty();
         }
     }
 
     /** Parses a sequence of numbers with units, and returns their sum in nanoseconds. */
-    private static BigInteger nanos(String text, int mostDigits) {
+    private static BigInteger parseNanos(String text, int maxDigits) {
         if (text.equals("0")) {
             return BigInteger.ZERO;
         }
-        Matcher part = PART.matcher(text);
+        Matcher part = COMPONENT_PATTERN.matcher(text);
         BigDecimal sum = BigDecimal.ZERO;
         int next = text.startsWith("+") ? 1 : 0;
         do {
             if (!part.region(next, text.length()).lookingAt()) {
-                throw mistake(text, "it must consist of numbers with units");
+                throw invalidDuration(text, "it must consist of numbers with units");
             }
-            Duration unit = unit(part.group(3), text);
-            if (part.group(2).length() > mostDigits) {
-                throw mistake(text, "a number has more than " + mostDigits + " digits");
+            Duration unit = parseUnit(part.group(3), text);
+            if (part.group(2).length() > maxDigits) {
+                throw invalidDuration(text, "a number has more than " + maxDigits + " digits");
             }
             sum = sum.add(new BigDecimal(part.group(1)).multiply(BigDecimal.valueOf(unit.toNanos())));
             next = part.end();
@@ -108,10 +108,10 @@ public final class DurationText {
         return sum.toBigInteger();
     }
 
-    private static Duration unit(String name, String text) {
+    private static Duration parseUnit(String name, String text) {
         Duration unit = UNITS.get(name);
         if (unit == null) {
-            throw mistake(
+            throw invalidDuration(
                     text,
                     name.isEmpty()
                             ? "a number lacks its unit"
@@ -124,25 +124,25 @@ public final class DurationText {
         try {
             return Duration.parse(text);
         } catch (DateTimeParseException _) {
-            throw mistake(text, "it does not follow ISO 8601, as PT1M30S does");
+            throw invalidDuration(text, "it does not follow ISO 8601, as PT1M30S does");
         }
     }
 
     /**
      * Creates the exception for an invalid duration.
      *
-     * @param otherwise the cause to report, unless the text has a more obvious one
+     * @param defaultCause the cause to report, unless the text has a more obvious one
      */
-    private static IllegalArgumentException mistake(String text, String otherwise) {
+    private static IllegalArgumentException invalidDuration(String text, String defaultCause) {
         String cause;
         if (text.isEmpty()) {
             cause = "it is empty";
-        } else if (SPACE.matcher(text).find()) {
+        } else if (INVISIBLE_CHARACTER_PATTERN.matcher(text).find()) {
             cause = "it contains a space, a line break or an invisible character";
         } else if (text.startsWith("-")) {
             cause = "it is negative";
         } else {
-            cause = text.contains(",") ? "it contains a comma" : otherwise;
+            cause = text.contains(",") ? "it contains a comma" : defaultCause;
         }
         return new IllegalArgumentException("\"" + text + "\" is not a duration, because " + cause
                 + "; write for example 250ms, 1.5s, 10s or 1m30s");

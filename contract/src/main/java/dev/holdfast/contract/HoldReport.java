@@ -14,18 +14,18 @@ import java.util.regex.Pattern;
  */
 public record HoldReport(long token, int slot) {
 
-    private static final Pattern ANNOTATION = Pattern.compile("^(?<token>\\d{1,16})(?: (?<slot>\\d{1,3}))?$");
-    private static final Pattern MESSAGE =
+    private static final Pattern ANNOTATION_PATTERN = Pattern.compile("^(?<token>\\d{1,16})(?: (?<slot>\\d{1,3}))?$");
+    private static final Pattern MESSAGE_PATTERN =
             Pattern.compile("(?: in slot (?<slot>\\d{1,3}))? with fencing token (?<token>\\d{1,16})$");
 
     /** Parses an annotation value. Returns empty unless it has the format of {@link #annotation}. */
     public static Optional<HoldReport> inAnnotation(String text) {
-        return of(ANNOTATION.matcher(text));
+        return of(ANNOTATION_PATTERN.matcher(text));
     }
 
     /** Parses a condition message. Returns empty unless it ends in the format of {@link #message}. */
-    static Optional<HoldReport> inMessage(String text) {
-        return of(MESSAGE.matcher(text));
+    static Optional<HoldReport> parseFromMessage(String text) {
+        return of(MESSAGE_PATTERN.matcher(text));
     }
 
     private static Optional<HoldReport> of(Matcher found) {

@@ -17,43 +17,43 @@ record JsonMap(Map<?, ?> fields) {
         return fields.get(name) != null;
     }
 
-    String text(String name) {
+    String requiredString(String name) {
         if (fields.get(name) instanceof String text && !text.isEmpty()) {
             return text;
         }
         throw new IllegalArgumentException(name + " is missing or not a text");
     }
 
-    Optional<String> textIfAny(String name) {
+    Optional<String> optionalString(String name) {
         return fields.get(name) instanceof String text ? Optional.of(text) : Optional.empty();
     }
 
-    Duration duration(String name) {
+    Duration requiredDuration(String name) {
         try {
-            return DurationText.parse(text(name));
+            return DurationText.parse(requiredString(name));
         } catch (IllegalArgumentException e) {
             throw new IllegalArgumentException(name + " " + e.getMessage(), e);
         }
     }
 
-    int number(String name, int otherwise) {
-        return value(name, Number.class, "a number").map(Number::intValue).orElse(otherwise);
+    int intOrDefault(String name, int defaultValue) {
+        return optionalValue(name, Number.class, "a number").map(Number::intValue).orElse(defaultValue);
     }
 
     /** Returns a boolean field, or false if it is absent. */
-    boolean flag(String name) {
-        return value(name, Boolean.class, "true or false").orElse(false);
+    boolean booleanOrFalse(String name) {
+        return optionalValue(name, Boolean.class, "true or false").orElse(false);
     }
 
     /** Returns a list field as strings, or an empty list if it is absent. */
-    List<String> texts(String name) {
-        List<?> values = value(name, List.class, "a list").orElse(List.of());
+    List<String> stringList(String name) {
+        List<?> values = optionalValue(name, List.class, "a list").orElse(List.of());
         return values.stream().map(String::valueOf).toList();
     }
 
     /** Returns an object field as a map of strings, or an empty map if it is absent. */
-    Map<String, String> textsByName(String name) {
-        Map<?, ?> values = value(name, Map.class, "an object").orElse(Map.of());
+    Map<String, String> stringMap(String name) {
+        Map<?, ?> values = optionalValue(name, Map.class, "an object").orElse(Map.of());
         return values.entrySet().stream()
                 .collect(toUnmodifiableMap(
                         entry -> entry.getKey().toString(), entry -> String.valueOf(entry.getValue())));
@@ -63,12 +63,12 @@ record JsonMap(Map<?, ?> fields) {
      * Returns a field that is a list of label sets, which are objects with string values. The list is empty if the
      * field is absent.
      */
-    List<Map<String, String>> labels(String name) {
-        List<?> values = value(name, List.class, "a list").orElse(List.of());
-        return values.stream().map(entry -> labels(name, entry)).toList();
+    List<Map<String, String>> labelSets(String name) {
+        List<?> values = optionalValue(name, List.class, "a list").orElse(List.of());
+        return values.stream().map(entry -> labelSets(name, entry)).toList();
     }
 
-    private static Map<String, String> labels(String name, Object entry) {
+    private static Map<String, String> labelSets(String name, Object entry) {
         if (entry instanceof Map<?, ?> labels && labels.values().stream().allMatch(String.class::isInstance)) {
             return labels.entrySet().stream()
                     .collect(toUnmodifiableMap(label -> label.getKey().toString(), label -> (String) label.getValue()));
@@ -76,11 +76,11 @@ record JsonMap(Map<?, ?> fields) {
         throw new IllegalArgumentException(name + " is not a list of labels, such as [{\"size\": \"large\"}]");
     }
 
-    Optional<JsonMap> object(String name) {
-        return value(name, Map.class, "an object").map(JsonMap::new);
+    Optional<JsonMap> optionalObject(String name) {
+        return optionalValue(name, Map.class, "an object").map(JsonMap::new);
     }
 
-    private <T> Optional<T> value(String name, Class<T> type, String expected) {
+    private <T> Optional<T> optionalValue(String name, Class<T> type, String expected) {
         Object value = fields.get(name);
         if (value != null && !type.isInstance(value)) {
             throw new IllegalArgumentException(name + " is not " + expected);

@@ -56,7 +56,7 @@ public record LockFile(
      * A placeholder for the Redis addresses, which makes an older sidecar reject the file. It is not a valid address,
      * so that sidecar quotes it in its error message.
      */
-    private static final String NEEDS_NEWER_SIDECAR =
+    private static final String NEEDS_NEWER_SIDECAR_PLACEHOLDER =
             "none, because this lock's maxLeaseDuration needs a newer sidecar";
 
     /** Creates the settings of a lock without {@link #idleUntil} and {@link #handOverTimeout}. */
@@ -252,11 +252,11 @@ public record LockFile(
 
     /** Returns the maximum lease duration that a sidecar of the current version grants for a key of a Mutex lock. */
     public Duration longestKeyLease() {
-        Duration most = nodeSet.maxLeaseDuration;
+        Duration max = nodeSet.maxLeaseDuration;
         return leaseLimit
                 .map(limit -> Collections.max(List.of(limit.longest, leaseDuration)))
-                .filter(limit -> limit.compareTo(most) < 0)
-                .orElse(most);
+                .filter(limit -> limit.compareTo(max) < 0)
+                .orElse(max);
     }
 
     /**
@@ -315,26 +315,26 @@ public record LockFile(
     public static LockFile ofJson(Map<?, ?> fields) {
         JsonMap json = new JsonMap(fields);
         LockFile file = new LockFile(
-                json.text("lock"),
-                json.textIfAny("namespace").orElse(""),
-                mode(json.text("mode")),
-                json.number("holders", 1),
-                json.duration("leaseDuration"),
-                json.has("lockDelay") ? json.duration("lockDelay") : Duration.ZERO,
-                json.has("maxHold") ? Optional.of(json.duration("maxHold")) : Optional.empty(),
-                json.object("appHealth").map(AppHealth::ofJson),
-                json.object("nodeSet")
+                json.requiredString("lock"),
+                json.optionalString("namespace").orElse(""),
+                mode(json.requiredString("mode")),
+                json.intOrDefault("holders", 1),
+                json.requiredDuration("leaseDuration"),
+                json.has("lockDelay") ? json.requiredDuration("lockDelay") : Duration.ZERO,
+                json.has("maxHold") ? Optional.of(json.requiredDuration("maxHold")) : Optional.empty(),
+                json.optionalObject("appHealth").map(AppHealth::ofJson),
+                json.optionalObject("nodeSet")
                         .map(Nodes::ofJson)
                         .orElseThrow(() -> new IllegalArgumentException("nodeSet is missing")),
-                json.flag("suspend"),
-                json.number("shards", 0),
-                json.labels("prefer"),
-                json.number("nextShards", 0),
+                json.booleanOrFalse("suspend"),
+                json.intOrDefault("shards", 0),
+                json.labelSets("prefer"),
+                json.intOrDefault("nextShards", 0),
                 json.has("maxLeaseDuration")
-                        ? Optional.of(new LeaseLimit(json.duration("maxLeaseDuration"), requiresLeaseLimit(fields)))
+                        ? Optional.of(new LeaseLimit(json.requiredDuration("maxLeaseDuration"), requiresLeaseLimit(fields)))
                         : Optional.empty(),
-                json.textIfAny("idleUntil").flatMap(IdleUntil::named),
-                json.has("handOverTimeout") ? Optional.of(json.duration("handOverTimeout")) : Optional.empty());
+                json.optionalString("idleUntil").flatMap(IdleUntil::parse),
+                json.has("handOverTimeout") ? Optional.of(json.requiredDuration("handOverTimeout")) : Optional.empty());
         if (file.mode == LockMode.Shards && (file.shards < 2 || file.shards > MOST_SHARDS)) {
             throw new IllegalArgumentException("shards is " + file.shards + "; set 2 to " + MOST_SHARDS);
         }
@@ -351,12 +351,12 @@ public record LockFile(
 
     /** Extracts the node set's uid, even from a file that this version cannot fully parse. */
     public static Optional<String> uidIn(Map<?, ?> fields) {
-        return ofNodeSet(fields, "uid");
+        return nodeSetField(fields, "uid");
     }
 
     /** Extracts the node set's maximum lease duration, even from a file that this version cannot fully parse. */
     public static Optional<Duration> maxLeaseIn(Map<?, ?> fields) {
-        return ofNodeSet(fields, "maxLeaseDuration").flatMap(DurationText::ofResource);
+        return nodeSetField(fields, "maxLeaseDuration").flatMap(DurationText::ofResource);
     }
 
     /** Extracts the shard count, even from a file that this version cannot fully parse. */
@@ -371,8 +371,8 @@ public record LockFile(
         return fields.get("leaseDuration") instanceof String lease ? DurationText.ofResource(lease) : Optional.empty();
     }
 
-    private static Optional<String> ofNodeSet(Map<?, ?> fields, String name) {
-        return fields.get("nodeSet") instanceof Map<?, ?> set ? new JsonMap(set).textIfAny(name) : Optional.empty();
+    private static Optional<String> nodeSetField(Map<?, ?> fields, String name) {
+        return fields.get("nodeSet") instanceof Map<?, ?> set ? new JsonMap(set).optionalString(name) : Optional.empty();
     }
 
     /** Like {@link #isLeaseLimitRequired}, but reads the raw fields of a file that may be corrupt. */
@@ -394,7 +394,7 @@ public record LockFile(
         Ready;
 
         /** Parses a constant's name. Returns empty for an unknown value, such as one from a later version. */
-        private static Optional<IdleUntil> named(String name) {
+        private static Optional<IdleUntil> parse(String name) {
             return Stream.of(values()).filter(each -> each.name().equals(name)).findAny();
         }
     }
@@ -446,11 +446,11 @@ public record LockFile(
          */
         private static AppHealth ofJson(JsonMap json) {
             AppHealth read = new AppHealth(
-                    json.text("path"),
-                    json.number("port", 0),
-                    json.duration("period"),
-                    json.number("failureThreshold", 0),
-                    json.has("startupTimeout") ? json.duration("startupTimeout") : DEFAULT_STARTUP_TIMEOUT);
+                    json.requiredString("path"),
+                    json.intOrDefault("port", 0),
+                    json.requiredDuration("period"),
+                    json.intOrDefault("failureThreshold", 0),
+                    json.has("startupTimeout") ? json.requiredDuration("startupTimeout") : DEFAULT_STARTUP_TIMEOUT);
             if (!read.path.startsWith("/")) {
                 throw new IllegalArgumentException("appHealth.path is \"" + read.path + "\"; begin it with /");
             }
@@ -526,7 +526,7 @@ public record LockFile(
             // of the same name in another cluster for itself.
             json.put(sharing.isPresent() ? "sharedNodes" : "nodes", addresses);
             if (isLimited) {
-                json.put("nodes", List.of(NEEDS_NEWER_SIDECAR));
+                json.put("nodes", List.of(NEEDS_NEWER_SIDECAR_PLACEHOLDER));
                 json.put("limitedNodes", addresses);
             }
             sharing.ifPresent(shared -> {
@@ -542,18 +542,18 @@ public record LockFile(
         private static Nodes ofJson(JsonMap json) {
             boolean isShared = json.has("sharedNodes");
             return new Nodes(
-                    json.text("name"),
-                    json.text("uid"),
-                    json.duration("maxLeaseDuration"),
-                    json.flag("durable"),
-                    json.flag("tls"),
-                    json.flag("functions"),
-                    json.texts(isShared ? "sharedNodes" : json.has("limitedNodes") ? "limitedNodes" : "nodes"),
-                    json.flag("external"),
+                    json.requiredString("name"),
+                    json.requiredString("uid"),
+                    json.requiredDuration("maxLeaseDuration"),
+                    json.booleanOrFalse("durable"),
+                    json.booleanOrFalse("tls"),
+                    json.booleanOrFalse("functions"),
+                    json.stringList(isShared ? "sharedNodes" : json.has("limitedNodes") ? "limitedNodes" : "nodes"),
+                    json.booleanOrFalse("external"),
                     isShared
-                            ? Optional.of(new Sharing(json.text("cluster"), json.texts("clusters")))
+                            ? Optional.of(new Sharing(json.requiredString("cluster"), json.stringList("clusters")))
                             : Optional.empty(),
-                    json.textsByName("clusterIPs"));
+                    json.stringMap("clusterIPs"));
         }
     }
 }

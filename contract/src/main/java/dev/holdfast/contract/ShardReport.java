@@ -17,7 +17,7 @@ import java.util.regex.Pattern;
  */
 public record ShardReport(int of, List<OwnedShard> shards) {
 
-    private static final Pattern TEXT = Pattern.compile("\\d{1,3}( \\d{1,3}:\\d{1,16}:\\d{1,11}){0,256}");
+    private static final Pattern ANNOTATION_PATTERN = Pattern.compile("\\d{1,3}( \\d{1,3}:\\d{1,16}:\\d{1,11}){0,256}");
 
     /**
      * One shard that the pod owns.
@@ -29,7 +29,7 @@ public record ShardReport(int of, List<OwnedShard> shards) {
 
     /** Parses an annotation value. Returns empty unless it has the format of {@link #annotation}. */
     public static Optional<ShardReport> inAnnotation(String text) {
-        if (!TEXT.matcher(text).matches()) {
+        if (!ANNOTATION_PATTERN.matcher(text).matches()) {
             return Optional.empty();
         }
         String[] words = text.split(" ", -1);

@@ -27,7 +27,7 @@ class AnnotationsTest {
             ResignRequest request = new ResignRequest(report.token(), "web." + i);
 
             assertThat(HoldReport.inAnnotation(report.annotation())).contains(report);
-            assertThat(HoldReport.inMessage(report.message("lock-" + i))).contains(report);
+            assertThat(HoldReport.parseFromMessage(report.message("lock-" + i))).contains(report);
             assertThat(ResignRequest.parse(request.text())).contains(request);
         }
     }
@@ -36,7 +36,7 @@ class AnnotationsTest {
     @ValueSource(strings = {"", "-7", "7 ", "7 Web", "web-1 7", "99999999999999999999", "99999999999999999999 web"})
     void otherTextsMeanNothing(String text) {
         assertThat(HoldReport.inAnnotation(text)).isEmpty();
-        assertThat(HoldReport.inMessage(text)).isEmpty();
+        assertThat(HoldReport.parseFromMessage(text)).isEmpty();
         assertThat(ResignRequest.parse(text)).isEmpty();
     }
 }

@@ -169,7 +169,7 @@ class ConditionMessageTest {
 
             assertThat(ofHolder).hasSizeLessThanOrEqualTo(ConditionMessage.LONGEST);
             assertThat(ConditionMessage.parse(ofHolder).flags()).contains(ofApplication);
-            assertThat(HoldReport.inMessage(ofHolder)).contains(hold);
+            assertThat(HoldReport.parseFromMessage(ofHolder)).contains(hold);
             assertThat(ConditionMessage.parse(ofStandby.text())).isEqualTo(ofStandby);
             assertThat(Cause.of(report.reason(), ofStandby.text())).contains(report.cause());
         }
