@@ -112,7 +112,7 @@ public record DistributedLockSpec(
         // This rule applies only on creation. An existing lock cannot fix the immutable name, and must still accept
         // other changes.
         @ValidationRule(
-                value = "oldSelf.hasValue() || " + IS_NAME,
+                value = "oldSelf.hasValue() || " + DNS_LABEL_RULE,
                 optionalOldSelf = true,
                 message =
                         "write the name of a RedisNodeSet, without a namespace; it has only lower-case letters, digits and '-'")
@@ -185,11 +185,11 @@ public record DistributedLockSpec(
                 message = "each entry of prefer needs a label, such as size: large")
         @ValidationRule(
                 value = "self.all(labels, labels.all(name, name.matches('^([a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?/)?"
-                        + LABEL_WORD + "$')))",
+                        + LABEL_SEGMENT_REGEX + "$')))",
                 message = "no pod can have a label of this name; write each label as name: value, such as"
                         + " topology.kubernetes.io/zone: eu-west-1a")
         @ValidationRule(
-                value = "self.all(labels, labels.all(name, labels[name].matches('^(" + LABEL_WORD + ")?$')))",
+                value = "self.all(labels, labels.all(name, labels[name].matches('^(" + LABEL_SEGMENT_REGEX + ")?$')))",
                 message = "a label's value has at most 63 letters, digits and, between them, '-', '_' and '.'; write an"
                         + " entry for each value, without wildcards")
         @Nullable
@@ -240,10 +240,10 @@ public record DistributedLockSpec(
         @Nullable
         Duration shardHandOverTimeout) {
 
-    private static final String IS_NAME = "self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')";
+    private static final String DNS_LABEL_RULE = "self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')";
 
     /** The regular expression for a label's value, or for its name after the prefix. */
-    private static final String LABEL_WORD = "[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?";
+    private static final String LABEL_SEGMENT_REGEX = "[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?";
 
     public static final Duration DEFAULT_LEASE = Duration.ofSeconds(10);
 
@@ -429,7 +429,7 @@ public record DistributedLockSpec(
                 shards == null ? 0 : shards,
                 preferred(),
                 0,
-                Optional.ofNullable(maxLeaseDuration).map(longest -> new LockFile.LeaseLimit(longest, false)),
+                Optional.ofNullable(maxLeaseDuration).map(maxLease -> new LockFile.LeaseLimit(maxLease, false)),
                 idleUntil(),
                 Optional.ofNullable(handOverTimeout).or(() -> Optional.ofNullable(shardHandOverTimeout)));
     }
@@ -496,7 +496,7 @@ public record DistributedLockSpec(
     @JsonInclude(JsonInclude.Include.NON_NULL)
     public record Port(
             @JsonPropertyDescription("The port's name. Required if there are several ports.")
-            @ValidationRule(value = IS_NAME, message = "use lower-case letters, digits and, between them, '-'")
+            @ValidationRule(value = DNS_LABEL_RULE, message = "use lower-case letters, digits and, between them, '-'")
             @Size(max = 63)
             @Nullable
             String name,

@@ -22,18 +22,18 @@ import java.util.Optional;
 @Retention(RetentionPolicy.RUNTIME)
 @Target({ElementType.FIELD, ElementType.METHOD, ElementType.PARAMETER})
 @JacksonAnnotationsInside
-@JsonSerialize(using = DurationField.Writer.class)
-@JsonDeserialize(using = DurationField.Reader.class)
+@JsonSerialize(using = DurationField.Serializer.class)
+@JsonDeserialize(using = DurationField.Deserializer.class)
 @interface DurationField {
 
     /** The validation message with which the API server rejects a value that is not a duration. */
-    String ADVICE =
+    String VALIDATION_MESSAGE =
             "not a duration; write numbers with the units h, m, s or ms and no spaces, such as 10s, 1.5s or 1m30s";
 
-    final class Writer extends StdSerializer<Duration> {
+    final class Serializer extends StdSerializer<Duration> {
         private static final long serialVersionUID = 1;
 
-        Writer() {
+        Serializer() {
             super(Duration.class);
         }
 
@@ -43,10 +43,10 @@ import java.util.Optional;
         }
     }
 
-    final class Reader extends StdDeserializer<Duration> {
+    final class Deserializer extends StdDeserializer<Duration> {
         private static final long serialVersionUID = 1;
 
-        Reader() {
+        Deserializer() {
             super(Duration.class);
         }
 

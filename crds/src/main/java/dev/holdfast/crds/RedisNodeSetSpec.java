@@ -25,11 +25,11 @@ import org.jspecify.annotations.Nullable;
         value = "has(self.external) == has(oldSelf.external)",
         message = "external cannot be added or removed; make a new node set")
 @ValidationRule(
-        value = "!has(self.external) || !has(self.storage) || " + RedisNodeSetSpec.RUNS_ANY,
+        value = "!has(self.external) || !has(self.storage) || " + RedisNodeSetSpec.OPERATOR_RUNS_ANY_NODE_CEL,
         message = "external Redis nodes bring their own storage; remove storage")
 @ValidationRule(
         value = "!has(self.external) || !has(self.external.durable) || !self.external.durable || has(self.storage) || !"
-                + RedisNodeSetSpec.RUNS_ANY,
+                + RedisNodeSetSpec.OPERATOR_RUNS_ANY_NODE_CEL,
         message =
                 "a Redis node that the operator runs is durable only with a volume; add storage, or remove external.durable")
 @ValidationRule(
@@ -59,7 +59,7 @@ public record RedisNodeSetSpec(
         @JsonPropertyDescription(
                 "The image of the Redis nodes. Valkey, or Redis 6.2 or later. The cluster's Redis needs "
                         + "Redis 7 or later.")
-        @Default(QUALIFIED_IMAGE)
+        @Default(QUALIFIED_DEFAULT_IMAGE)
         @Size(min = 1, max = 512)
         String image,
 
@@ -108,10 +108,10 @@ public record RedisNodeSetSpec(
         @JsonPropertyDescription(
                 "Further labels of the Redis pods and their StatefulSets. A change replaces the pods, one at a time.")
         @JsonInclude(JsonInclude.Include.NON_EMPTY)
-        @ValidationRule(value = HAS_VALID_KEYS, message = KEY_ADVICE)
-        @ValidationRule(value = HAS_NO_OWN_KEYS, message = OWN_KEY_ADVICE)
+        @ValidationRule(value = VALID_KEYS_RULE, message = INVALID_KEY_MESSAGE)
+        @ValidationRule(value = NO_RESERVED_KEYS_RULE, message = RESERVED_KEY_MESSAGE)
         @ValidationRule(
-                value = "self.all(key, self[key].matches('^(" + KEY_NAME + ")?$'))",
+                value = "self.all(key, self[key].matches('^(" + KEY_NAME_REGEX + ")?$'))",
                 message = "a label's value has at most 63 letters, digits and, between them, '-', '_' and '.'")
         @ValidationRule(
                 value = "!self.exists(key, key in ['app.kubernetes.io/name', 'app.kubernetes.io/instance',"
@@ -136,8 +136,8 @@ public record RedisNodeSetSpec(
         @JsonPropertyDescription("Further annotations of the Redis pods, with at most " + MAX_ANNOTATION_CHARS
                 + " characters in all. A change replaces the pods, one at a time.")
         @JsonInclude(JsonInclude.Include.NON_EMPTY)
-        @ValidationRule(value = HAS_VALID_KEYS, message = KEY_ADVICE)
-        @ValidationRule(value = HAS_NO_OWN_KEYS, message = OWN_KEY_ADVICE)
+        @ValidationRule(value = VALID_KEYS_RULE, message = INVALID_KEY_MESSAGE)
+        @ValidationRule(value = NO_RESERVED_KEYS_RULE, message = RESERVED_KEY_MESSAGE)
         @ValidationRule(
                 value = "self.map(key, size(key) + size(self[key])).sum() <= " + MAX_ANNOTATION_CHARS,
                 message = "keys and values have at most " + MAX_ANNOTATION_CHARS + " characters in all")
@@ -158,18 +158,18 @@ public record RedisNodeSetSpec(
     static final int MAX_ANNOTATION_CHARS = 8192;
 
     /** The regular expression for a label or annotation key after its prefix. A label's value has the same form. */
-    private static final String KEY_NAME = "[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?";
+    private static final String KEY_NAME_REGEX = "[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?";
 
-    private static final String DNS_LABEL = "[a-z0-9]([-a-z0-9]*[a-z0-9])?";
-    private static final String HAS_VALID_KEYS = "self.all(key, key.matches('^(" + DNS_LABEL + "([.]" + DNS_LABEL
-            + ")*/)?" + KEY_NAME + "$') && key.indexOf('/') <= 253)";
-    private static final String KEY_ADVICE = "write a key such as team or example.com/team: an optional DNS name and"
+    private static final String DNS_LABEL_REGEX = "[a-z0-9]([-a-z0-9]*[a-z0-9])?";
+    private static final String VALID_KEYS_RULE = "self.all(key, key.matches('^(" + DNS_LABEL_REGEX + "([.]" + DNS_LABEL_REGEX
+            + ")*/)?" + KEY_NAME_REGEX + "$') && key.indexOf('/') <= 253)";
+    private static final String INVALID_KEY_MESSAGE = "write a key such as team or example.com/team: an optional DNS name and"
             + " '/', then at most 63 letters, digits and, between them, '-', '_' and '.'";
-    private static final String HAS_NO_OWN_KEYS = "!self.exists(key, key.matches('(^|[.])holdfast[.]dev/'))";
-    private static final String OWN_KEY_ADVICE = "the keys of holdfast.dev belong to the operator; remove them";
+    private static final String NO_RESERVED_KEYS_RULE = "!self.exists(key, key.matches('(^|[.])holdfast[.]dev/'))";
+    private static final String RESERVED_KEY_MESSAGE = "the keys of holdfast.dev belong to the operator; remove them";
 
     /** A CEL expression for a spec with {@code external}: whether an operator runs any of its Redis nodes. */
-    static final String RUNS_ANY =
+    static final String OPERATOR_RUNS_ANY_NODE_CEL =
             "(has(self.external.nodes) && self.external.nodes.exists(n, self.external.nodes[n].run))";
 
     private static final String TLS_DESCRIPTION =
@@ -179,7 +179,7 @@ public record RedisNodeSetSpec(
      * A CEL suffix that limits a quantity's digits and exponent. It is checked first, because
      * {@code isQuantity('1e-999999999')} keeps the API server busy for minutes.
      */
-    private static final String IS_BOUNDED = ".matches('^[0-9.]{1,16}([eE][-+]?[0-9]{1,2}|[a-zA-Z]{0,2})$')";
+    private static final String QUANTITY_SIZE_CHECK_CEL = ".matches('^[0-9.]{1,16}([eE][-+]?[0-9]{1,2}|[a-zA-Z]{0,2})$')";
 
     /** The default number of Redis nodes. */
     public static final int NODES = 3;
@@ -199,7 +199,7 @@ public record RedisNodeSetSpec(
      * The default image with its registry, which CRI-O requires if a Kubernetes node searches several registries. To
      * upgrade the default, write the new name here, because the released {@link #DEFAULT_IMAGE} must keep its value.
      */
-    private static final String QUALIFIED_IMAGE = "docker.io/" + DEFAULT_IMAGE;
+    private static final String QUALIFIED_DEFAULT_IMAGE = "docker.io/" + DEFAULT_IMAGE;
 
     public static final Duration DEFAULT_MAX_LEASE = Duration.ofSeconds(60);
 
@@ -207,7 +207,7 @@ public record RedisNodeSetSpec(
     public RedisNodeSetSpec {
         nodes = nodes == 0 ? NODES : nodes;
         pods = pods == 0 ? PODS : pods;
-        image = image == null ? QUALIFIED_IMAGE : image;
+        image = image == null ? QUALIFIED_DEFAULT_IMAGE : image;
         maxLeaseDuration = maxLeaseDuration == null ? DEFAULT_MAX_LEASE : maxLeaseDuration;
         tls = Tls.normalize(tls);
         imagePullSecrets = imagePullSecrets == null ? List.of() : List.copyOf(imagePullSecrets);
@@ -259,7 +259,7 @@ public record RedisNodeSetSpec(
         return new RedisNodeSetSpec(
                 nodes,
                 PODS,
-                QUALIFIED_IMAGE,
+                QUALIFIED_DEFAULT_IMAGE,
                 List.of(),
                 maxLeaseDuration,
                 null,
@@ -299,7 +299,7 @@ public record RedisNodeSetSpec(
             @Required
             @Size(min = 1, max = 20)
             @ValidationRule(
-                    value = "self" + IS_BOUNDED + " && isQuantity(self)",
+                    value = "self" + QUANTITY_SIZE_CHECK_CEL + " && isQuantity(self)",
                     message = "size is an amount of bytes, such as 1Gi")
             String size,
 
@@ -317,14 +317,14 @@ public record RedisNodeSetSpec(
     /** The requests and limits of a Redis container, as Kubernetes quantities by resource name. */
     public record Resources(
             @JsonPropertyDescription("What each Redis node requests.")
-            @ValidationRule(value = IS_QUANTITIES, message = "write amounts such as 100m for cpu and 128Mi for memory")
+            @ValidationRule(value = VALID_QUANTITIES_RULE, message = "write amounts such as 100m for cpu and 128Mi for memory")
             Map<String, String> requests,
 
             @JsonPropertyDescription("The most that each Redis node may use.")
-            @ValidationRule(value = IS_QUANTITIES, message = "write amounts such as 100m for cpu and 128Mi for memory")
+            @ValidationRule(value = VALID_QUANTITIES_RULE, message = "write amounts such as 100m for cpu and 128Mi for memory")
             Map<String, String> limits) {
-        private static final String IS_QUANTITIES =
-                "self.all(name, self[name]" + IS_BOUNDED + " && isQuantity(self[name]))";
+        private static final String VALID_QUANTITIES_RULE =
+                "self.all(name, self[name]" + QUANTITY_SIZE_CHECK_CEL + " && isQuantity(self[name]))";
 
         public static final Resources NONE = new Resources(Map.of(), Map.of());
 
@@ -397,11 +397,11 @@ public record RedisNodeSetSpec(
             value = "!has(self.nodes) || has(self.clusters)",
             message = "external.nodes needs external.clusters; list the clusters whose pods use the locks")
     @ValidationRule(
-            value = "has(self.credentialsSecret) || !" + External.RUNS_ANY,
+            value = "has(self.credentialsSecret) || !" + External.OPERATOR_RUNS_ANY_NODE_CEL,
             message =
                     "a Redis node that the operator runs needs credentialsSecret; name a Secret with username and password")
     @ValidationRule(
-            value = "(self.tls in ['Enabled', 'On']) == (oldSelf.tls in ['Enabled', 'On']) || !" + External.RUNS_ANY,
+            value = "(self.tls in ['Enabled', 'On']) == (oldSelf.tls in ['Enabled', 'On']) || !" + External.OPERATOR_RUNS_ANY_NODE_CEL,
             message = "tls never changes if the operator runs a Redis node; make a new node set")
     @ValidationRule(
             value = "has(self.clusters) == has(oldSelf.clusters)",
@@ -420,31 +420,31 @@ public record RedisNodeSetSpec(
                     message =
                             "endpoints never changes, because running sidecars stay on the old Redis nodes; make a new node set")
             @ValidationRule(
-                    value = EACH_NEW + "!e.contains('://'))",
+                    value = EACH_ENDPOINT_ON_CREATE_CEL + "!e.contains('://'))",
                     optionalOldSelf = true,
                     message =
                             "write an endpoint as host:port, without redis://; instead of rediss://, set external.tls to Enabled")
             @ValidationRule(
-                    value = EACH_NEW + "!e.contains('@'))",
+                    value = EACH_ENDPOINT_ON_CREATE_CEL + "!e.contains('@'))",
                     optionalOldSelf = true,
                     message =
                             "write an endpoint as host:port; user and password belong in the Secret that credentialsSecret names")
             @ValidationRule(
-                    value = EACH_NEW + "!e.matches('[,;]'))",
+                    value = EACH_ENDPOINT_ON_CREATE_CEL + "!e.matches('[,;]'))",
                     optionalOldSelf = true,
                     message = "write one host:port in each entry of the list, without commas, semicolons and options")
             @ValidationRule(
-                    value = EACH_NEW + "!e.matches('[[:space:]]'))",
+                    value = EACH_ENDPOINT_ON_CREATE_CEL + "!e.matches('[[:space:]]'))",
                     optionalOldSelf = true,
                     message = "write one host:port in each entry of the list, without spaces and line breaks")
             @ValidationRule(
-                    value = EACH_NEW + "e.matches('://|[@,;[:space:]]') || e.matches(r'^(" + HOST + "):" + PORT
+                    value = EACH_ENDPOINT_ON_CREATE_CEL + "e.matches('://|[@,;[:space:]]') || e.matches(r'^(" + HOST_REGEX + "):" + PORT_REGEX
                             + "$'))",
                     optionalOldSelf = true,
                     message =
                             "write an endpoint as host:port, such as redis-a.example.com:6379 or [fd00::1]:6379, with a port from 1 to 65535 and no database")
             @ValidationRule(
-                    value = EACH_NEW + "self.exists_one(other, other == e))",
+                    value = EACH_ENDPOINT_ON_CREATE_CEL + "self.exists_one(other, other == e))",
                     optionalOldSelf = true,
                     message = "an endpoint is listed twice; each Redis node must be a separate server")
             List<String> endpoints,
@@ -497,19 +497,19 @@ public record RedisNodeSetSpec(
                     message = "an address is listed twice; each Redis node must be a separate server")
             Map<String, NamedNode> nodes) {
 
-        static final String RUNS_ANY = "(has(self.nodes) && self.nodes.exists(n, self.nodes[n].run))";
+        static final String OPERATOR_RUNS_ANY_NODE_CEL = "(has(self.nodes) && self.nodes.exists(n, self.nodes[n].run))";
 
         /**
          * The start of a CEL rule that checks each endpoint {@code e}, but only on creation. An existing set cannot fix
          * its immutable endpoints, and must still accept other changes.
          */
-        private static final String EACH_NEW = "oldSelf.hasValue() || self.all(e, ";
+        private static final String EACH_ENDPOINT_ON_CREATE_CEL = "oldSelf.hasValue() || self.all(e, ";
 
         /** The regular expression for a host name, an IPv4 address, or an IPv6 address with or without brackets. */
-        static final String HOST = "[A-Za-z0-9._-]+|\\[[A-Za-z0-9.:%_-]+\\]|[0-9A-Fa-f]*:[0-9A-Fa-f:]*:[0-9A-Fa-f.]+";
+        static final String HOST_REGEX = "[A-Za-z0-9._-]+|\\[[A-Za-z0-9.:%_-]+\\]|[0-9A-Fa-f]*:[0-9A-Fa-f:]*:[0-9A-Fa-f.]+";
 
         /** The regular expression for a port from 1 to 65535. */
-        static final String PORT =
+        static final String PORT_REGEX =
                 "0*([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])";
 
         public External {

@@ -136,7 +136,7 @@ final class CrdGenerator {
         duration.setXKubernetesValidations(Stream.concat(
                         Stream.of(new ValidationRuleBuilder()
                                 .withRule(isDuration)
-                                .withMessage(DurationField.ADVICE)
+                                .withMessage(DurationField.VALIDATION_MESSAGE)
                                 .build()),
                         duration.getXKubernetesValidations().stream()
                                 .map(rule -> new ValidationRuleBuilder(rule)

@@ -104,7 +104,7 @@ final class ResourcesPage {
         if (Boolean.TRUE.equals(field.getXKubernetesIntOrString())) {
             return "number or name";
         }
-        if (messages(field).anyMatch(DurationField.ADVICE::equals)) {
+        if (messages(field).anyMatch(DurationField.VALIDATION_MESSAGE::equals)) {
             return "duration";
         }
         if (field.getEnum() != null && !field.getEnum().isEmpty()) {
