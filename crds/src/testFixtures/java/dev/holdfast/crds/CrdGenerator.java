@@ -28,9 +28,9 @@ final class CrdGenerator {
     private static final String HEADER = "# Made from the types in crds/src/main/java; see CrdsTest.\n";
 
     /** The longest name of a label, including its prefix. */
-    private static final long LONGEST = 317;
+    private static final long MAX_LABEL_KEY_LENGTH = 317;
 
-    private static final long LONGEST_PORT_NAME = 15;
+    private static final long MAX_PORT_NAME_LENGTH = 15;
 
     private static final List<String> COLUMNS =
             List.of("Mode", "Holder", "Token", "Since", "Candidates", "Nodes", "Voting", "Quorum", "Ready", "Age");
@@ -62,7 +62,7 @@ final class CrdGenerator {
             for (Path file : made.toList()) {
                 var crd = Serialization.unmarshal(Files.readString(file), CustomResourceDefinition.class);
                 crd.getSpec().getVersions().forEach(version -> {
-                    complete(version.getSchema().getOpenAPIV3Schema());
+                    completeSchema(version.getSchema().getOpenAPIV3Schema());
                     version.setAdditionalPrinterColumns(version.getAdditionalPrinterColumns().stream()
                             .sorted(Comparator.comparingInt(column -> COLUMNS.indexOf(column.getName())))
                             .toList());
@@ -87,7 +87,7 @@ final class CrdGenerator {
         return files;
     }
 
-    private static void complete(JSONSchemaProps root) {
+    private static void completeSchema(JSONSchemaProps root) {
         // Without this default, a resource without a spec would get no other defaults.
         JSONSchemaProps spec = property(root, "spec");
         spec.setDefault(JsonNodeFactory.instance.objectNode());
@@ -110,8 +110,8 @@ final class CrdGenerator {
                         .getAdditionalProperties()
                         .getSchema()
                         .setMaxLength((long) RedisNodeSetSpec.MAX_ANNOTATION_CHARS));
-        limit(spec);
-        limit(status);
+        addSizeLimits(spec);
+        addSizeLimits(status);
         DURATIONS.forEach((name, otherwise) -> {
             JSONSchemaProps duration = spec.getProperties().get(name);
             if (duration != null) {
@@ -124,7 +124,7 @@ final class CrdGenerator {
         Optional.ofNullable(spec.getProperties().get("appHealth"))
                 .ifPresent(health -> describeDuration(property(health, "startupTimeout"), Optional.empty()));
         describeIntegers(root);
-        ruleOnce(root);
+        removeDuplicateRules(root);
     }
 
     /**
@@ -148,18 +148,18 @@ final class CrdGenerator {
     }
 
     /** Removes duplicate rules. A record component has its annotations twice, on the field and on the accessor. */
-    private static void ruleOnce(JSONSchemaProps schema) {
+    private static void removeDuplicateRules(JSONSchemaProps schema) {
         if (schema.getXKubernetesValidations() != null) {
             schema.setXKubernetesValidations(List.copyOf(new LinkedHashSet<>(schema.getXKubernetesValidations())));
         }
         if (schema.getProperties() != null) {
-            schema.getProperties().values().forEach(CrdGenerator::ruleOnce);
+            schema.getProperties().values().forEach(CrdGenerator::removeDuplicateRules);
         }
         if (schema.getItems() != null && schema.getItems().getSchema() != null) {
-            ruleOnce(schema.getItems().getSchema());
+            removeDuplicateRules(schema.getItems().getSchema());
         }
         if (schema.getAdditionalProperties() != null) {
-            ruleOnce(schema.getAdditionalProperties().getSchema());
+            removeDuplicateRules(schema.getAdditionalProperties().getSchema());
         }
     }
 
@@ -168,29 +168,29 @@ final class CrdGenerator {
     }
 
     /** The API server refuses rules that may cost too much, and the operator keeps every resource in memory. */
-    private static void limit(JSONSchemaProps schema) {
+    private static void addSizeLimits(JSONSchemaProps schema) {
         if ("string".equals(schema.getType())
                 && schema.getMaxLength() == null
                 && schema.getEnum().isEmpty()) {
-            schema.setMaxLength(LONGEST);
+            schema.setMaxLength(MAX_LABEL_KEY_LENGTH);
         }
         if (Boolean.TRUE.equals(schema.getXKubernetesIntOrString())) {
-            schema.setMaxLength(LONGEST_PORT_NAME);
+            schema.setMaxLength(MAX_PORT_NAME_LENGTH);
         }
         if (schema.getAdditionalProperties() != null) {
             schema.setMaxProperties(Objects.requireNonNullElse(schema.getMaxProperties(), 50L));
-            limit(schema.getAdditionalProperties().getSchema());
+            addSizeLimits(schema.getAdditionalProperties().getSchema());
             schema.getXKubernetesValidations()
                     .add(new ValidationRuleBuilder()
-                            .withRule("self.all(name, size(name) <= " + LONGEST + ")")
-                            .withMessage("a name has at most " + LONGEST + " characters")
+                            .withRule("self.all(name, size(name) <= " + MAX_LABEL_KEY_LENGTH + ")")
+                            .withMessage("a name has at most " + MAX_LABEL_KEY_LENGTH + " characters")
                             .build());
         }
         if (schema.getProperties() != null) {
-            schema.getProperties().values().forEach(CrdGenerator::limit);
+            schema.getProperties().values().forEach(CrdGenerator::addSizeLimits);
         }
         if (schema.getItems() != null && schema.getItems().getSchema() != null) {
-            limit(schema.getItems().getSchema());
+            addSizeLimits(schema.getItems().getSchema());
         }
     }
 

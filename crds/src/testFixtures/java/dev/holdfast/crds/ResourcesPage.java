@@ -31,10 +31,10 @@ final class ResourcesPage {
             """;
 
     /** Lists whose entries the header describes. */
-    private static final Set<String> DESCRIBED = Set.of("conditions", "tolerations", "holders");
+    private static final Set<String> LISTS_DESCRIBED_IN_HEADER = Set.of("conditions", "tolerations", "holders");
 
     /** The part of a rule's message that describes valid values. */
-    private static final Pattern FACT = Pattern.compile("(?<=must be )[^;]+|never changes");
+    private static final Pattern CONSTRAINT_PATTERN = Pattern.compile("(?<=must be )[^;]+|never changes");
 
     private final StringBuilder page = new StringBuilder();
 
@@ -84,9 +84,9 @@ final class ResourcesPage {
             String full = path + '.' + name;
             // The path without the leading spec or status.
             String shown = full.substring(full.indexOf('.') + 1);
-            line("| `" + shown + "` | " + type(field) + " | " + standard(field, required.contains(name)) + " | "
-                    + meaning(field) + " |");
-            if (!DESCRIBED.contains(name)) {
+            line("| `" + shown + "` | " + type(field) + " | " + defaultValueText(field, required.contains(name)) + " | "
+                    + description(field) + " |");
+            if (!LISTS_DESCRIBED_IN_HEADER.contains(name)) {
                 rows(field, full);
                 items(field).ifPresent(item -> rows(item, full + "[]"));
                 if (field.getAdditionalProperties() != null) {
@@ -126,15 +126,15 @@ final class ResourcesPage {
         };
     }
 
-    private static String standard(JSONSchemaProps field, boolean required) {
+    private static String defaultValueText(JSONSchemaProps field, boolean required) {
         if (field.getDefault() != null) {
             return '`' + field.getDefault().asText() + '`';
         }
         return required ? "required" : "";
     }
 
-    private static String meaning(JSONSchemaProps field) {
-        return Stream.of(Stream.ofNullable(field.getDescription()), bounds(field), facts(field))
+    private static String description(JSONSchemaProps field) {
+        return Stream.of(Stream.ofNullable(field.getDescription()), bounds(field), constraints(field))
                 .flatMap(parts -> parts)
                 .collect(Collectors.joining(" "))
                 .replace("|", "\\|");
@@ -161,9 +161,9 @@ final class ResourcesPage {
     }
 
     /** The facts from the rules that the description does not mention. */
-    private static Stream<String> facts(JSONSchemaProps field) {
+    private static Stream<String> constraints(JSONSchemaProps field) {
         return messages(field)
-                .map(FACT::matcher)
+                .map(CONSTRAINT_PATTERN::matcher)
                 .filter(Matcher::find)
                 .map(Matcher::group)
                 .distinct()
