@@ -64,7 +64,7 @@ class AlertRulesTest {
         var group = file.putArray("groups").addObject().put("name", "dashboard");
         var rules = group.putArray("rules");
         for (int i = 0; i < targets.size(); i++) {
-            rules.addObject().put("record", "dashboard:" + i).put("expr", Dashboard.sent(targets.get(i)));
+            rules.addObject().put("record", "dashboard:" + i).put("expr", Dashboard.expandedQuery(targets.get(i)));
         }
         var path = Files.writeString(folder.resolve("dashboard.yaml"), YAML.writeValueAsString(file));
 

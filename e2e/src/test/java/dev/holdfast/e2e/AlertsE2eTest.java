@@ -5,7 +5,7 @@ import static java.util.Objects.requireNonNull;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.e2e.AlertScenario.Phase;
-import dev.holdfast.e2e.PrometheusPod.Active;
+import dev.holdfast.e2e.PrometheusPod.ActiveAlert;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -58,9 +58,9 @@ class AlertsE2eTest {
 
     @Test
     void eachFailureRaisesItsAlerts() {
-        installation.reinstall(AlertScenarios.VALUES);
+        installation.reinstall(AlertScenarios.CHART_VALUES);
         try (Kube operator = installation.operator()) {
-            new RedisPods(operator, "cluster").awaitWell();
+            new RedisPods(operator, "cluster").awaitHealthy();
         }
         installation.install(AlertScenarios.refusedValues());
         inParallel(AlertScenarios.all(), scenario -> {
@@ -79,7 +79,7 @@ class AlertsE2eTest {
 
             softly.assertThat(prometheus.alerts())
                     .as("alerts about replicas of the operator that are gone")
-                    .extracting(Active::name)
+                    .extracting(ActiveAlert::name)
                     .doesNotContain("HoldfastReconciliationsPileUp", "HoldfastOperatorCachesStale");
             softly.assertThat(prometheus.ruleErrors()).isEmpty();
         }
@@ -103,7 +103,7 @@ class AlertsE2eTest {
         }
         Instant deadline = Instant.now().plus(PHASE_TIMEOUT);
         await().forever().pollInterval(Duration.ofSeconds(2)).until(() -> {
-            for (Active alert : prometheus.alerts()) {
+            for (ActiveAlert alert : prometheus.alerts()) {
                 if (isRaised(alert) && missing.removeIf(it -> matches(alert, it.alert(), it.namespace()))) {
                     System.out.printf(
                             "%s after %d s: %s %s: %s%n",
@@ -120,12 +120,12 @@ class AlertsE2eTest {
     }
 
     /** Alerts about the operator or the cluster's Redis do not name the namespace of their scenario. */
-    private static boolean matches(Active alert, String name, String namespace) {
+    private static boolean matches(ActiveAlert alert, String name, String namespace) {
         return alert.name().equals(name)
                 && List.of(namespace, OPERATOR_NAMESPACE, "").contains(alert.namespace());
     }
 
-    private boolean isRaised(Active alert) {
+    private boolean isRaised(ActiveAlert alert) {
         boolean mustFire = rules.stream()
                 .filter(rule -> rule.name().equals(alert.name()))
                 .allMatch(rule -> rule.pendingTime().compareTo(MAX_AWAITED_FOR) <= 0);
@@ -133,7 +133,7 @@ class AlertsE2eTest {
     }
 
     private void checkThatNoOtherAlertFired(PrometheusPod prometheus) {
-        var fired = prometheus.fired();
+        var fired = prometheus.firedAlerts();
         for (AlertScenario scenario : namespaces.keySet()) {
             var allowed = new ArrayList<>(scenario.sideEffects());
             if (scenario.phase() == Phase.INDEPENDENT) {
@@ -154,7 +154,7 @@ class AlertsE2eTest {
     }
 
     private static void repairMachines() {
-        inParallel(List.of("node1", "node2", "node3"), machine -> AlertNamespace.machine("start", machine));
+        inParallel(List.of("node1", "node2", "node3"), machine -> AlertNamespace.runMachineScript("start", machine));
     }
 
     private static <T> void inParallel(Collection<T> items, Consumer<T> action) {

@@ -25,7 +25,7 @@ class AlertsTest {
 
         assertThat(Alert.all()).hasSizeGreaterThan(10).allSatisfy(alert -> {
             assertThat(alert.query().series()).as(alert.name()).isNotEmpty();
-            assertThat(alert.query().unknownTo(reference)).as(alert.name()).isEmpty();
+            assertThat(alert.query().findUnknownNames(reference)).as(alert.name()).isEmpty();
         });
     }
 
@@ -49,7 +49,7 @@ class AlertsTest {
                 .flatMap(scenario -> scenario.alerts().stream())
                 .distinct();
 
-        assertThat(Stream.concat(provoked, AlertScenarios.NOT_PROVOKED.stream()))
+        assertThat(Stream.concat(provoked, AlertScenarios.ALERTS_WITHOUT_SCENARIO.stream()))
                 .as("add a scenario to AlertScenarios for each new alert")
                 .containsExactlyInAnyOrderElementsOf(
                         Alert.all().stream().map(Alert::name).toList());
@@ -57,7 +57,7 @@ class AlertsTest {
                         .matcher(Project.read(Project.ROOT.resolve("e2e/README.md")))
                         .results()
                         .map(row -> row.group(1)))
-                .containsExactlyElementsOf(AlertScenarios.NOT_PROVOKED);
+                .containsExactlyElementsOf(AlertScenarios.ALERTS_WITHOUT_SCENARIO);
     }
 
     /** If the query drops a label that the text uses, the text has a gap. */

@@ -28,7 +28,7 @@ class ApplicationEndsE2eTest {
     private static final String NAME = "clerk";
     private static final List<String> APPLICATION = List.of("writer", "app");
 
-    private final Cases cases = new Cases("application");
+    private final AvailabilityCases cases = new AvailabilityCases("application");
     private final Installation installation;
     private final Kube kube;
     private final NodeShell shell;
@@ -44,20 +44,20 @@ class ApplicationEndsE2eTest {
     void install() {
         installation.install();
         workload = Workload.withService(kube, NAME).with("deaf", true).apply();
-        workload.awaitRolled(3, 1);
+        workload.awaitRollout(3, 1);
     }
 
     @AfterAll
     void printResults() {
         System.out.printf("%nthe application ends; lease %s%n%s", Workload.LEASE, cases);
-        kube.end();
+        kube.deleteNamespaceAsync();
     }
 
     @Test
     void crashLoopingHolderHandsOver() {
         String holder = workload.holders().getFirst();
 
-        cases.during(
+        cases.runAndCheck(
                 "the holder's application is in CrashLoopBackOff",
                 workload,
                 () -> await("another holder")
@@ -72,7 +72,7 @@ class ApplicationEndsE2eTest {
         ContainerStatus sidecar =
                 pod(holder).getStatus().getInitContainerStatuses().getFirst();
         assertThat(sidecar.getRestartCount()).isZero();
-        workload.awaitRolled(3, 1);
+        workload.awaitRollout(3, 1);
     }
 
     /**
@@ -85,7 +85,7 @@ class ApplicationEndsE2eTest {
         int refused = workload.writes().refused().size();
         long began = System.nanoTime();
 
-        cases.during("the holder's application uses up its grace period", workload, () -> {
+        cases.runAndCheck("the holder's application uses up its grace period", workload, () -> {
             kube.deleteWithGrace(holder);
             await("another holder")
                     .atMost(PATIENCE)
@@ -94,7 +94,7 @@ class ApplicationEndsE2eTest {
 
         assertThat(Duration.ofNanos(System.nanoTime() - began)).isGreaterThan(GRACE);
         assertThat(workload.writes().refused()).as("stale writes").hasSize(refused);
-        workload.awaitRolled(3, 1);
+        workload.awaitRollout(3, 1);
     }
 
     private Pod pod(String name) {

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.Test;
 /** Runs the application examples, each in its own namespace, and checks that they do what their READMEs say. */
 @OnCluster
 @Tag("slice-examples")
-class ApplicationExamplesE2eTest extends EachInItsNamespace {
+class ApplicationExamplesE2eTest extends NamespacePerExample {
 
     private static final Duration PATIENCE = Duration.ofMinutes(3);
 
@@ -33,7 +33,7 @@ class ApplicationExamplesE2eTest extends EachInItsNamespace {
 
     @Test
     void guardedJobSurvivesARestartOfItsSidecarAndFailsWithoutAQuorum() {
-        in("guarded");
+        createNamespace("guarded");
         installation.load(Images.buildSupervisor());
         NodeShell shell = NodeShell.start(kube, Images.app());
         Kubectl.find(installation.kubeconfig(), kube.namespace())
@@ -92,12 +92,12 @@ class ApplicationExamplesE2eTest extends EachInItsNamespace {
     /** Runs worker.sh in two pods. One of them works. After its deletion, the other one works. */
     @Test
     void workerInShellTakesOverFromADeletedPod() throws IOException {
-        in("languages");
+        createNamespace("languages");
         Example example = Example.named("from-your-language");
         example.applyTo(kube);
         putFile("worker.sh", example.folder().resolve("worker.sh"));
         FencedStore store = FencedStore.start(kube);
-        kube.apply(Images.into(Files.readString(RESOURCES.resolve("from-your-language.yaml"))));
+        kube.apply(Images.substituteImages(Files.readString(RESOURCES.resolve("from-your-language.yaml"))));
         ExamplePods pods = new ExamplePods(kube, "reports", "work");
         String third = pods.awaitLine("some steps", line -> line.startsWith("step 3 with token "));
         await("both pods run")
@@ -109,14 +109,14 @@ class ApplicationExamplesE2eTest extends EachInItsNamespace {
                 .toList();
         assertThat(working).hasSize(1);
 
-        kube.deleteAtOnce(working.getFirst());
+        kube.forceDelete(working.getFirst());
 
         String next = pods.awaitLine(
                 "steps of another pod", line -> line.startsWith("step 3 with token ") && !line.equals(third));
         assertThat(token(next)).isGreaterThan(token(third));
         FencedStore.Writes writes = store.writes("report");
         assertThat(writes.token()).isGreaterThanOrEqualTo(token(next));
-        assertThat(writes.taken().violations()).as(Leaders.BROKEN).isEmpty();
+        assertThat(writes.accepted().violations()).as(Leaders.VIOLATION_LABEL).isEmpty();
         String stale = "curl -s -o /dev/null -w '%{http_code}' -X PUT -H \"Fencing-Token: 1\" \"$RESOURCE_URL\"";
         assertThat(kube.exec(name(pods.all().getFirst()), "work", "sh", "-c", stale))
                 .isEqualTo("409");
@@ -125,7 +125,7 @@ class ApplicationExamplesE2eTest extends EachInItsNamespace {
 
     @Test
     void keyIsFreeAsSoonAsItsApplicationDies() {
-        in("stream");
+        createNamespace("stream");
         NodeShell shell = NodeShell.start(kube, Images.app());
         Example.named("stream-bound-hold").applyTo(kube);
         ExamplePods pods = new ExamplePods(kube, "printing", "print");
@@ -145,7 +145,7 @@ class ApplicationExamplesE2eTest extends EachInItsNamespace {
                     Duration.between(turns.get(i - 1).at(), turns.get(i).at());
             // The work takes three seconds. The lease lasts a minute.
             assertThat(between).isBetween(Duration.ofSeconds(3), Duration.ofSeconds(20));
-            measured.add("an application dies, the next one has the key", between.minusSeconds(3));
+            measurements.add("an application dies, the next one has the key", between.minusSeconds(3));
         }
 
         // This kills the whole container while it prints. The key must not stay held until its lease expires.
@@ -161,7 +161,7 @@ class ApplicationExamplesE2eTest extends EachInItsNamespace {
                         .filter(line -> line.contains(" prints "))
                         .map(Turn::of)
                         .anyMatch(turn -> turn.token() > latest.token()));
-        measured.add("a container killed, the next one has the key", Duration.ofNanos(System.nanoTime() - began));
+        measurements.add("a container killed, the next one has the key", Duration.ofNanos(System.nanoTime() - began));
     }
 
     private void putFile(String name, Path file) throws IOException {

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 /** The application of a pod with twenty locks uses all the CPU that it can get. */
 @OnCluster
 @Tag("slice-failovers")
-class BusyPodE2eTest extends EachInItsNamespace {
+class BusyPodE2eTest extends NamespacePerExample {
     private static final Duration LEASE = Duration.ofSeconds(10);
     private static final List<String> LOCKS =
             IntStream.range(0, 20).mapToObj(i -> "lock-" + i).toList();
@@ -25,7 +25,7 @@ class BusyPodE2eTest extends EachInItsNamespace {
 
     @Test
     void sidecarWithTheAutomaticRequestKeepsItsLocks() {
-        in("busy");
+        createNamespace("busy");
         List<String> held = start("");
         assertThat(pod().get()
                         .getSpec()
@@ -45,12 +45,12 @@ class BusyPodE2eTest extends EachInItsNamespace {
 
     @Test
     void starvedSidecarSaysSoAndHoldsAllLocksAgainWhenCpuReturns() {
-        in("starved");
+        createNamespace("starved");
         start(", holdfast.dev/sidecar-cpu-request: 1m");
 
         useAllCpu();
 
-        Site.soon("all locks, and the mark")
+        Site.eventually("all locks, and the mark")
                 .atMost(LEASE.multipliedBy(2))
                 .untilAsserted(() -> assertThat(held())
                         .hasSameSizeAs(LOCKS)
@@ -69,7 +69,7 @@ class BusyPodE2eTest extends EachInItsNamespace {
                 spec: {}
                 """.formatted(lock)));
         // The namespace gets its ServiceAccount a moment after its creation.
-        Site.soon("the pod")
+        Site.eventually("the pod")
                 .ignoreExceptions()
                 .untilAsserted(() -> kube.apply("""
                 apiVersion: v1
@@ -87,9 +87,9 @@ class BusyPodE2eTest extends EachInItsNamespace {
                       command: [sleep, infinity]
                       resources: {requests: {cpu: 850m}}
                 """.formatted(String.join(",", LOCKS), annotations, Images.app())));
-        Site.soon("the application")
+        Site.eventually("the application")
                 .until(() -> pod().get().getStatus().getPhase().equals("Running"));
-        return Site.soon("all locks").until(this::held, held -> held.size() == LOCKS.size());
+        return Site.eventually("all locks").until(this::held, held -> held.size() == LOCKS.size());
     }
 
     private void useAllCpu() {

@@ -21,11 +21,11 @@ class CallLogTest {
                 """);
 
         assertThat(log.violations()).isEmpty();
-        assertThat(log.answers()).isEqualTo(4);
+        assertThat(log.successCount()).isEqualTo(4);
         assertThat(log.leaders().inOrder()).containsExactly(new Leader("a", 7), new Leader("b", 9));
         assertThat(log.handovers()).isEqualTo(1);
         assertThat(log.longestGap()).isEqualTo(Duration.ofMillis(1100));
-        assertThat(log.last()).isEqualTo(new Leader("b", 9));
+        assertThat(log.lastLeader()).isEqualTo(new Leader("b", 9));
     }
 
     @Test
@@ -93,7 +93,7 @@ class CallLogTest {
                 """);
 
         assertThat(log.longestGap()).isEqualTo(Duration.ofMillis(2950));
-        assertThat(log.last()).isNull();
+        assertThat(log.lastLeader()).isNull();
     }
 
     @Test
@@ -115,10 +115,10 @@ class CallLogTest {
                 """;
 
         assertThat(log(lines).violations()).isEmpty();
-        assertThat(log(lines).firstAnswerAfter(7)).isEqualTo(90);
-        assertThat(CallLog.parse(lines.lines(), "10.0.0.2:8080").firstAnswerAfter(7))
+        assertThat(log(lines).firstResponseAfterToken(7)).isEqualTo(90);
+        assertThat(CallLog.parse(lines.lines(), "10.0.0.2:8080").firstResponseAfterToken(7))
                 .isEqualTo(20);
-        assertThat(log(lines).firstAnswerAfter(9)).isNull();
+        assertThat(log(lines).firstResponseAfterToken(9)).isNull();
     }
 
     @Test

@@ -15,8 +15,8 @@ class CampaignReportTest {
 
     private static Outcome outcome(String event, Competitor competitor, int seconds) {
         Incident incident = Incident.of(event, "words", _ -> {})
-                .within(Figure.GAP.atMost(2))
-                .aiming(Figure.GAP.atMost(0.5));
+                .withBounds(Figure.GAP.atMost(2))
+                .withAims(Figure.GAP.atMost(0.5));
         return new Outcome(incident, competitor, Map.of(Figure.GAP, Duration.ofSeconds(seconds)), List.of());
     }
 

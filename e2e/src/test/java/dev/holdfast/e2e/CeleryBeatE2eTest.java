@@ -1,6 +1,6 @@
 package dev.holdfast.e2e;
 
-import static dev.holdfast.e2e.CeleryBeat.PATIENCE;
+import static dev.holdfast.e2e.CeleryBeat.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -29,7 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
         matches = ".+",
         disabledReason = "needs three machines; run e2e/gate as root")
 @Tag("slice-celery")
-class CeleryBeatE2eTest extends EachInItsNamespace {
+class CeleryBeatE2eTest extends NamespacePerExample {
 
     private static final String PROBE =
             "          readinessProbe:\n            exec:\n              command: [holdfast-run, --ready, beat]\n";
@@ -54,7 +54,7 @@ class CeleryBeatE2eTest extends EachInItsNamespace {
     }
 
     private void start(String namespace, UnaryOperator<String> change) throws IOException {
-        in(namespace);
+        createNamespace(namespace);
         beat = new CeleryBeat(
                 kube,
                 Files.createTempDirectory(
@@ -77,8 +77,8 @@ class CeleryBeatE2eTest extends EachInItsNamespace {
         Step holder = beat.awaitStandby();
         strike.at(holder);
         beat.awaitSteps(_ -> true);
-        measured.add(event, beat.longestGapSince(holder));
-        assertThat(beat.lateSteps()).as("%s: %s", Leaders.BROKEN, event).isEmpty();
+        measurements.add(event, beat.longestGapSince(holder));
+        assertThat(beat.overlappingSteps()).as("%s: %s", Leaders.VIOLATION_LABEL, event).isEmpty();
     }
 
     private void freezeSidecar(NodeShell shell, Step holder) {
@@ -97,7 +97,7 @@ class CeleryBeatE2eTest extends EachInItsNamespace {
     }
 
     private void awaitRollout() {
-        await().atMost(PATIENCE)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> kubectl("rollout", "status", "deployment/beat", "--timeout=20s")
                         .succeeded());
     }
@@ -112,7 +112,7 @@ class CeleryBeatE2eTest extends EachInItsNamespace {
         awaitRollout();
         failover("a release crashes", _ -> {
             beat.apply("crashing", yaml -> yaml);
-            await().atMost(PATIENCE)
+            await().atMost(AWAIT_TIMEOUT)
                     .pollInterval(Duration.ofSeconds(1))
                     .ignoreExceptions()
                     .until(() -> restarts(beat.podsOf("crashing").getFirst()) > 0);
@@ -132,7 +132,7 @@ class CeleryBeatE2eTest extends EachInItsNamespace {
         beat.apply(
                 "missing",
                 yaml -> yaml.replace("celery-beat:latest", "missing:1").replace("IfNotPresent", "Never"));
-        await().atMost(PATIENCE)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> beat.podsOf("missing").stream()
                         .anyMatch(pod -> Payments.condition(pod, "Initialized").equals("True")));
         failover("a release has no image, then the holder is deleted", holder -> kube.deleteWithGrace(holder.pod()));
@@ -164,23 +164,23 @@ class CeleryBeatE2eTest extends EachInItsNamespace {
             failover("the holder is deleted, run " + run, holder -> kube.deleteWithGrace(holder.pod()));
         }
         failover("ignores SIGTERM, a hand-over", holder -> {
-            beat.make(holder.pod(), "stubborn");
+            beat.setBehavior(holder.pod(), "stubborn");
             beat.handOver(holder, beat.otherThan(holder));
         });
         failover("ignores SIGTERM, the sidecar is frozen", holder -> {
-            beat.make(holder.pod(), "stubborn");
+            beat.setBehavior(holder.pod(), "stubborn");
             freezeSidecar(shell, holder);
         });
         failover("ignores SIGTERM, deleted", holder -> kube.deleteWithGrace(holder.pod()));
         failover("the supervisor is killed", holder -> {
             Pod pod = beat.pod(holder.pod());
-            beat.awaitSteps(step -> step.at() > holder.at() + 10_000);
+            beat.awaitSteps(step -> step.atMillis() > holder.atMillis() + 10_000);
             shell.run(
                     pod,
                     "for p in " + shell.processes(pod, "beat")
                             + "; do ! grep -sqE '^NSpid.*\\s1$' /proc/$p/status || kill -KILL $p; done");
         });
-        failover("the memory limit kills it", holder -> beat.make(holder.pod(), "greedy"));
+        failover("the memory limit kills it", holder -> beat.setBehavior(holder.pod(), "greedy"));
     }
 
     /** The scheduler ignores SIGTERM and uses up its CPU limit. */
@@ -195,8 +195,8 @@ class CeleryBeatE2eTest extends EachInItsNamespace {
             String script = System.getenv(StopOnLossE2eTest.MACHINE);
             observe("CPU limit 250m, machine " + fault, holder -> {
                 String machine = beat.pod(holder.pod()).getSpec().getNodeName();
-                beat.make(holder.pod(), "stubborn");
-                beat.make(holder.pod(), "busy");
+                beat.setBehavior(holder.pod(), "stubborn");
+                beat.setBehavior(holder.pod(), "busy");
                 CommandLine.of(script, fault, machine).output();
                 try {
                     beat.awaitSteps(step -> step.token() > holder.token());
@@ -205,7 +205,7 @@ class CeleryBeatE2eTest extends EachInItsNamespace {
                 }
             });
             try (Kube operator = installation.operator()) {
-                new RedisPods(operator, "cluster").awaitWell();
+                new RedisPods(operator, "cluster").awaitHealthy();
                 new Operator(operator).scale(2);
             }
         }
@@ -224,12 +224,12 @@ class CeleryBeatE2eTest extends EachInItsNamespace {
         beat.awaitSteps(step -> !step.pod().equals(holder.pod()));
         shell.signal("CONT", beat.pod(holder.pod()), "holdfast");
 
-        assertThat(beat.lateSteps()).isNotEmpty();
+        assertThat(beat.overlappingSteps()).isNotEmpty();
     }
 
     @Test
     void applyWarnsOfEachTrapButNotOfTheExamples(@TempDir Path folder) throws IOException {
-        in("beat-warnings");
+        createNamespace("beat-warnings");
         String good = CeleryBeat.manifest();
         String job = Project.read(Example.named("guarded-job").folder().resolve("job.yaml"));
         kube.apply(Project.read(Example.named("celery-beat").folder().resolve("manifests/lock.yaml")));

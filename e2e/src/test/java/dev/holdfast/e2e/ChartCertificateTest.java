@@ -33,27 +33,27 @@ class ChartCertificateTest {
 
     @Test
     void operatorCreatesTheCertificateByDefault() {
-        var pod = Rendered.chart().the("Deployment", "holdfast-operator").at("/spec/template/spec");
+        var pod = RenderedChart.chart().manifest("Deployment", "holdfast-operator").at("/spec/template/spec");
 
-        assertThat(Rendered.chart().names("Certificate")).isEmpty();
+        assertThat(RenderedChart.chart().names("Certificate")).isEmpty();
         assertThat(pod.at("/volumes").findValuesAsText("name")).isEmpty();
         assertThat(pod.at("/containers/0/env").findValuesAsText("name")).doesNotContain("HOLDFAST_WEBHOOK_CERTIFICATE");
     }
 
     @Test
     void certManagerCreatesACaAndACertificate() {
-        var manifests = Rendered.chart(SOURCE, "CertManager");
-        var authority = manifests.the("Certificate", "holdfast-webhook-ca").at("/spec");
-        var leaf = manifests.the("Certificate", "holdfast-webhook").at("/spec");
+        var manifests = RenderedChart.chart(SOURCE, "CertManager");
+        var authority = manifests.manifest("Certificate", "holdfast-webhook-ca").at("/spec");
+        var leaf = manifests.manifest("Certificate", "holdfast-webhook").at("/spec");
 
         assertThat(manifests.names("Issuer")).containsExactlyInAnyOrder("holdfast-webhook-root", "holdfast-webhook-ca");
-        assertThat(manifests.the("Issuer", "holdfast-webhook-root").at("/spec").toString())
+        assertThat(manifests.manifest("Issuer", "holdfast-webhook-root").at("/spec").toString())
                 .isEqualTo("{\"selfSigned\":{}}");
         assertThat(authority.at("/isCA").asBoolean()).isTrue();
         assertThat(authority.at("/issuerRef/name").asText()).isEqualTo("holdfast-webhook-root");
         // With a new key, replicas would serve a certificate that the API server no longer trusts, for a minute or two.
         assertThat(authority.at("/privateKey/rotationPolicy").asText()).isEqualTo("Never");
-        assertThat(manifests.the("Issuer", "holdfast-webhook-ca").at("/spec/ca/secretName"))
+        assertThat(manifests.manifest("Issuer", "holdfast-webhook-ca").at("/spec/ca/secretName"))
                 .isEqualTo(authority.at("/secretName"));
         assertThat(leaf.at("/issuerRef").toString())
                 .isEqualTo("{\"group\":\"cert-manager.io\",\"kind\":\"Issuer\",\"name\":\"holdfast-webhook-ca\"}");
@@ -64,7 +64,7 @@ class ChartCertificateTest {
 
     @Test
     void namedIssuerSignsTheCertificate() {
-        var manifests = Rendered.chart(
+        var manifests = RenderedChart.chart(
                 SOURCE,
                 "CertManager",
                 ISSUER + "name",
@@ -76,7 +76,7 @@ class ChartCertificateTest {
 
         assertThat(manifests.names("Issuer")).isEmpty();
         assertThat(manifests.names("Certificate")).containsExactly("holdfast-webhook");
-        var leaf = manifests.the("Certificate", "holdfast-webhook").at("/spec");
+        var leaf = manifests.manifest("Certificate", "holdfast-webhook").at("/spec");
         assertThat(leaf.at("/issuerRef").toString())
                 .isEqualTo("{\"group\":\"cert-manager.io\",\"kind\":\"ClusterIssuer\",\"name\":\"corporate\"}");
         assertThat(leaf.at("/duration").asText()).isEqualTo("24h");
@@ -91,8 +91,8 @@ class ChartCertificateTest {
     @ParameterizedTest
     @MethodSource("sourcesWithoutTheOperator")
     void mountsAGivenCertificateWithoutPermissionsToCreateOne(String secret, Map<String, String> values) {
-        var manifests = Rendered.chart(values);
-        var pod = manifests.the("Deployment", "holdfast-operator").at("/spec/template/spec");
+        var manifests = RenderedChart.chart(values);
+        var pod = manifests.manifest("Deployment", "holdfast-operator").at("/spec/template/spec");
         var variable = named("HOLDFAST_WEBHOOK_CERTIFICATE", pod.at("/containers/0/env"));
         var mount = named("webhook-certificate", pod.at("/containers/0/volumeMounts"));
         var volume = named("webhook-certificate", pod.at("/volumes")).at("/secret");
@@ -112,12 +112,12 @@ class ChartCertificateTest {
                         "holdfast-operator-webhook",
                         "holdfast-sidecar",
                         "holdfast-view");
-        assertThat(manifests.the("ClusterRole", "holdfast-operator-webhook").has("rules"))
+        assertThat(manifests.manifest("ClusterRole", "holdfast-operator-webhook").has("rules"))
                 .isFalse();
         assertThat(manifests.names("ClusterRoleBinding"))
                 .containsExactlyInAnyOrder(
                         "holdfast-operator", "holdfast-operator-machines", "holdfast-operator-namespaces");
-        assertThat(manifests.the("Role", "holdfast-operator-own").at("/rules").findValues("resources"))
+        assertThat(manifests.manifest("Role", "holdfast-operator-own").at("/rules").findValues("resources"))
                 .extracting(resources -> resources.path(0).asText())
                 .containsExactly("leases", "redisnodesets", "redisnodesets");
     }
@@ -149,8 +149,8 @@ class ChartCertificateTest {
         assertThat(blocks).hasSize(3);
         for (var block : blocks) {
             var values = Files.writeString(directory.resolve("values.yaml"), block.group(1));
-            assertThat(Rendered.chart(values)
-                            .the("Deployment", "holdfast-operator")
+            assertThat(RenderedChart.chart(values)
+                            .manifest("Deployment", "holdfast-operator")
                             .toString())
                     .contains("HOLDFAST_WEBHOOK_CERTIFICATE");
         }
@@ -182,11 +182,11 @@ class ChartCertificateTest {
     @ParameterizedTest
     @MethodSource("contradictions")
     void explainsContradictoryValues(Map<String, String> values, String said) {
-        assertThatThrownBy(() -> Rendered.chart(values)).hasMessageContaining(said);
+        assertThatThrownBy(() -> RenderedChart.chart(values)).hasMessageContaining(said);
     }
 
     private static JsonNode configuration(Map<String, String> values) {
-        return Rendered.chart(values).the("MutatingWebhookConfiguration", "holdfast");
+        return RenderedChart.chart(values).manifest("MutatingWebhookConfiguration", "holdfast");
     }
 
     private static JsonNode named(String name, JsonNode list) {

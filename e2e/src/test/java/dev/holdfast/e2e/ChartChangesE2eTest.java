@@ -135,7 +135,7 @@ class ChartChangesE2eTest {
     private static void assertHealthy(RunningChart chart) {
         eventually("a holder").until(chart::isHeld);
         eventually("no fault")
-                .untilAsserted(() -> assertThat(chart.faults())
+                .untilAsserted(() -> assertThat(chart.checkProblems())
                         .allMatch(fault -> fault.contains("the loss of one Kubernetes node stops all locks")));
     }
 

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 class ChartFromGitTest {
 
     private final Path folder;
-    private final Rendered page = new Rendered(Pattern.compile("(?s)```yaml\\n(apiVersion:.*?)```")
+    private final RenderedChart page = new RenderedChart(Pattern.compile("(?s)```yaml\\n(apiVersion:.*?)```")
             .matcher(Project.read(Project.ROOT.resolve("docs/install.md")))
             .results()
             .flatMap(block -> Manifests.read(block.group(1)).stream())
@@ -30,19 +30,19 @@ class ChartFromGitTest {
 
     @Test
     void argoCdRendersTheFolderOfAClone() throws IOException {
-        JsonNode source = page.the("Application", "holdfast").at("/spec/source");
+        JsonNode source = page.manifest("Application", "holdfast").at("/spec/source");
         Path values = values(source.at("/helm/valuesObject"));
 
-        Rendered cloned = render(cloneOnly(source.at("/path").asText()), values);
+        RenderedChart cloned = render(cloneOnly(source.at("/path").asText()), values);
 
-        assertThat(cloned).isEqualTo(Rendered.chart(values)).isNotEqualTo(Rendered.chart());
+        assertThat(cloned).isEqualTo(RenderedChart.chart(values)).isNotEqualTo(RenderedChart.chart());
         assertThat(cloned.names("CustomResourceDefinition")).hasSize(2);
     }
 
     /** Flux packages the folder, with the commit in the chart's version. */
     @Test
     void fluxPackagesTheFolderOfAClone() throws IOException {
-        JsonNode release = page.the("HelmRelease", "holdfast").at("/spec");
+        JsonNode release = page.manifest("HelmRelease", "holdfast").at("/spec");
         Path values = values(release.at("/values"));
         Path chart = cloneOnly(release.at("/chart/spec/chart").asText());
         String version = Project.VERSION + "+0123456789ab";
@@ -50,20 +50,20 @@ class ChartFromGitTest {
         Files.writeString(metadata, Project.read(metadata).replaceFirst("(?m)^version: .*", "version: " + version));
         new Helm(chart).packageIt().withDestination(folder).call();
 
-        Rendered packaged = render(folder.resolve("holdfast-" + version + ".tgz"), values);
+        RenderedChart packaged = render(folder.resolve("holdfast-" + version + ".tgz"), values);
 
         // The value of a label must not have a plus.
         assertThat(packaged.toString().replace("_0123456789ab", ""))
-                .isEqualTo(Rendered.chart(values).toString());
+                .isEqualTo(RenderedChart.chart(values).toString());
     }
 
     private Path values(JsonNode values) throws IOException {
         return Files.writeString(folder.resolve("values.yaml"), values.toString());
     }
 
-    private static Rendered render(Path chart, Path values) {
-        return new Rendered(
-                Manifests.read(Rendered.text(new Helm(chart).template().withValuesFile(values))));
+    private static RenderedChart render(Path chart, Path values) {
+        return new RenderedChart(
+                Manifests.read(RenderedChart.text(new Helm(chart).template().withValuesFile(values))));
     }
 
     /**

@@ -13,7 +13,7 @@ class ChartOwnNodesTest {
     @ParameterizedTest
     @ValueSource(strings = {"true", "false"})
     void ownNodesGetTheSettingsOfTheClustersRedisThatFitOneNamespace(String enabled) {
-        JsonNode variables = Rendered.chart(
+        JsonNode variables = RenderedChart.chart(
                         "clusterNodeSet.enabled", enabled,
                         "clusterNodeSet.image", "registry.example/valkey:8",
                         "clusterNodeSet.tls", "Enabled",
@@ -22,7 +22,7 @@ class ChartOwnNodesTest {
                         "clusterNodeSet.scheduling.spread", "Required",
                         "clusterNodeSet.resources.limits.memory", "8Gi",
                         "clusterNodeSet.imagePullSecrets[0].name", "registry")
-                .the("Deployment", "holdfast-operator")
+                .manifest("Deployment", "holdfast-operator")
                 .at("/spec/template/spec/containers/0/env");
 
         assertThat(variables)
@@ -36,12 +36,12 @@ class ChartOwnNodesTest {
     /** The operator and cert-manager write their CA into every entry. */
     @Test
     void everyEntryOfTheWebhookHasYourCa() {
-        JsonNode entries = Rendered.chart(
+        JsonNode entries = RenderedChart.chart(
                         "webhook.certificate.source", "Secret",
                         "webhook.certificate.secret.name", "mine",
                         "webhook.certificate.secret.caBundle",
                                 "-----BEGIN CERTIFICATE-----\nMIIB\n-----END CERTIFICATE-----\n")
-                .the("MutatingWebhookConfiguration", "holdfast")
+                .manifest("MutatingWebhookConfiguration", "holdfast")
                 .at("/webhooks");
 
         assertThat(entries)

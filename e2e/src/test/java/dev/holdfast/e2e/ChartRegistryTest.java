@@ -46,11 +46,11 @@ class ChartRegistryTest {
                     .plainHttp()
                     .call();
 
-            String pulled = Rendered.text(Helm.template(charts + "/holdfast")
+            String pulled = RenderedChart.text(Helm.template(charts + "/holdfast")
                     .withVersion(Project.VERSION)
                     .plainHttp());
 
-            assertThat(Manifests.read(pulled)).isEqualTo(Rendered.chart().manifests());
+            assertThat(Manifests.read(pulled)).isEqualTo(RenderedChart.chart().manifests());
         } finally {
             registry.destroyForcibly().waitFor();
         }

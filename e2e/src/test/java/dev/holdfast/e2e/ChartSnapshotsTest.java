@@ -23,7 +23,7 @@ class ChartSnapshotsTest {
     void rendersTheSnapshot(String name) throws IOException {
         Path golden = FOLDER.resolve(name + ".manifests.yaml");
 
-        String made = withoutDefinitions(Rendered.text(FOLDER.resolve(name + ".values.yaml")));
+        String made = withoutDefinitions(RenderedChart.text(FOLDER.resolve(name + ".values.yaml")));
         if (UPDATE) {
             Files.writeString(golden, made);
         }

@@ -21,7 +21,7 @@ class ChartTest {
 
     @Test
     void viewersMayReadLocksAndNodeSets() {
-        JsonNode role = Rendered.chart().the("ClusterRole", "holdfast-view");
+        JsonNode role = RenderedChart.chart().manifest("ClusterRole", "holdfast-view");
 
         assertThat(role.at("/metadata/labels")
                         .path("rbac.authorization.k8s.io/aggregate-to-view")
@@ -31,7 +31,7 @@ class ChartTest {
                 .containsExactlyElementsOf(
                         Manifests.read(
                                 "{apiGroups: [holdfast.dev], resources: [distributedlocks, redisnodesets], verbs: [get, list, watch]}"));
-        assertThat(Rendered.chart("viewRole.enabled", "false").names("ClusterRole"))
+        assertThat(RenderedChart.chart("viewRole.enabled", "false").names("ClusterRole"))
                 .doesNotContain("holdfast-view");
     }
 
@@ -64,25 +64,25 @@ class ChartTest {
 
     @Test
     void uninstallKeepsTheCrds() {
-        var manifests = Rendered.chart();
+        var manifests = RenderedChart.chart();
 
         assertThat(manifests.ofKind("CustomResourceDefinition"))
                 .allSatisfy(crd -> assertThat(crd.at("/metadata/annotations/helm.sh~1resource-policy")
                                 .asText())
                         .isEqualTo("keep"));
-        assertThat(Rendered.chart("crds.enabled", "false").ofKind("CustomResourceDefinition"))
+        assertThat(RenderedChart.chart("crds.enabled", "false").ofKind("CustomResourceDefinition"))
                 .isEmpty();
     }
 
     @Test
     void passesImagesAndNamespacesToTheOperator() {
-        var values = Rendered.chart(
+        var values = RenderedChart.chart(
                 "operator.image.repository", "registry.example/operator",
                 "operator.image.digest", "sha256:" + "0".repeat(64),
                 "sidecar.image.tag", "1.2.3",
                 "watchNamespaces[0]", "a",
                 "watchNamespaces[1]", "b");
-        var container = values.the("Deployment", "holdfast-operator").at("/spec/template/spec/containers/0");
+        var container = values.manifest("Deployment", "holdfast-operator").at("/spec/template/spec/containers/0");
 
         assertThat(container.at("/image").asText()).isEqualTo("registry.example/operator@sha256:" + "0".repeat(64));
         assertThat(environment(container, "HOLDFAST_SIDECAR_IMAGE")).isEqualTo("ghcr.io/holdfast-dev/sidecar:1.2.3");
@@ -91,7 +91,7 @@ class ChartTest {
 
     @Test
     void meetsPodSecurityRestricted() {
-        var pod = Rendered.chart().the("Deployment", "holdfast-operator").at("/spec/template/spec");
+        var pod = RenderedChart.chart().manifest("Deployment", "holdfast-operator").at("/spec/template/spec");
         var container = pod.at("/containers/0/securityContext");
 
         assertThat(pod.at("/securityContext/runAsNonRoot").asBoolean()).isTrue();
@@ -104,8 +104,8 @@ class ChartTest {
     /** {@code kubectl drain} and cluster-autoscaler refuse a machine with a pod that has an emptyDir. */
     @Test
     void operatorRunsOnLinuxAndBlocksNoDrain() {
-        var pod = Rendered.chart("operator.nodeSelector.disk", "ssd")
-                .the("Deployment", "holdfast-operator")
+        var pod = RenderedChart.chart("operator.nodeSelector.disk", "ssd")
+                .manifest("Deployment", "holdfast-operator")
                 .at("/spec/template");
 
         assertThat(pod.at("/spec/nodeSelector"))
@@ -115,21 +115,21 @@ class ChartTest {
 
     @Test
     void limitsPermissionsToWatchedNamespaces() {
-        var everywhere = Rendered.chart();
-        var watched = Rendered.chart("watchNamespaces[0]", "a");
+        var everywhere = RenderedChart.chart();
+        var watched = RenderedChart.chart("watchNamespaces[0]", "a");
 
         assertThat(everywhere.names("ClusterRoleBinding")).contains("holdfast-operator");
         assertThat(watched.names("ClusterRoleBinding"))
                 .containsExactlyInAnyOrder(
                         "holdfast-operator-machines", "holdfast-operator-namespaces", "holdfast-operator-webhook");
-        assertThat(watched.the("ClusterRole", "holdfast-operator-namespaces").at("/rules"))
+        assertThat(watched.manifest("ClusterRole", "holdfast-operator-namespaces").at("/rules"))
                 .singleElement()
                 .asString()
                 .contains("\"resourceNames\":[\"a\"]", "\"verbs\":[\"get\"]");
         // The operator needs permissions in the watched namespace, and in its own, which has the cluster's Redis.
         assertThat(watched.names("RoleBinding"))
                 .containsExactlyInAnyOrder("holdfast-operator", "holdfast-operator", "holdfast-operator-own");
-        assertThat(watched.the("MutatingWebhookConfiguration", "holdfast")
+        assertThat(watched.manifest("MutatingWebhookConfiguration", "holdfast")
                         .at("/webhooks/0/namespaceSelector/matchExpressions/1/values/0")
                         .asText())
                 .isEqualTo("a");
@@ -138,15 +138,15 @@ class ChartTest {
     @Test
     void rolesHaveNoWildcardsAndCannotEscalate() {
         var roles = Stream.concat(
-                        Rendered.chart().ofKind("ClusterRole").stream(), Rendered.chart().ofKind("Role").stream())
+                        RenderedChart.chart().ofKind("ClusterRole").stream(), RenderedChart.chart().ofKind("Role").stream())
                 .toList();
 
         assertThat(roles)
                 .isNotEmpty()
                 .allSatisfy(role -> assertThat(role.toString())
                         .doesNotContain("\"*\"", "\"bind\"", "\"escalate\"", "\"impersonate\""));
-        assertThat(Rendered.chart()
-                        .the("ClusterRole", "holdfast-sidecar")
+        assertThat(RenderedChart.chart()
+                        .manifest("ClusterRole", "holdfast-sidecar")
                         .at("/rules")
                         .toString())
                 .isEqualTo(
@@ -157,7 +157,7 @@ class ChartTest {
     @Test
     void neverInjectsIntoItsOwnNamespace() {
         var webhook =
-                Rendered.chart().the("MutatingWebhookConfiguration", "holdfast").at("/webhooks/0");
+                RenderedChart.chart().manifest("MutatingWebhookConfiguration", "holdfast").at("/webhooks/0");
 
         assertThat(webhook.at("/namespaceSelector/matchExpressions/0/values").toString())
                 .isEqualTo("[\"kube-system\",\"kube-node-lease\",\"" + OWN + "\"]");
@@ -169,17 +169,17 @@ class ChartTest {
 
     @Test
     void singleReplicaHasNoDisruptionBudget() {
-        assertThat(Rendered.chart().names("PodDisruptionBudget")).containsExactly("holdfast-operator");
-        assertThat(Rendered.chart("operator.replicas", "1").names("PodDisruptionBudget"))
+        assertThat(RenderedChart.chart().names("PodDisruptionBudget")).containsExactly("holdfast-operator");
+        assertThat(RenderedChart.chart("operator.replicas", "1").names("PodDisruptionBudget"))
                 .isEmpty();
     }
 
     @Test
     void networkPolicyAllowsThePortsOfTheOperator() {
-        assertThat(Rendered.chart().names("NetworkPolicy")).isEmpty();
+        assertThat(RenderedChart.chart().names("NetworkPolicy")).isEmpty();
 
-        var policy = Rendered.chart("operator.networkPolicy.enabled", "true").the("NetworkPolicy", "holdfast-operator");
-        var operator = Rendered.chart().the("Deployment", "holdfast-operator");
+        var policy = RenderedChart.chart("operator.networkPolicy.enabled", "true").manifest("NetworkPolicy", "holdfast-operator");
+        var operator = RenderedChart.chart().manifest("Deployment", "holdfast-operator");
 
         assertThat(policy.at("/spec/podSelector/matchLabels")).isEqualTo(operator.at("/spec/selector/matchLabels"));
         assertThat(policy.at("/spec/ingress/1").has("from")).isFalse();
@@ -189,7 +189,7 @@ class ChartTest {
 
     @Test
     void policiesCanBeSwitchedOff() {
-        var manifests = Rendered.chart(
+        var manifests = RenderedChart.chart(
                 "policies.ownCondition.enabled", "false",
                 "policies.injected.enabled", "false",
                 "webhook.failurePolicy", "Fail",
@@ -203,11 +203,11 @@ class ChartTest {
 
     @Test
     void passesSettingsOfSidecarsAndNodesToTheOperator() {
-        JsonNode container = Rendered.chart(
+        JsonNode container = RenderedChart.chart(
                         "sidecar.resources.limits.cpu", "200m",
                         "clusterNodeSet.image", "registry.example/valkey:8",
                         "clusterNodeSet.imagePullSecrets[0].name", "registry")
-                .the("Deployment", "holdfast-operator")
+                .manifest("Deployment", "holdfast-operator")
                 .at("/spec/template/spec/containers/0");
 
         assertThat(Kube.json(environment(container, "HOLDFAST_SIDECAR_RESOURCES")))
@@ -222,8 +222,8 @@ class ChartTest {
     @ParameterizedTest
     @CsvSource({"true, true", "null, true", "false, false"})
     void sidecarsResumeUnlessItIsSwitchedOff(String value, String variable) {
-        JsonNode container = Rendered.chart("sidecar.resume", value)
-                .the("Deployment", "holdfast-operator")
+        JsonNode container = RenderedChart.chart("sidecar.resume", value)
+                .manifest("Deployment", "holdfast-operator")
                 .at("/spec/template/spec/containers/0");
 
         assertThat(environment(container, "HOLDFAST_SIDECAR_RESUME")).isEqualTo(variable);
@@ -232,8 +232,8 @@ class ChartTest {
     @ParameterizedTest
     @CsvSource({"true", "false"})
     void trustInWallClocksIsASettingOfTheOperatorAndNoFieldOfTheSet(String value) {
-        JsonNode container = Rendered.chart("clusterNodeSet.trustWallClocks", value)
-                .the("Deployment", "holdfast-operator")
+        JsonNode container = RenderedChart.chart("clusterNodeSet.trustWallClocks", value)
+                .manifest("Deployment", "holdfast-operator")
                 .at("/spec/template/spec/containers/0");
 
         assertThat(environment(container, "HOLDFAST_TRUST_WALL_CLOCKS")).isEqualTo(value);
@@ -244,8 +244,8 @@ class ChartTest {
     @ParameterizedTest
     @CsvSource({"'', UNLESS_UPGRADED, 10m", "auto, ALWAYS, 10m", "10m, NEVER, 10m", "0, NEVER, 0", "null, NEVER, ''"})
     void anAmountOfCpuForSidecarsSwitchesTheAutomaticRequestOff(String value, String autoCpu, String request) {
-        JsonNode container = Rendered.chart("sidecar.resources.requests.cpu", value)
-                .the("Deployment", "holdfast-operator")
+        JsonNode container = RenderedChart.chart("sidecar.resources.requests.cpu", value)
+                .manifest("Deployment", "holdfast-operator")
                 .at("/spec/template/spec/containers/0");
 
         assertThat(environment(container, "HOLDFAST_SIDECAR_AUTO_CPU")).isEqualTo(autoCpu);
@@ -258,8 +258,8 @@ class ChartTest {
     /** Helm has no other way to remove the default requests and limits. */
     @Test
     void sidecarsCanHaveNoRequestsAndLimits() {
-        JsonNode container = Rendered.chart("sidecar.resources", "null")
-                .the("Deployment", "holdfast-operator")
+        JsonNode container = RenderedChart.chart("sidecar.resources", "null")
+                .manifest("Deployment", "holdfast-operator")
                 .at("/spec/template/spec/containers/0");
 
         assertThat(environment(container, "HOLDFAST_SIDECAR_RESOURCES")).isEqualTo("{}");
@@ -268,7 +268,7 @@ class ChartTest {
     /** A parent chart sets this value if it uses Holdfast as an optional dependency. */
     @Test
     void acceptsTheConditionOfAParentChart() {
-        assertThat(Rendered.chart("enabled", "true").names("Deployment")).contains("holdfast-operator");
+        assertThat(RenderedChart.chart("enabled", "true").names("Deployment")).contains("holdfast-operator");
     }
 
     @ParameterizedTest
@@ -322,7 +322,7 @@ class ChartTest {
         "nonsense, 1, nonsense",
     })
     void refusesAnInvalidValue(String name, String value, String named) {
-        assertThatThrownBy(() -> Rendered.chart(name, value)).hasMessageContaining(named);
+        assertThatThrownBy(() -> RenderedChart.chart(name, value)).hasMessageContaining(named);
     }
 
     private static String environment(JsonNode container, String name) {

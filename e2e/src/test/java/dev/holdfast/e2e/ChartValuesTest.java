@@ -32,8 +32,8 @@ class ChartValuesTest {
         file = folder.resolve("values.yaml");
     }
 
-    private Rendered chart(String values) throws IOException {
-        return Rendered.chart(Files.writeString(file, values));
+    private RenderedChart chart(String values) throws IOException {
+        return RenderedChart.chart(Files.writeString(file, values));
     }
 
     /** With {@code -Dgolden.update}, the test writes the file. */
@@ -56,7 +56,7 @@ class ChartValuesTest {
     @Test
     void emptySectionsAndValuesHaveTheirDefaults() throws IOException {
         JsonNode defaults = Manifests.read(Project.read(VALUES)).getFirst();
-        Rendered wanted = Rendered.chart();
+        RenderedChart wanted = RenderedChart.chart();
 
         for (int depth = 0; depth < 5; depth++) {
             String values = emptied(defaults, depth, "").collect(Collectors.joining());
@@ -97,14 +97,14 @@ class ChartValuesTest {
 
     @Test
     void valuesArriveAsTheyAreMeant() throws IOException {
-        Rendered chart = chart("""
+        RenderedChart chart = chart("""
                 imagePullSecrets: [{name: registry}]
                 operator: {logLevel: "debug, io.vertx=warn", secretPropagationTimeout: 1h0m0s}
                 clusterNodeSet: {tls: On, imagePullSecrets: [registry], maxLeaseDuration: 60s}
                 webhook: {certificate: {source: CertManager, certManager: {duration: 2160h0m0s}}}
                 """);
 
-        assertThat(chart.the("ServiceAccount", "holdfast-operator").at("/imagePullSecrets"))
+        assertThat(chart.manifest("ServiceAccount", "holdfast-operator").at("/imagePullSecrets"))
                 .isEqualTo(Kube.json("[{\"name\":\"registry\"}]"));
         assertThat(variable(chart, "HOLDFAST_LOG_LEVEL")).isEqualTo("debug, io.vertx=warn");
         assertThat(variable(chart, "HOLDFAST_SECRET_PROPAGATION_TIMEOUT")).isEqualTo("1h0m0s");
@@ -112,7 +112,7 @@ class ChartValuesTest {
         assertThat(Kube.json(variable(chart, "HOLDFAST_CLUSTER_NODE_SET"))).isEqualTo(Kube.json("""
                 {"nodes": 3, "pods": 1000, "tls": "On", "imagePullSecrets": [{"name": "registry"}],
                  "maxLeaseDuration": "60s"}"""));
-        assertThat(chart.the("Certificate", "holdfast-webhook")
+        assertThat(chart.manifest("Certificate", "holdfast-webhook")
                         .at("/spec/duration")
                         .asText())
                 .isEqualTo("2160h0m0s");
@@ -134,7 +134,7 @@ class ChartValuesTest {
             {operator: {image: {repository: "r:5000/o"}}, sidecar: {image: {repository: "r:5000/s", digest: SUM}}} | false
             """)
     void aSidecarThatIsPinnedApartGetsNoWaitContainer(String values, String expected) throws IOException {
-        Rendered chart = chart(withDigests(values));
+        RenderedChart chart = chart(withDigests(values));
 
         assertThat(variable(chart, "HOLDFAST_WAIT_CONTAINER")).isEqualTo(expected);
     }
@@ -148,7 +148,7 @@ class ChartValuesTest {
     /** Renovate writes the digest into the tag. */
     @Test
     void aTagMayIncludeItsDigest() throws IOException {
-        Rendered chart =
+        RenderedChart chart =
                 chart(withDigests("{operator: {image: {tag: PINNED}}, sidecar: {image: {tag: PINNED, digest: SUM}}}"));
 
         assertThat(pod(chart).at("/containers/0/image").asText())
@@ -160,7 +160,7 @@ class ChartValuesTest {
 
     @Test
     void pullSecretsAndExtraVariablesReachTheOperatorsPods() throws IOException {
-        Rendered chart = chart("""
+        RenderedChart chart = chart("""
                 imagePullSecrets: [registry]
                 sidecar: {imagePullSecrets: [a, {name: b}]}
                 operator: {extraEnv: [{name: HOLDFAST_LOG_FORMAT, value: text}, {name: TZ, value: UTC}]}
@@ -187,10 +187,10 @@ class ChartValuesTest {
 
     @Test
     void chartAcceptsTheManualsValuesForAMirrorAndForTheHostsNetwork() throws IOException {
-        Rendered mirror = chart(ManualSection.of("install.md", "Install without public registries")
+        RenderedChart mirror = chart(ManualSection.of("install.md", "Install without public registries")
                 .blocks("yaml")
                 .getFirst());
-        Rendered host = chart(ManualSection.of("network.md", "The host's network")
+        RenderedChart host = chart(ManualSection.of("network.md", "The host's network")
                 .blocks("yaml")
                 .getFirst());
 
@@ -211,7 +211,7 @@ class ChartValuesTest {
                   prometheusRule: {enabled: true, labels: {tier: rule}}
                   dashboard: {enabled: true, labels: {tier: dashboard}}
                 """;
-        Rendered expected = chart(everything);
+        RenderedChart expected = chart(everything);
         for (JsonNode object : expected.manifests()) {
             for (String path : List.of("/metadata/labels", "/spec/template/metadata/labels")) {
                 if (object.at(path) instanceof ObjectNode labels) {
@@ -231,7 +231,7 @@ class ChartValuesTest {
 
     @Test
     void theHostsNetworkBringsItsDnsPolicyAndARolloutWithoutSurge() throws IOException {
-        Rendered chart = chart("""
+        RenderedChart chart = chart("""
                 operator: {hostNetwork: true, hostNetworkCIDRs: [10.0.0.0/16, "fd00::/64"], healthPort: 10261}
                 webhook: {port: 10260}
                 """);
@@ -242,7 +242,7 @@ class ChartValuesTest {
         assertThat(variable(chart, "HOLDFAST_WEBHOOK_PORT")).isEqualTo("10260");
         assertThat(variable(chart, "HOLDFAST_HEALTH_PORT")).isEqualTo("10261");
         assertThat(variable(chart, "HOLDFAST_HOST_NETWORK_CIDRS")).isEqualTo("10.0.0.0/16,fd00::/64");
-        assertThat(chart.the("Deployment", "holdfast-operator").at("/spec/strategy/rollingUpdate"))
+        assertThat(chart.manifest("Deployment", "holdfast-operator").at("/spec/strategy/rollingUpdate"))
                 .isEqualTo(Kube.json("{\"maxSurge\":0,\"maxUnavailable\":1}"));
     }
 
@@ -285,15 +285,15 @@ class ChartValuesTest {
 
     @Test
     void nullStillRemovesResourcesTheBudgetAndTheLabelOfTheDashboard() throws IOException {
-        Rendered chart = chart("""
+        RenderedChart chart = chart("""
                 operator: {resources: {limits: null}, podDisruptionBudget: null}
                 monitoring: {dashboard: {enabled: true, labels: null}}
                 """);
 
-        assertThat(chart.the("Deployment", "holdfast-operator").at("/spec/template/spec/containers/0/resources"))
+        assertThat(chart.manifest("Deployment", "holdfast-operator").at("/spec/template/spec/containers/0/resources"))
                 .isEqualTo(Kube.json("{\"requests\":{\"cpu\":\"50m\",\"memory\":\"192Mi\"}}"));
         assertThat(chart.names("PodDisruptionBudget")).isEmpty();
-        assertThat(chart.the("ConfigMap", "holdfast-dashboard")
+        assertThat(chart.manifest("ConfigMap", "holdfast-dashboard")
                         .at("/metadata/labels")
                         .has("grafana_dashboard"))
                 .isFalse();
@@ -341,11 +341,11 @@ class ChartValuesTest {
         assertThatThrownBy(() -> chart(values)).hasMessageContaining(message);
     }
 
-    private static JsonNode pod(Rendered chart) {
-        return chart.the("Deployment", "holdfast-operator").at("/spec/template/spec");
+    private static JsonNode pod(RenderedChart chart) {
+        return chart.manifest("Deployment", "holdfast-operator").at("/spec/template/spec");
     }
 
-    private static String variable(Rendered chart, String name) {
+    private static String variable(RenderedChart chart, String name) {
         return pod(chart)
                 .at("/containers/0/env")
                 .valueStream()

@@ -73,8 +73,8 @@ class ChartWordsTest {
                 .map(image -> image.at("/image").asText())
                 .toList();
 
-        String redis = Rendered.chart()
-                .the("CustomResourceDefinition", "redisnodesets.holdfast.dev")
+        String redis = RenderedChart.chart()
+                .manifest("CustomResourceDefinition", "redisnodesets.holdfast.dev")
                 .at("/spec/versions/0/schema/openAPIV3Schema/properties/spec/properties/image/default")
                 .asText();
 

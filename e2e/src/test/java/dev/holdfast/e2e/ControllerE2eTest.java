@@ -25,7 +25,7 @@ import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
         matches = ".+",
         disabledReason = "needs three machines; run e2e/gate as root")
 @Tag("slice-controllers")
-class ControllerE2eTest extends EachInItsNamespace {
+class ControllerE2eTest extends NamespacePerExample {
 
     private static final Duration PATIENCE = Duration.ofMinutes(3);
     private static final Duration OUTAGE = Duration.ofMinutes(1);
@@ -61,7 +61,7 @@ class ControllerE2eTest extends EachInItsNamespace {
                         "./internal/ticker")
                 .timeout(Duration.ofMinutes(15))
                 .output();
-        in("controller");
+        createNamespace("controller");
         NodeShell shell = NodeShell.start(kube, Images.app());
         deploy();
 
@@ -76,7 +76,7 @@ class ControllerE2eTest extends EachInItsNamespace {
         for (String name : ALL) {
             assertThat(steps(name))
                     .extracting(Step::token)
-                    .as("%s: %s", name, Leaders.BROKEN)
+                    .as("%s: %s", name, Leaders.VIOLATION_LABEL)
                     .isSorted();
         }
     }
@@ -106,7 +106,7 @@ class ControllerE2eTest extends EachInItsNamespace {
 
         before.forEach((name, last) -> {
             Duration gap = longestGap(name, last.at());
-            measured.add("a minute without the API server, " + name, gap);
+            measurements.add("a minute without the API server, " + name, gap);
             if (name.equals(LEASE)) {
                 assertThat(gap).isGreaterThan(OUTAGE.dividedBy(2));
             } else {
@@ -125,7 +125,7 @@ class ControllerE2eTest extends EachInItsNamespace {
         before.forEach((name, last) -> {
             awaitOtherPod(name, last);
             Duration gap = longestGap(name, last.at());
-            measured.add("the leader is deleted after that outage, " + name, gap);
+            measurements.add("the leader is deleted after that outage, " + name, gap);
             if (!name.equals(LEASE)) {
                 assertThat(gap).as(name).isLessThan(Duration.ofSeconds(20));
             }
@@ -144,7 +144,7 @@ class ControllerE2eTest extends EachInItsNamespace {
                                 .contains("true"));
                 exec(before.pod(), "curl -sf -d '{}' 127.0.0.1:4040/v1/locks/%s/resign".formatted(name));
                 awaitOtherPod(name, before);
-                measured.add("a hand-over from a pod that stays, " + name, longestGap(name, before.at()));
+                measurements.add("a hand-over from a pod that stays, " + name, longestGap(name, before.at()));
             }
         }
         await("the restarts of both former leaders").atMost(PATIENCE).until(() -> restarts(MANAGER) == 2);

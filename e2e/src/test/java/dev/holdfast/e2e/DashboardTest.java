@@ -59,7 +59,7 @@ class DashboardTest {
         assertThat(Dashboard.read().targets()).hasSizeGreaterThan(30).allSatisfy(target -> {
             var query = Dashboard.query(target);
             assertThat(query.series()).as(query.text()).isNotEmpty();
-            assertThat(query.unknownTo(reference)).as(query.text()).isEmpty();
+            assertThat(query.findUnknownNames(reference)).as(query.text()).isEmpty();
             assertThat(SHOWN.matcher(target.at("/legendFormat").asText())
                             .results()
                             .map(label -> label.group(1)))
@@ -94,7 +94,7 @@ class DashboardTest {
             var query = ASKED.matcher(variable.at("/query/query").asText());
             if (query.matches()) {
                 asked++;
-                assertThat(new Query(query.group(1)).unknownTo(reference)).isEmpty();
+                assertThat(new Query(query.group(1)).findUnknownNames(reference)).isEmpty();
                 assertThat(query.group(2)).isEqualTo(variable.at("/name").asText());
             }
         }

@@ -58,7 +58,7 @@ class ExamplesTest {
             }
         }
 
-        assertThat(images).isEqualTo(new TreeSet<>(Images.ofExamples()));
+        assertThat(images).isEqualTo(new TreeSet<>(Images.exampleImages()));
     }
 
     private static Set<String> folders(Predicate<Path> matches) throws IOException {

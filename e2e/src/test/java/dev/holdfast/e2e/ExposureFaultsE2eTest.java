@@ -61,7 +61,7 @@ class ExposureFaultsE2eTest {
 
     @TestFactory
     List<DynamicTest> eachFaultIsMendedOrNamed() {
-        SHARING_PODS.forEach(lock -> locks.lock(
+        SHARING_PODS.forEach(lock -> locks.applyLock(
                 lock,
                 switch (lock) {
                     case "taken" -> "";
@@ -97,14 +97,14 @@ class ExposureFaultsE2eTest {
     }
 
     private void failingProbe() {
-        locks.lock("moved", SERVICE);
-        locks.lock("kept", SERVICE + ", keepIdleHolder: true");
+        locks.applyLock("moved", SERVICE);
+        locks.applyLock("kept", SERVICE + ", keepIdleHolder: true");
         locks.deploy("probe", 2, "kept,moved", identity());
         List<String> pods = locks.awaitTwoServers("probe");
         String holder = locks.holder("moved");
         String standby = other(pods, holder);
         locks.handOver("kept", holder);
-        locks.awaitFirstMinute("moved");
+        locks.awaitWarmUpEnd("moved");
 
         locks.setReady(holder, false);
         eventually("an unready holder")
@@ -121,24 +121,24 @@ class ExposureFaultsE2eTest {
         locks.assertLeadsNowhere("moved");
 
         pods.forEach(pod -> locks.setReady(pod, true));
-        locks.assertInOrder("moved");
-        locks.assertInOrder("kept");
+        locks.assertOnlyHolderServes("moved");
+        locks.assertOnlyHolderServes("kept");
     }
 
     private void lateGate() {
-        locks.lock("late", "");
-        locks.service("late", "late");
+        locks.applyLock("late", "");
+        locks.createService("late", "late");
         locks.deploy("late", 2, "late", identity());
         List<String> old = locks.awaitTwoServers("late");
         locks.assertCheck("late", 0, "no pod has asked for it yet");
 
-        locks.lock("late", GATE);
+        locks.applyLock("late", GATE);
         locks.assertDegraded("late", "ReadinessGateMissing", String.join(", ", old), "restart");
         locks.assertServedBy("late", old);
 
         old.forEach(kube::deleteWithGrace);
         List<String> gated = locks.awaitTwoServers("late");
-        locks.assertInOrder("late");
+        locks.assertOnlyHolderServes("late");
 
         String fresh = other(gated, locks.holder("late"));
         locks.handOver("late", fresh);
@@ -146,7 +146,7 @@ class ExposureFaultsE2eTest {
         locks.assertDegraded("late", "HolderNotReady", fresh, "warming up");
         locks.assertLeadsNowhere("late");
 
-        locks.lock("late", "");
+        locks.applyLock("late", "");
         locks.assertDegraded("late", "HolderNotReady", fresh);
         locks.setReady(fresh, true);
         locks.assertServedBy("late", List.of(fresh));
@@ -154,7 +154,7 @@ class ExposureFaultsE2eTest {
     }
 
     private void releases() {
-        locks.lock("release", SERVICE);
+        locks.applyLock("release", SERVICE);
         locks.deploy("release", 2, "release", identity());
         List<String> first = locks.awaitTwoServers("release");
         locks.deploy("release", 2, "release", yaml -> withVariable(yaml, "SECOND"));
@@ -162,7 +162,7 @@ class ExposureFaultsE2eTest {
                 .until(
                         () -> locks.pods("release", "Ready"),
                         pods -> pods.size() == 2 && Collections.disjoint(pods, first));
-        locks.assertInOrder("release");
+        locks.assertOnlyHolderServes("release");
 
         locks.deploy("release", 2, "release", yaml -> withVariable(yaml, "UNREADY"));
         // After 10 s, a pod no longer has the low priority of one that starts.
@@ -181,20 +181,20 @@ class ExposureFaultsE2eTest {
     }
 
     private void twoGates() {
-        locks.lock("left", GATE);
-        locks.lock("right", GATE);
-        locks.service("left", "gates");
+        locks.applyLock("left", GATE);
+        locks.applyLock("right", GATE);
+        locks.createService("left", "gates");
         locks.deploy("gates", 2, "left,right", identity());
         locks.handOver("right", other(locks.awaitTwoServers("gates"), locks.holder("left")));
         locks.assertDegraded("left", "HolderNotReady", "readiness gate of the lock right");
         locks.assertLeadsNowhere("left");
 
         locks.handOver("right", locks.holder("left"));
-        locks.assertInOrder("left");
+        locks.assertOnlyHolderServes("left");
     }
 
     private void foreignGate() {
-        locks.lock("foreign", SERVICE);
+        locks.applyLock("foreign", SERVICE);
         locks.deploy(
                 "foreign",
                 1,
@@ -207,16 +207,16 @@ class ExposureFaultsE2eTest {
 
     /** A new pod without the label would be refused. */
     private void lostLabel() {
-        locks.lock("unlabelled", SERVICE);
+        locks.applyLock("unlabelled", SERVICE);
         locks.deploy("unlabelled", 1, "unlabelled", identity());
-        locks.assertInOrder("unlabelled");
+        locks.assertOnlyHolderServes("unlabelled");
         locks.removeLabel(locks.holder("unlabelled"));
         locks.assertLeadsNowhere("unlabelled");
         locks.assertCheck("unlabelled", 1, "has lost its label");
     }
 
     private void neverReady() {
-        locks.lock("never", SERVICE);
+        locks.applyLock("never", SERVICE);
         locks.deploy("never", 1, "never", yaml -> withVariable(yaml, "UNREADY"));
         locks.holder("never");
         assertStaysQuiet("never");
@@ -225,38 +225,38 @@ class ExposureFaultsE2eTest {
     }
 
     private void crashes() {
-        locks.lock("crash", SERVICE);
+        locks.applyLock("crash", SERVICE);
         locks.deploy("crash", 1, "crash", yaml -> yaml.replace("/server/name-server.pl", "-e, die"));
         locks.assertDegraded("crash", "HolderNotReady", "its container app");
         locks.assertLeadsNowhere("crash");
     }
 
     private void misnamedPort() {
-        locks.lock("misnamed", service("{port: 80, targetPort: web}"));
+        locks.applyLock("misnamed", service("{port: 80, targetPort: web}"));
         locks.assertDegraded("misnamed", "TargetPortMissing", "a port named web");
         locks.assertLeadsNowhere("misnamed");
 
-        locks.lock("misnamed", SERVICE);
-        locks.assertInOrder("misnamed");
+        locks.applyLock("misnamed", SERVICE);
+        locks.assertOnlyHolderServes("misnamed");
     }
 
     private void closedPort() {
-        locks.lock("closed", service("{port: 9999}"));
-        locks.awaitFirstMinute("closed");
+        locks.applyLock("closed", service("{port: 9999}"));
+        locks.awaitWarmUpEnd("closed");
         locks.assertCheck("closed", 1, "port 9999", "refuses connections");
         locks.assertLeadsNowhere("closed:9999");
     }
 
     private void loopbackPort() {
-        locks.lock("loopback", service("{name: http, port: 80, targetPort: 8082}"));
-        locks.awaitFirstMinute("loopback");
+        locks.applyLock("loopback", service("{name: http, port: 80, targetPort: 8082}"));
+        locks.awaitWarmUpEnd("loopback");
         locks.assertCheck("loopback", 1, "port 8082", "on all addresses");
         locks.assertLeadsNowhere("loopback");
     }
 
     private void takenName(List<String> pods) {
-        locks.service("taken", "shared");
-        locks.lock("taken", SERVICE);
+        locks.createService("taken", "shared");
+        locks.applyLock("taken", SERVICE);
         locks.assertCheck("taken", 1, "Service refused: another object has this name");
         locks.assertServedBy("taken", pods);
     }
@@ -279,12 +279,12 @@ class ExposureFaultsE2eTest {
     }
 
     private void unprobedPorts() {
-        locks.lock("unprobed", service("{name: http, port: 80, targetPort: 8081}, {name: other, port: 8081}"));
+        locks.applyLock("unprobed", service("{name: http, port: 80, targetPort: 8081}, {name: other, port: 8081}"));
         assertStaysInOrder("unprobed");
     }
 
     private void pauseAndStandDown(List<String> pods) {
-        locks.lock("paused", SERVICE + ", suspend: true");
+        locks.applyLock("paused", SERVICE + ", suspend: true");
         String first = locks.holder("resigned");
         for (String pod : List.of(first, other(pods, first))) {
             locks.assertServedBy("resigned", List.of(pod));
@@ -300,7 +300,7 @@ class ExposureFaultsE2eTest {
         String install =
                 "{name: install, image: 'ghcr.io/holdfast-dev/run:0.1.0-SNAPSHOT', args: [--install, /tmp/holdfast-run],"
                         + " volumeMounts: [{name: tmp, mountPath: /tmp}]}";
-        locks.lock("run", SERVICE);
+        locks.applyLock("run", SERVICE);
         locks.deploy(
                 "run",
                 2,
@@ -314,7 +314,7 @@ class ExposureFaultsE2eTest {
     }
 
     private void whenHeld() {
-        locks.lock("held", SERVICE);
+        locks.applyLock("held", SERVICE);
         locks.deploy(
                 "held",
                 2,
@@ -324,8 +324,8 @@ class ExposureFaultsE2eTest {
     }
 
     private void assertStaysInOrder(String lock) {
-        locks.awaitFirstMinute(lock);
-        locks.assertInOrder(lock);
+        locks.awaitWarmUpEnd(lock);
+        locks.assertOnlyHolderServes(lock);
         locks.assertNeverDegraded(lock);
     }
 

@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 /** Makes mistakes with the endpoints of external nodes, while pods work under a lock on them. */
 @OnCluster
 @Tag("slice-external-nodes")
-class ExternalNodesE2eTest extends EachInItsNamespace {
+class ExternalNodesE2eTest extends NamespacePerExample {
 
     ExternalNodesE2eTest(Installation installation) {
         super(installation);
@@ -20,7 +20,7 @@ class ExternalNodesE2eTest extends EachInItsNamespace {
 
     @Test
     void namesThatMoveOrLeadToSeveralServersNeverGiveTwoHolders() {
-        in("moved-names");
+        createNamespace("moved-names");
         ExternalRedis redis = new ExternalRedis(kube);
         Workers workers = new Workers(NodeShell.start(kube, Images.app()), "billing");
         redis.apply(5);
@@ -36,8 +36,8 @@ class ExternalNodesE2eTest extends EachInItsNamespace {
         Instant began = Instant.now();
 
         // The old servers go on running, and only the second pod begins on the new ones.
-        redis.lead(0, 3);
-        redis.lead(1, 4);
+        redis.routeToServer(0, 3);
+        redis.routeToServer(1, 4);
         workers.apply(2);
 
         await("the new servers vote")
@@ -47,7 +47,7 @@ class ExternalNodesE2eTest extends EachInItsNamespace {
         workers.awaitCandidates(2);
         Leader after = workers.holder();
         assertThat(after.token()).isGreaterThan(before.token());
-        measured.add(
+        measurements.add(
                 "two names move, time without work",
                 workers.awaitWork("billing").since(began).longestGap());
 

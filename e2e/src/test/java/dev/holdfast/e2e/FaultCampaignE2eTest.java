@@ -65,7 +65,7 @@ class FaultCampaignE2eTest {
                 "%nfaults while invoices are paid; lease %s, two invoices per second, %,d paid%n%s%n",
                 LEASE, ledger.entries().size(), pauses);
         operator.close();
-        kube.end();
+        kube.deleteNamespaceAsync();
     }
 
     @Test
@@ -77,9 +77,9 @@ class FaultCampaignE2eTest {
     void holderKeepsTheLockIfOneNodeIsCutOff() {
         stays("one Redis node cut off for two leases", () -> {
             Pod node = pod(node(2));
-            shell.connect(node, "redis", false);
+            shell.setNetworkConnected(node, "redis", false);
             pass(LEASE.multipliedBy(2));
-            shell.connect(node, "redis", true);
+            shell.setNetworkConnected(node, "redis", true);
         });
     }
 
@@ -96,8 +96,8 @@ class FaultCampaignE2eTest {
     @Test
     void workGoesOnIfTwoNodesAreDeleted() {
         staysOrMoves("deletion of two Redis nodes of three", () -> {
-            kube.deleteAtOnce(node(0));
-            kube.deleteAtOnce(node(1));
+            kube.forceDelete(node(0));
+            kube.forceDelete(node(1));
         });
     }
 
@@ -110,7 +110,7 @@ class FaultCampaignE2eTest {
     void workGoesOnIfAllNodesAreDeleted() {
         staysOrMoves(
                 "deletion of all Redis nodes",
-                () -> IntStream.range(0, 3).forEach(slot -> kube.deleteAtOnce(node(slot))));
+                () -> IntStream.range(0, 3).forEach(slot -> kube.forceDelete(node(slot))));
     }
 
     @Test
@@ -133,7 +133,7 @@ class FaultCampaignE2eTest {
     void lockIsAcquiredAgainWithoutTheApiServer() {
         moves("kill -9 of the holder's sidecar, no API server for " + OUTAGE.toSeconds() + " s", () -> {
             Pod holder = workers.named(ledger.newest().pod());
-            shell.freezeApiServer(OUTAGE, holder, shell.commandToKillSidecarForGood(holder));
+            shell.freezeApiServer(OUTAGE, holder, shell.commandToKillSidecarWithoutResume(holder));
             pass(OUTAGE.plusSeconds(1));
         });
     }
@@ -175,7 +175,7 @@ class FaultCampaignE2eTest {
         ledger.awaitAfter(ledger.newest().entry(), _ -> true);
         awaitRecovery();
         pauses.add(what, ledger.longestPauseAfter(before.entry()), before, ledger.newest());
-        assertThat(ledger.violations()).as(Leaders.BROKEN).isEmpty();
+        assertThat(ledger.violations()).as(Leaders.VIOLATION_LABEL).isEmpty();
     }
 
     /** Waits until three workers run, all nodes vote, and every status shows the same holder. */
@@ -233,7 +233,7 @@ class FaultCampaignE2eTest {
     }
 
     private void killHoldersSidecar() {
-        shell.killSidecarForGood(workers.named(ledger.newest().pod()));
+        shell.killSidecarWithoutResume(workers.named(ledger.newest().pod()));
     }
 
     private static void pass(Duration time) {

@@ -21,8 +21,8 @@ class FencedStoreTest {
                 till taken 9 b
                 """);
 
-        assertThat(writes.taken().inOrder()).containsExactly(new Leader("a", 7), new Leader("b", 9));
-        assertThat(writes.taken().violations()).isEmpty();
+        assertThat(writes.accepted().inOrder()).containsExactly(new Leader("a", 7), new Leader("b", 9));
+        assertThat(writes.accepted().violations()).isEmpty();
         assertThat(writes.refused()).containsExactly(new Leader("b", 6));
         assertThat(writes.token()).isEqualTo(9);
     }
@@ -32,7 +32,7 @@ class FencedStoreTest {
         assertThat(writes("""
                         till taken 7 a
                         till taken 7 b
-                        """).taken().violations()).singleElement().asString().contains("one token, two pods");
+                        """).accepted().violations()).singleElement().asString().contains("one token, two pods");
     }
 
     @Test

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 /** Pods without any annotation for the sidecar work with its usual port, a LimitRange and a proxy. */
 @OnCluster
 @Tag("slice-webhook")
-class FittedSidecarE2eTest extends EachInItsNamespace {
+class FittedSidecarE2eTest extends NamespacePerExample {
 
     FittedSidecarE2eTest(Installation installation) {
         super(installation);
@@ -18,7 +18,7 @@ class FittedSidecarE2eTest extends EachInItsNamespace {
 
     @Test
     void theApplicationReachesItsSidecarAndAWaitingPodNamesTheHolder() {
-        in("fitted");
+        createNamespace("fitted");
         // Nothing listens on the proxy's port in these pods.
         kube.apply("""
                 apiVersion: v1
@@ -45,7 +45,7 @@ class FittedSidecarE2eTest extends EachInItsNamespace {
 
         applyPod("first");
 
-        Site.soon("the first pod listens on port 4040").ignoreExceptions().until(() -> kube.get("first", 4040) != null);
+        Site.eventually("the first pod listens on port 4040").ignoreExceptions().until(() -> kube.httpGet("first", 4040) != null);
         assertThat(kube.exec("first", "app", "sh", "-c", "echo $no_proxy")).isEqualTo(".svc,127.0.0.1\n");
         assertThat(Kube.json(kube.exec("first", "app", "sh", "-c", "curl -sSf \"$LOCK_URL\""))
                         .path("held")
@@ -54,14 +54,14 @@ class FittedSidecarE2eTest extends EachInItsNamespace {
 
         applyPod("second");
 
-        Site.soon("the Event of the second pod")
+        Site.eventually("the Event of the second pod")
                 .untilAsserted(() -> assertThat(events("second"))
                         .anyMatch(message -> message.startsWith("waits for lock books, held by pod first;")));
     }
 
     private void applyPod(String name) {
         // The namespace gets its ServiceAccount a moment after its creation.
-        Site.soon("the pod " + name)
+        Site.eventually("the pod " + name)
                 .ignoreExceptions()
                 .untilAsserted(() -> kube.apply("""
                 apiVersion: v1

@@ -37,8 +37,8 @@ class GapBoundsTest {
     void failoverFailsIfItIsAMillisecondSlowerThanPromised(String event, long seconds) {
         long promised = seconds * 1000;
 
-        assertThat(failover(event, Competitor.HOLDFAST, promised).complaints()).isEmpty();
-        assertThat(failover(event, Competitor.HOLDFAST, promised + 1).complaints())
+        assertThat(failover(event, Competitor.HOLDFAST, promised).failureMessages()).isEmpty();
+        assertThat(failover(event, Competitor.HOLDFAST, promised + 1).failureMessages())
                 .containsExactly("%s, Holdfast: %d ms instead of gap ≤ %d s".formatted(event, promised + 1, seconds));
     }
 
@@ -46,19 +46,19 @@ class GapBoundsTest {
     void missedAimFailsNothing() {
         Outcome outcome = failover("rollout", Competitor.HOLDFAST, 900);
 
-        assertThat(outcome.aims()).isNotEmpty().noneMatch(outcome::keeps);
-        assertThat(outcome.complaints()).isEmpty();
+        assertThat(outcome.aims()).isNotEmpty().noneMatch(outcome::meets);
+        assertThat(outcome.failureMessages()).isEmpty();
     }
 
     @Test
     void slowRivalFailsNothing() {
-        assertThat(failover("rollout", Competitor.CLIENT_GO, 60_000).complaints())
+        assertThat(failover("rollout", Competitor.CLIENT_GO, 60_000).failureMessages())
                 .isEmpty();
     }
 
     @Test
     void boundOnAFigureThatWasNotMeasuredFails() {
-        assertThat(failover("deaf", Competitor.SCRIPT, 100).complaints())
+        assertThat(failover("deaf", Competitor.SCRIPT, 100).failureMessages())
                 .containsExactly("deaf, Holdfast: no figure instead of beyond the event ≤ 1 s");
     }
 
@@ -88,7 +88,7 @@ class GapBoundsTest {
         return new Outcome(
                 requireNonNull(EVENTS.get(run.get("event")), run::toString),
                 Stream.of(Competitor.values())
-                        .filter(competitor -> competitor.words().equals(run.get("contestant")))
+                        .filter(competitor -> competitor.displayName().equals(run.get("contestant")))
                         .findFirst()
                         .orElseThrow(),
                 Stream.of(Figure.values())

@@ -72,7 +72,7 @@ class GapCampaignE2eTest {
         List<List<Incident>> lists = all.stream()
                 .map(together -> together.stream()
                         .filter(incident -> chosen.contains(incident.id()))
-                        .map(incident -> plantsDelay ? incident.with(Trait.PLANTED_DELAY) : incident)
+                        .map(incident -> plantsDelay ? incident.withTraits(Trait.INJECTED_LOCK_DELAY) : incident)
                         .toList())
                 .filter(together -> !together.isEmpty())
                 .toList();
@@ -98,7 +98,7 @@ class GapCampaignE2eTest {
                         .resolve(plantsDelay ? "planted.tsv" : "gaps.tsv"),
                 events);
         List<String> complaints = outcomes.stream()
-                .flatMap(outcome -> outcome.complaints().stream())
+                .flatMap(outcome -> outcome.failureMessages().stream())
                 .toList();
         System.out.printf(
                 "%s took %d s %s%n",

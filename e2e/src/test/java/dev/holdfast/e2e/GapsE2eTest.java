@@ -24,7 +24,7 @@ class GapsE2eTest {
 
     private static final double HALF_A_LEASE = Workers.LEASE.toSeconds() / 2.0;
 
-    private static final Incident MISSING_IMAGE = Incidents.MISSING_IMAGE.within(Figure.GAP.atMost(HALF_A_LEASE));
+    private static final Incident MISSING_IMAGE = Incidents.MISSING_IMAGE.withBounds(Figure.GAP.atMost(HALF_A_LEASE));
 
     private final Site site;
 
@@ -44,9 +44,9 @@ class GapsE2eTest {
         // One at a time, because these gaps wait for the kubelet. The pods of three events starve it on two cores.
         List<Outcome> outcomes = Stream.of(
                         MISSING_IMAGE,
-                        Incidents.DEAF.within(Figure.BEYOND.atMost(HALF_A_LEASE)),
-                        Incidents.deafWithGrace(2).within(Figure.BEYOND.atMost(HALF_A_LEASE)),
-                        Incidents.SIDECAR_KILLED.within(Figure.GAP.atMost(HALF_A_LEASE)))
+                        Incidents.IGNORES_SIGTERM.withBounds(Figure.BEYOND.atMost(HALF_A_LEASE)),
+                        Incidents.ignoresSigtermWithGrace(2).withBounds(Figure.BEYOND.atMost(HALF_A_LEASE)),
+                        Incidents.SIDECAR_KILLED.withBounds(Figure.GAP.atMost(HALF_A_LEASE)))
                 .flatMap(incident -> campaign.run(List.of(incident)).stream())
                 .toList();
 
@@ -55,9 +55,9 @@ class GapsE2eTest {
 
     @Test
     void plantedDelayMissesTheBound() {
-        List<Outcome> outcomes = new Campaign(site).run(List.of(MISSING_IMAGE.with(Trait.PLANTED_DELAY)));
+        List<Outcome> outcomes = new Campaign(site).run(List.of(MISSING_IMAGE.withTraits(Trait.INJECTED_LOCK_DELAY)));
 
-        assertThat(outcomes.getFirst().complaints())
+        assertThat(outcomes.getFirst().failureMessages())
                 .singleElement(STRING)
                 .matches("missing-image, Holdfast: \\d+ ms instead of gap ≤ 5 s");
     }
@@ -71,7 +71,7 @@ class GapsE2eTest {
         ElectorApp.build();
 
         List<Outcome> outcomes =
-                new Campaign(site).run(List.of(ComparedIncidents.ROLLOUT.within(Figure.GAP.atMost(HALF_A_LEASE))));
+                new Campaign(site).run(List.of(ComparedIncidents.ROLLOUT.withBounds(Figure.GAP.atMost(HALF_A_LEASE))));
 
         assertBoundsAreKept(outcomes);
         assertThat(outcomes).extracting(Outcome::competitor).isEqualTo(Competitor.COMPARED);
@@ -82,6 +82,6 @@ class GapsE2eTest {
         CampaignReport report = new CampaignReport();
         report.add(outcomes, site.describe());
         System.out.println(report);
-        assertThat(outcomes).flatMap(Outcome::complaints).isEmpty();
+        assertThat(outcomes).flatMap(Outcome::failureMessages).isEmpty();
     }
 }

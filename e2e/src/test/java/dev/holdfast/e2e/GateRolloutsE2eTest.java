@@ -37,7 +37,7 @@ class GateRolloutsE2eTest {
     private static final String MAX_UNAVAILABLE = "strategy.rollingUpdate.maxUnavailable";
     private static final String NAME = "vault";
 
-    private final Cases cases = new Cases("gate");
+    private final AvailabilityCases cases = new AvailabilityCases("gate");
     private final Installation installation;
     private final Kube kube;
     private final RolloutStatus rollout;
@@ -57,20 +57,20 @@ class GateRolloutsE2eTest {
                 .with("progressDeadlineSeconds", PROGRESS_DEADLINE.toSeconds())
                 .with(MAX_UNAVAILABLE, "100%");
         workload.upgrade(installation.kubeconfig(), PATIENCE);
-        workload.awaitRolled(3, 1);
+        workload.awaitRollout(3, 1);
     }
 
     @AfterAll
     void printResults() {
         System.out.printf("%nreadinessGate Holder; lease %s%n%s", Workload.LEASE, cases);
-        kube.end();
+        kube.deleteNamespaceAsync();
     }
 
     /** Helm waits for {@code replicas - maxUnavailable} ready pods, which is none here. */
     @Test
     @Order(1)
     void rolloutCompletesWithMaxUnavailable100Percent() {
-        cases.during("maxUnavailable 100%, helm upgrade --wait", workload, this::roll);
+        cases.runAndCheck("maxUnavailable 100%, helm upgrade --wait", workload, this::roll);
 
         awaitOneReady();
     }
@@ -83,7 +83,7 @@ class GateRolloutsE2eTest {
         assertThat(result).matches(it -> !it.succeeded());
         assertThat(result.output()).containsAnyOf("exceeded its progress deadline", "timed out waiting");
         assertThat(workload.ofRevision(revision)).hasSize(3);
-        assertThat(workload.ready()).hasSize(1);
+        assertThat(workload.readyPods()).hasSize(1);
     }
 
     @Test
@@ -91,7 +91,7 @@ class GateRolloutsE2eTest {
     void rolloutCompletesWithMaxUnavailableOneBelowReplicas() {
         workload = workload.with(MAX_UNAVAILABLE, 2);
 
-        cases.during("maxUnavailable 2 of 3, helm upgrade --wait", workload, this::roll);
+        cases.runAndCheck("maxUnavailable 2 of 3, helm upgrade --wait", workload, this::roll);
 
         awaitOneReady();
     }
@@ -101,7 +101,7 @@ class GateRolloutsE2eTest {
     void rolloutWithDefaultSettingsGetsStuckUntilTheyAreCorrected() {
         workload = workload.with(MAX_UNAVAILABLE, "25%").with("revision", revision + 1);
 
-        cases.during("default settings, for " + STUCK_AFTER.toSeconds() + " s", workload, () -> {
+        cases.runAndCheck("default settings, for " + STUCK_AFTER.toSeconds() + " s", workload, () -> {
             assertThatThrownBy(() -> workload.upgrade(installation.kubeconfig(), STUCK_AFTER))
                     .hasMessageContaining("deadline");
             // After the hand-over to the new pod, the Deployment deletes one old pod before it creates another.
@@ -113,7 +113,7 @@ class GateRolloutsE2eTest {
         });
 
         workload = workload.with(MAX_UNAVAILABLE, "100%");
-        cases.during("the same, corrected to maxUnavailable 100%", workload, this::roll);
+        cases.runAndCheck("the same, corrected to maxUnavailable 100%", workload, this::roll);
         awaitOneReady();
     }
 
@@ -122,20 +122,20 @@ class GateRolloutsE2eTest {
     void scalingDownKeepsTheHolderToTheLast() {
         List<String> holder = workload.holders();
 
-        cases.during("scale from three to one", workload, () -> {
+        cases.runAndCheck("scale from three to one", workload, () -> {
             scale(1);
-            workload.awaitRolled(1, revision);
+            workload.awaitRollout(1, revision);
         });
-        assertThat(workload.ready()).isEqualTo(holder);
+        assertThat(workload.readyPods()).isEqualTo(holder);
 
-        cases.during("scale to zero, and to three when no pod is left", workload, () -> {
+        cases.runAndCheck("scale to zero, and to three when no pod is left", workload, () -> {
             scale(0);
             await("no pods and no holder")
                     .atMost(PATIENCE)
                     .until(() -> kube.pods("app", NAME).isEmpty()
                             && workload.lock().at("/status/holder").isMissingNode());
             scale(3);
-            workload.awaitRolled(3, revision);
+            workload.awaitRollout(3, revision);
         });
         awaitOneReady();
     }
@@ -144,24 +144,24 @@ class GateRolloutsE2eTest {
     @Test
     @Order(6)
     void disruptionBudgetProtectsTheHolderUntilItResigns() {
-        cases.during("drain: budgets refuse the holder until it resigns", workload, () -> {
+        cases.runAndCheck("drain: budgets refuse the holder until it resigns", workload, () -> {
             String holder = workload.holders().getFirst();
             List<String> followers = new ArrayList<>(workload.ofRevision(revision));
             followers.remove(holder);
             try (Drain drain = Drain.of(kube)) {
-                drain.budget(NAME, "maxUnavailable: 1");
+                drain.createDisruptionBudget(NAME, "maxUnavailable: 1");
                 assertThat(drain.evict(holder)).isFalse();
                 assertThat(followers).noneMatch(drain::evict);
 
-                drain.budget(NAME, "minAvailable: 1");
+                drain.createDisruptionBudget(NAME, "minAvailable: 1");
                 assertThat(drain.evict(holder)).isFalse();
                 followers.forEach(drain::evictEventually);
-                workload.awaitRolled(3, revision);
+                workload.awaitRollout(3, revision);
                 assertThat(drain.evict(holder)).isFalse();
 
                 workload.resign(holder, "{\"standDown\":\"30s\"}");
                 drain.evictEventually(holder);
-                workload.awaitRolled(3, revision);
+                workload.awaitRollout(3, revision);
             }
         });
         awaitOneReady();
@@ -171,15 +171,15 @@ class GateRolloutsE2eTest {
         revision++;
         workload = workload.with("revision", revision);
         workload.upgrade(installation.kubeconfig(), PATIENCE);
-        workload.awaitRolled(3, revision);
+        workload.awaitRollout(3, revision);
     }
 
     private void awaitOneReady() {
         await("one ready pod, the holder")
                 .atMost(PATIENCE)
-                .until(() -> workload.ready().size() == 1
-                        && workload.ready().equals(workload.holders())
-                        && workload.ready().equals(workload.labelled()));
+                .until(() -> workload.readyPods().size() == 1
+                        && workload.readyPods().equals(workload.holders())
+                        && workload.readyPods().equals(workload.podsWithHolderLabel()));
     }
 
     private void scale(int replicas) {

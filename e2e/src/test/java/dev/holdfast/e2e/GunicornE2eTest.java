@@ -25,7 +25,7 @@ import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
         matches = ".+",
         disabledReason = "needs three machines; run e2e/gate as root")
 @Tag("slice-workers")
-class GunicornE2eTest extends EachInItsNamespace {
+class GunicornE2eTest extends NamespacePerExample {
 
     private static final Duration PATIENCE = Duration.ofMinutes(3);
     private static final Duration LEASE = Duration.ofSeconds(10);
@@ -53,7 +53,7 @@ class GunicornE2eTest extends EachInItsNamespace {
                 .orElseThrow();
         Files.createFile(folder.resolve("log"));
         Files.copy(root().resolve("e2e/src/test/resources/dev/holdfast/e2e/web.py"), folder.resolve("web.py"));
-        in("gunicorn");
+        createNamespace("gunicorn");
         kube.apply(manifests(python));
         awaitRollout();
 
@@ -125,16 +125,16 @@ class GunicornE2eTest extends EachInItsNamespace {
         await(event).atMost(PATIENCE).until(() -> !worker().pod().equals(before.pod()));
         assertOneWorker();
         WorkLog log = log().since(began);
-        measured.add(event, log.longestGap());
+        measurements.add(event, log.longestGap());
         return log;
     }
 
     /** The steps of two processes that work at once would alternate. */
     private void assertOneWorker() {
         List<Leader> workers = log().leaders().inOrder();
-        assertThat(workers).as(Leaders.BROKEN).doesNotHaveDuplicates();
+        assertThat(workers).as(Leaders.VIOLATION_LABEL).doesNotHaveDuplicates();
         assertThat(workers.stream().map(Leader::token).toList())
-                .as(Leaders.BROKEN)
+                .as(Leaders.VIOLATION_LABEL)
                 .isSorted();
     }
 
@@ -146,7 +146,7 @@ class GunicornE2eTest extends EachInItsNamespace {
                 .until(this::log, log -> log.goesOnAfter(now))
                 .steps()
                 .getLast()
-                .by();
+                .leader();
     }
 
     private WorkLog log() {

@@ -1,6 +1,6 @@
 package dev.holdfast.e2e;
 
-import static dev.holdfast.e2e.Site.soon;
+import static dev.holdfast.e2e.Site.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -36,7 +36,7 @@ class HelmHookE2eTest {
 
     @AfterEach
     void end() {
-        kube.end();
+        kube.deleteNamespaceAsync();
     }
 
     @Test
@@ -63,11 +63,11 @@ class HelmHookE2eTest {
                 .isEqualTo(uid);
 
         shell.run(recipe.blocks("sh").getFirst());
-        soon("an empty namespace").until(() -> shell.run("kubectl get dlock,jobs,pods -o name"), String::isBlank);
+        eventually("an empty namespace").until(() -> shell.run("kubectl get dlock,jobs,pods -o name"), String::isBlank);
     }
 
     private void awaitHolders(int count) {
-        soon("the hooks' pods in the lock's history")
+        eventually("the hooks' pods in the lock's history")
                 .untilAsserted(() -> assertThat(lock().at("/status/history").findValuesAsText("pod").stream()
                                 .distinct())
                         .hasSize(count));

@@ -43,7 +43,7 @@ class HostNetworkE2eTest {
 
     @AfterEach
     void end() {
-        kube.end();
+        kube.deleteNamespaceAsync();
         operator.close();
     }
 
@@ -55,7 +55,7 @@ class HostNetworkE2eTest {
         List<String> cidrs = nodes.stream().map(HostNetworkE2eTest::cidrOf).toList();
         installation.install();
         RedisPods redis = new RedisPods(operator, "cluster");
-        redis.awaitWell();
+        redis.awaitHealthy();
         List<String> redisPods = uids(redis.pods());
         Workers workers = new Workers(NodeShell.start(kube, Images.app()), "payments");
         createLock("payments");

@@ -59,7 +59,7 @@ class InPlaceUpgradeE2eTest {
                 """);
         workers.apply(2);
         plugin = Plugin.build(scratch, installation, kube);
-        renamed = injected.tagged("renamed", scratch);
+        renamed = injected.copyWithTag("renamed", scratch);
         installation.load(renamed.file());
     }
 
@@ -85,7 +85,7 @@ class InPlaceUpgradeE2eTest {
 
     @AfterAll
     void end() {
-        kube.end();
+        kube.deleteNamespaceAsync();
     }
 
     @Test
@@ -124,7 +124,7 @@ class InPlaceUpgradeE2eTest {
                 .asString()
                 .contains(holder.pod(), "still holds payments");
         WorkLog work = workers.awaitWork("payments").since(began);
-        assertThat(work.steps()).map(WorkLog.Step::by).containsOnly(holder);
+        assertThat(work.steps()).map(WorkLog.Step::leader).containsOnly(holder);
         // The application works on under its last promise while its sidecar is away.
         assertThat(work.longestGap()).isLessThan(Workers.LEASE.dividedBy(5));
         workers.awaitWork("orders");

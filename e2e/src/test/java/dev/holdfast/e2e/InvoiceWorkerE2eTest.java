@@ -73,7 +73,7 @@ class InvoiceWorkerE2eTest {
     @AfterAll
     void printResults() {
         System.out.printf("%ninvoices paid: %,d%n%s%n", ledger.entries().size(), measured);
-        kube.end();
+        kube.deleteNamespaceAsync();
     }
 
     /** The kubelet restarts the worker's container. The sidecar keeps running, so the pod keeps the lock. */
@@ -107,8 +107,8 @@ class InvoiceWorkerE2eTest {
 
     @Test
     void anotherPodPaysIfTheHolderIsCutOff() {
-        Pod cut = handOver("the holder is cut off, another pays", holder -> shell.connect(holder, WORKER, false));
-        shell.connect(cut, WORKER, true);
+        Pod cut = handOver("the holder is cut off, another pays", holder -> shell.setNetworkConnected(holder, WORKER, false));
+        shell.setNetworkConnected(cut, WORKER, true);
     }
 
     /** Runs the commands of the example's README. */

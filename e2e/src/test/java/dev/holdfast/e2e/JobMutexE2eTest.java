@@ -46,7 +46,7 @@ class JobMutexE2eTest {
     @AfterAll
     void printResults() {
         System.out.println(measured);
-        kube.end();
+        kube.deleteNamespaceAsync();
     }
 
     @Test
@@ -118,7 +118,7 @@ class JobMutexE2eTest {
                         .count())
                 .max()
                 .orElseThrow();
-        assertThat(most).as(Leaders.BROKEN).isLessThanOrEqualTo(3);
+        assertThat(most).as(Leaders.VIOLATION_LABEL).isLessThanOrEqualTo(3);
         assertThat(most).isEqualTo(3);
     }
 
@@ -232,7 +232,7 @@ class JobMutexE2eTest {
         for (int i = 1; i < runs.size(); i++) {
             Run first = runs.get(i - 1);
             Run second = runs.get(i);
-            assertThat(second.began()).as(Leaders.BROKEN).isGreaterThan(first.ended());
+            assertThat(second.began()).as(Leaders.VIOLATION_LABEL).isGreaterThan(first.ended());
             measured.add(
                     "one Job has ended, the next one's container runs",
                     Duration.ofMillis(second.began()

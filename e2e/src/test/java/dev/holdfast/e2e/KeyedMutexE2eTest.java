@@ -41,7 +41,7 @@ class KeyedMutexE2eTest {
     @AfterAll
     void printResults() {
         System.out.println(measured);
-        kube.end();
+        kube.deleteNamespaceAsync();
     }
 
     @Test
@@ -54,7 +54,7 @@ class KeyedMutexE2eTest {
         List<Line> ofKilled = ofPod(killed);
         long began = System.nanoTime();
 
-        kube.deleteAtOnce(killed);
+        kube.forceDelete(killed);
 
         await("the other pods work on every order")
                 .atMost(PATIENCE)
@@ -78,9 +78,9 @@ class KeyedMutexE2eTest {
                 Line earlier = latest.put(line.order(), line);
                 if (line.what().equals("begun")) {
                     assertThat(podOfToken.put(line.order() + line.token(), line.pod()))
-                            .as("%s: another pod with the token of %s", Leaders.BROKEN, line)
+                            .as("%s: another pod with the token of %s", Leaders.VIOLATION_LABEL, line)
                             .isNull();
-                    assertThat(line.token()).as(Leaders.BROKEN).isGreaterThan(earlier == null ? 0 : earlier.token());
+                    assertThat(line.token()).as(Leaders.VIOLATION_LABEL).isGreaterThan(earlier == null ? 0 : earlier.token());
                 } else {
                     assertThat(line).isEqualTo(new Line(line.order(), "done", line.pod(), line.token()));
                     assertThat(earlier).isEqualTo(new Line(line.order(), "begun", line.pod(), line.token()));

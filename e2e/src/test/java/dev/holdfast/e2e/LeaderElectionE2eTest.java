@@ -113,16 +113,16 @@ class LeaderElectionE2eTest {
                 .atMost(PATIENCE)
                 .pollInterval(Duration.ofMillis(20))
                 .until(() -> plain.pods("app", Payments.NAME).stream()
-                        .anyMatch(pod -> plain.get(pod.getMetadata().getName(), 8080) != null));
+                        .anyMatch(pod -> plain.httpGet(pod.getMetadata().getName(), 8080) != null));
         Duration took = Duration.ofNanos(System.nanoTime() - began);
-        plain.end();
+        plain.deleteNamespaceAsync();
         return took;
     }
 
     @AfterEach
     void tokensRiseAndTwoPodsNeverHold() {
         kube.setSchedulable(true);
-        assertThat(recorder.violations()).as(Leaders.BROKEN).isEmpty();
+        assertThat(recorder.violations()).as(Leaders.VIOLATION_LABEL).isEmpty();
         assertThat(recorder.holders()).extracting(Observation::token).isSorted().doesNotHaveDuplicates();
     }
 
@@ -132,8 +132,8 @@ class LeaderElectionE2eTest {
         kube.setSchedulable(true);
         System.out.printf(
                 "%nlease %s; holders seen: %d, answers: %,d%n%s%n",
-                Payments.LEASE, recorder.holders().size(), recorder.answers(), measured);
-        kube.end();
+                Payments.LEASE, recorder.holders().size(), recorder.responseCount(), measured);
+        kube.deleteNamespaceAsync();
         operator.close();
     }
 
@@ -204,7 +204,7 @@ class LeaderElectionE2eTest {
             assertThat(answer.at("/status").asInt()).isEqualTo(503);
             assertThat(answer.at("/detail").asText()).contains("this pod takes no lock");
         } finally {
-            kube.deleteAtOnce("copy");
+            kube.forceDelete("copy");
         }
     }
 
@@ -215,7 +215,7 @@ class LeaderElectionE2eTest {
         Observation before = payments.holder();
 
         long began = System.nanoTime();
-        shell.killSidecarForGood(payments.holderPod());
+        shell.killSidecarWithoutResume(payments.holderPod());
 
         Duration took = payments.awaitHolderAfter(before.token(), PATIENCE).since(began);
         measured.add("kill -9 of the holder's sidecar, next holder", took);
@@ -231,7 +231,7 @@ class LeaderElectionE2eTest {
 
         long began = System.nanoTime();
         shell.signal("KILL", pod, "holdfast");
-        kube.deleteAtOnce(before.pod());
+        kube.forceDelete(before.pod());
 
         Observation next = payments.awaitHolderAfter(before.token(), PATIENCE);
         measured.add("kill -9 and deletion of the holder's pod, next holder", next.since(began));
@@ -265,11 +265,11 @@ class LeaderElectionE2eTest {
         Observation before = payments.holder();
         kube.setSchedulable(false); // Otherwise a new pod would start at once.
 
-        operator.deleteAtOnce("holdfast-cluster-0-0");
+        operator.forceDelete("holdfast-cluster-0-0");
 
         Thread.sleep(Payments.LEASE.multipliedBy(2));
         assertThat(payments.holder()).isEqualTo(before);
-        assertThat(recorder.silence()).isLessThan(HEARD);
+        assertThat(recorder.timeSinceLastHolder()).isLessThan(HEARD);
         long began = System.nanoTime();
         kube.setSchedulable(true);
         payments.awaitAllNodesVoting();
@@ -284,15 +284,15 @@ class LeaderElectionE2eTest {
         kube.setSchedulable(false);
 
         long began = System.nanoTime();
-        operator.deleteAtOnce("holdfast-cluster-0-0");
-        operator.deleteAtOnce("holdfast-cluster-1-0");
+        operator.forceDelete("holdfast-cluster-0-0");
+        operator.forceDelete("holdfast-cluster-1-0");
 
-        await("no pod holds the lock").atMost(PATIENCE).until(() -> recorder.allDeny(payments.names()));
-        Duration lasted = Duration.ofNanos(recorder.lastHeld() - began);
+        await("no pod holds the lock").atMost(PATIENCE).until(() -> recorder.allReportNotLeading(payments.names()));
+        Duration lasted = Duration.ofNanos(recorder.lastHeldNanos() - began);
         measured.add("two of three Redis nodes lost, no pod holds the lock", lasted);
         assertThat(lasted).isLessThan(Payments.LEASE.plus(SLACK));
         Thread.sleep(Payments.LEASE);
-        assertThat(recorder.silence()).isGreaterThan(Payments.LEASE);
+        assertThat(recorder.timeSinceLastHolder()).isGreaterThan(Payments.LEASE);
         assertThat(payments.pods()).allSatisfy(pod -> {
             assertThat(Payments.condition(pod, Payments.CONDITION)).isEqualTo("False");
             assertThat(payments.heldStatusIn(pod.getMetadata().getName())).isEqualTo("503");
@@ -383,7 +383,7 @@ class LeaderElectionE2eTest {
                         "ValidatingAdmissionPolicyBinding holdfast-uninstalled.holdfast.holdfast-system"));
         Thread.sleep(Payments.LEASE.multipliedBy(2));
         assertThat(payments.holder()).isEqualTo(before);
-        assertThat(recorder.silence()).isLessThan(HEARD);
+        assertThat(recorder.timeSinceLastHolder()).isLessThan(HEARD);
     }
 
     private String service() {

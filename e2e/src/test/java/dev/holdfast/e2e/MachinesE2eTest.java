@@ -69,7 +69,7 @@ class MachinesE2eTest {
     void install() {
         // Keeps the quarantine of an empty node short.
         installation.reinstall(Map.of("clusterNodeSet.maxLeaseDuration", "10s"));
-        redis.awaitWell();
+        redis.awaitHealthy();
         kube.apply("""
                 apiVersion: holdfast.dev/v1alpha1
                 kind: DistributedLock
@@ -89,7 +89,7 @@ class MachinesE2eTest {
     @AfterAll
     void printResults() {
         System.out.printf("%nlongest time without work; lease %s%n%s%n", Workers.LEASE, gaps);
-        kube.end();
+        kube.deleteNamespaceAsync();
         redis.kube().close();
         installation.uninstall();
     }
@@ -122,7 +122,7 @@ class MachinesE2eTest {
 
         inflict(fault, machine);
         Leader next = workers.holder();
-        workers.awaitShown(next);
+        workers.awaitHolderPublished(next);
         redis.awaitVotes(2);
         repair(machine);
 
@@ -162,7 +162,7 @@ class MachinesE2eTest {
 
         inflict(fault, machine);
         Leader next = workers.holder();
-        workers.awaitShown(next);
+        workers.awaitHolderPublished(next);
         repair(machine);
 
         WorkLog log = awaitRecovery("Kubernetes cannot reach the holder (" + fault + ")", began);
@@ -200,7 +200,7 @@ class MachinesE2eTest {
         Instant began = Instant.now();
 
         awaitSpread("OwnMachines");
-        redis.awaitWell();
+        redis.awaitHealthy();
 
         assertThat(redis.pods()).extracting(MachinesE2eTest::machineOf).doesNotHaveDuplicates();
         WorkLog log = workers.awaitWork("payments").since(began);
@@ -222,16 +222,16 @@ class MachinesE2eTest {
 
     private Leader holderOnABreakableMachine() {
         Leader holder = workers.handOverTo(pod -> breakable.contains(machineOf(pod)));
-        workers.awaitShown(holder);
+        workers.awaitHolderPublished(holder);
         return holder;
     }
 
     /** Waits until all pods and nodes are back. Returns the work on all machines since the fault. */
     private WorkLog awaitRecovery(String description, Instant began) {
         workers.awaitCandidates(3);
-        redis.awaitWell();
+        redis.awaitHealthy();
         new Operator(redis.kube()).scale(2);
-        workers.awaitShown(workers.holder());
+        workers.awaitHolderPublished(workers.holder());
         WorkLog log = workers.awaitWork("payments").since(began);
         gaps.add(description, log.longestGap());
         return log;

@@ -30,7 +30,7 @@ import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
         matches = ".+",
         disabledReason = "needs three machines; run e2e/gate as root")
 @Tag("slice-migration")
-class MigrationE2eTest extends EachInItsNamespace {
+class MigrationE2eTest extends NamespacePerExample {
 
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
     private static final String ROLLING_UPDATE = "strategy: {type: RollingUpdate}";
@@ -48,8 +48,8 @@ class MigrationE2eTest extends EachInItsNamespace {
     void eachPathHasOneWorkerInTheRolloutAndInTheRollback() throws Exception {
         build("clients/controller-runtime", "./internal/ticker", "ticker");
         build("examples/migrate", ".", "migrate");
-        in("migration");
-        kube.apply(Images.into(RESOURCES));
+        createNamespace("migration");
+        kube.apply(Images.substituteImages(RESOURCES));
         for (String lock : List.of("controller", "reports", "single", "unguarded")) {
             kube.apply("""
                     apiVersion: holdfast.dev/v1alpha1

@@ -20,9 +20,9 @@ class MonitoringChartTest {
 
     @Test
     void isOffByDefault() {
-        assertThat(Rendered.chart().ofKind("PodMonitor")).isEmpty();
-        assertThat(Rendered.chart().ofKind("PrometheusRule")).isEmpty();
-        assertThat(Rendered.chart().names("ConfigMap")).doesNotContain("holdfast-dashboard");
+        assertThat(RenderedChart.chart().ofKind("PodMonitor")).isEmpty();
+        assertThat(RenderedChart.chart().ofKind("PrometheusRule")).isEmpty();
+        assertThat(RenderedChart.chart().names("ConfigMap")).doesNotContain("holdfast-dashboard");
     }
 
     @Test
@@ -33,8 +33,8 @@ class MonitoringChartTest {
         var port = injected.at("/spec/initContainers/0/ports/0");
         assertThat(port.at("/containerPort").asInt()).isEqualTo(4041);
 
-        var monitor = Rendered.chart(PODS, "true", "monitoring.podMonitors.labels.release", "prometheus")
-                .the("PodMonitor", "holdfast-sidecars");
+        var monitor = RenderedChart.chart(PODS, "true", "monitoring.podMonitors.labels.release", "prometheus")
+                .manifest("PodMonitor", "holdfast-sidecars");
 
         assertThat(monitor.at("/spec/podMetricsEndpoints")).singleElement().satisfies(endpoint -> {
             assertThat(endpoint.at("/port")).isEqualTo(port.at("/name"));
@@ -50,17 +50,17 @@ class MonitoringChartTest {
 
     @Test
     void podMonitorSelectsOnlyWatchedNamespaces() {
-        var monitor = Rendered.chart(PODS, "true", "watchNamespaces[0]", "a", "watchNamespaces[1]", "b")
-                .the("PodMonitor", "holdfast-sidecars");
+        var monitor = RenderedChart.chart(PODS, "true", "watchNamespaces[0]", "a", "watchNamespaces[1]", "b")
+                .manifest("PodMonitor", "holdfast-sidecars");
 
         assertThat(monitor.at("/spec/namespaceSelector").toString()).isEqualTo("{\"matchNames\":[\"a\",\"b\"]}");
     }
 
     @Test
     void podMonitorUsesThePortOfTheOperator() {
-        var chart = Rendered.chart(PODS, "true");
-        var monitor = chart.the("PodMonitor", "holdfast-operator");
-        var template = chart.the("Deployment", "holdfast-operator").at("/spec/template");
+        var chart = RenderedChart.chart(PODS, "true");
+        var monitor = chart.manifest("PodMonitor", "holdfast-operator");
+        var template = chart.manifest("Deployment", "holdfast-operator").at("/spec/template");
 
         assertThat(monitor.at("/spec/selector/matchLabels").properties())
                 .isNotEmpty()
@@ -72,7 +72,7 @@ class MonitoringChartTest {
 
     @Test
     void containsAllAlerts() throws IOException {
-        var rule = Rendered.chart(RULE, "true").the("PrometheusRule", "holdfast");
+        var rule = RenderedChart.chart(RULE, "true").manifest("PrometheusRule", "holdfast");
 
         assertThat(Alert.of(rule.at("/spec"))).isEqualTo(Alert.all());
     }
@@ -80,7 +80,7 @@ class MonitoringChartTest {
     @Test
     void valuesChangeTheAlerts() throws IOException {
         var all = Alert.all();
-        var alerts = Alert.of(Rendered.chart(
+        var alerts = Alert.of(RenderedChart.chart(
                         RULE,
                         "true",
                         "monitoring.prometheusRule.runbooks",
@@ -89,7 +89,7 @@ class MonitoringChartTest {
                         "platform",
                         "monitoring.prometheusRule.withoutAlerts[0]",
                         all.getFirst().name())
-                .the("PrometheusRule", "holdfast")
+                .manifest("PrometheusRule", "holdfast")
                 .at("/spec"));
 
         assertThat(alerts)
@@ -105,14 +105,14 @@ class MonitoringChartTest {
     @Test
     void containsTheDashboard() throws IOException {
         var json = new ObjectMapper();
-        var map = Rendered.chart(
+        var map = RenderedChart.chart(
                         DASHBOARD,
                         "true",
                         "monitoring.dashboard.namespace",
                         "grafana",
                         "monitoring.dashboard.annotations.grafana_folder",
                         "Platform")
-                .the("ConfigMap", "holdfast-dashboard");
+                .manifest("ConfigMap", "holdfast-dashboard");
 
         assertThat(json.readTree(map.at("/data/holdfast.json").asText()))
                 .isEqualTo(Dashboard.read().json());
@@ -126,10 +126,10 @@ class MonitoringChartTest {
     void documentedScrapeJobsFindTheSamePods() throws IOException {
         var jobs = new ObjectMapper(new YAMLFactory())
                 .readTree(Files.readString(Project.ROOT.resolve("docs/prometheus-scrape.yaml")));
-        var chart = Rendered.chart(PODS, "true");
+        var chart = RenderedChart.chart(PODS, "true");
 
         assertThat(jobs).hasSize(2).allSatisfy(job -> {
-            var monitor = chart.the("PodMonitor", job.at("/job_name").asText());
+            var monitor = chart.manifest("PodMonitor", job.at("/job_name").asText());
             var labels = monitor.at("/spec/selector/matchLabels").properties().stream()
                     .map(label -> label.getKey() + '=' + label.getValue().asText())
                     .toList();
@@ -157,6 +157,6 @@ class MonitoringChartTest {
         "monitoring.dashboard.folder, Platform, folder",
     })
     void refusesAnInvalidValue(String name, String value, String named) {
-        assertThatThrownBy(() -> Rendered.chart(RULE, "true", name, value)).hasMessageContaining(named);
+        assertThatThrownBy(() -> RenderedChart.chart(RULE, "true", name, value)).hasMessageContaining(named);
     }
 }

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
  */
 @OnCluster
 @Tag("slice-java-libraries")
-class NightlyReportE2eTest extends EachInItsNamespace {
+class NightlyReportE2eTest extends NamespacePerExample {
 
     private static final Duration PATIENCE = Duration.ofMinutes(4);
 
@@ -36,12 +36,12 @@ class NightlyReportE2eTest extends EachInItsNamespace {
 
     @Test
     void writesOneReportPerNight() {
-        in("nightly");
+        createNamespace("nightly");
         installation.load(Project.imageTar("examples/nightly-report"));
         Example.named("nightly-report")
                 .applyTo(kube, yaml -> yaml.replace("          env:\n            - name: SPRING", NIGHTS));
         List<Report> first = awaitReports(7); // The first six catch up on the window.
-        kube.deleteAtOnce(first.getLast().pod());
+        kube.forceDelete(first.getLast().pod());
         List<Report> reports = awaitReports(first.size() + 4);
 
         assertThat(reports).extracting(Report::period).doesNotHaveDuplicates().isSorted();

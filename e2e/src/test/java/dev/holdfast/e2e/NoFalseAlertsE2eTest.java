@@ -45,9 +45,9 @@ class NoFalseAlertsE2eTest {
 
     NoFalseAlertsE2eTest(Installation installation) {
         this.installation = installation;
-        installation.reinstall(AlertScenarios.VALUES);
+        installation.reinstall(AlertScenarios.CHART_VALUES);
         redis = new RedisPods(installation.operator(), "cluster");
-        redis.awaitWell();
+        redis.awaitHealthy();
         team = AlertNamespace.create(installation, "team");
         prometheus = PrometheusPod.start(installation.namespace("false-alerts"));
     }
@@ -63,12 +63,12 @@ class NoFalseAlertsE2eTest {
 
     @Test
     void ordinaryOperationRaisesNoAlert() throws IOException {
-        team.lock("leader", "exposure: {service: {ports: [{port: 80}]}}");
-        team.lock("shards", "mode: Shards, shards: " + SHARDS);
-        team.lock("keys", "mode: Mutex");
-        team.lock("gated", "");
-        team.app("app", "leader,shards,keys", WORK);
-        team.app("gated", "gated", AlertNamespace.IDLE, "holdfast.dev/start: WhenHeld", "");
+        team.applyLock("leader", "exposure: {service: {ports: [{port: 80}]}}");
+        team.applyLock("shards", "mode: Shards, shards: " + SHARDS);
+        team.applyLock("keys", "mode: Mutex");
+        team.applyLock("gated", "");
+        team.applyApp("app", "leader,shards,keys", WORK);
+        team.applyApp("gated", "gated", AlertNamespace.IDLE_SCRIPT, "holdfast.dev/start: WhenHeld", "");
         scale(3);
         assertQuietAfter("the first deployment", 3);
         assertThatTheHeapRuleSeesAllProcesses();
@@ -86,7 +86,7 @@ class NoFalseAlertsE2eTest {
         assertQuietAfter("an upgrade", 2);
 
         team.kubectl("scale deployment --all --replicas=0");
-        prometheus.awaitMatch("absent(" + team.series("up") + ")");
+        prometheus.awaitMatch("absent(" + team.seriesSelector("up") + ")");
         assertNoAlertAfter("scaling to zero");
         assertThat(prometheus.ruleErrors()).isEmpty();
     }
@@ -101,13 +101,13 @@ class NoFalseAlertsE2eTest {
         String machine = team.kubectl("get pod " + holder + " -ojsonpath={.spec.nodeName}")
                 .replace("node1", "node2");
         team.kubectl("drain " + machine + " --delete-emptydir-data --ignore-daemonsets --force");
-        redis.awaitWell();
+        redis.awaitHealthy();
         team.kubectl("uncordon " + machine);
     }
 
     /** Replaces the pods of the operator and of Redis. */
     private void upgrade() {
-        var values = new HashMap<>(AlertScenarios.VALUES);
+        var values = new HashMap<>(AlertScenarios.CHART_VALUES);
         values.put("clusterNodeSet.resources.limits.memory", "160Mi");
         installation.install(values);
         await("new Redis pods")
@@ -121,7 +121,7 @@ class NoFalseAlertsE2eTest {
                                 .getLimits()
                                 .get("memory")))
                         .containsExactly("160Mi", "160Mi", "160Mi"));
-        redis.awaitWell();
+        redis.awaitHealthy();
     }
 
     /** First waits until Prometheus sees all pods at work, because a Prometheus without data raises no alert either. */
@@ -130,10 +130,10 @@ class NoFalseAlertsE2eTest {
         prometheus.awaitScrapes();
         prometheus.awaitMatch("count(%s) == %d and sum(%s) == 2 and sum(%s) == %d"
                 .formatted(
-                        team.series("holdfast_lock_held"),
+                        team.seriesSelector("holdfast_lock_held"),
                         replicas + 1,
-                        team.series("holdfast_lock_held"),
-                        team.series("holdfast_shard_held"),
+                        team.seriesSelector("holdfast_lock_held"),
+                        team.seriesSelector("holdfast_shard_held"),
                         SHARDS));
         assertNoAlertAfter(event);
     }
@@ -143,7 +143,7 @@ class NoFalseAlertsE2eTest {
                 .during(PrometheusPod.EVALUATION_INTERVAL.multipliedBy(2))
                 .atMost(SETTLING_TIMEOUT)
                 .pollInterval(Duration.ofSeconds(1))
-                .failFast(() -> assertThat(prometheus.fired())
+                .failFast(() -> assertThat(prometheus.firedAlerts())
                         .as("alerts that fired until the end of %s", event)
                         .isEmpty())
                 .untilAsserted(() -> assertThat(prometheus.alerts()).isEmpty());

@@ -70,10 +70,10 @@ class NodeSetChangesE2eTest {
 
     @AfterEach
     void holderNeverChanges() {
-        assertThat(recorder.violations()).as(Leaders.BROKEN).isEmpty();
+        assertThat(recorder.violations()).as(Leaders.VIOLATION_LABEL).isEmpty();
         assertThat(recorder.holders()).hasSize(1);
         assertThat(store.awaitToken(Payments.NAME, payments.holder().token())
-                        .taken()
+                        .accepted()
                         .inOrder())
                 .containsExactly(
                         new Leader(payments.holder().pod(), payments.holder().token()));
@@ -83,7 +83,7 @@ class NodeSetChangesE2eTest {
     void printResults() {
         recorder.close();
         System.out.println(measured);
-        kube.end();
+        kube.deleteNamespaceAsync();
     }
 
     @Test

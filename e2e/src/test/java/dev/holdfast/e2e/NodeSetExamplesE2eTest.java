@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
  */
 @OnCluster
 @Tag("slice-redis-nodes")
-class NodeSetExamplesE2eTest extends EachInItsNamespace {
+class NodeSetExamplesE2eTest extends NamespacePerExample {
 
     private static final Duration PATIENCE = Duration.ofMinutes(3);
     private static final String API = "holdfast.dev/v1alpha1";
@@ -26,13 +26,13 @@ class NodeSetExamplesE2eTest extends EachInItsNamespace {
 
     @Test
     void holderOnExternalRedisSurvivesTheLossOfANode() {
-        in("external");
+        createNamespace("external");
         long began = System.nanoTime();
         Example.named("external-redis")
                 .applyTo(kube, yaml -> yaml.replace(".default.svc:", "." + kube.namespace() + ".svc:"));
         ExamplePods pods = new ExamplePods(kube, "billing", "app");
         long token = token(pods.awaitLine("a holder", line -> line.contains(" holds with token ")));
-        measured.add("external nodes, first holder", Duration.ofNanos(System.nanoTime() - began));
+        measurements.add("external nodes, first holder", Duration.ofNanos(System.nanoTime() - began));
 
         awaitVoting("yours", 3);
         assertThat(kube.pods("holdfast.dev/node-set", "yours")).isEmpty();
@@ -40,7 +40,7 @@ class NodeSetExamplesE2eTest extends EachInItsNamespace {
                 .atMost(PATIENCE)
                 .until(() -> holder("billing").asLong() == token);
 
-        kube.deleteAtOnce("redis-1");
+        kube.forceDelete("redis-1");
 
         // The operator checks external nodes every 30 seconds, and may miss a short outage. So the test asks a sidecar.
         String sidecar = name(pods.all().getFirst());
@@ -57,7 +57,7 @@ class NodeSetExamplesE2eTest extends EachInItsNamespace {
 
     @Test
     void nodesAcceptOnlyTls() {
-        in("tls");
+        createNamespace("tls");
         Example.named("tls").applyTo(kube);
         ExamplePods pods = new ExamplePods(kube, "statements", "app");
         long token = token(pods.awaitLine("a holder", line -> line.contains(" holds with token ")));
@@ -72,20 +72,20 @@ class NodeSetExamplesE2eTest extends EachInItsNamespace {
 
     @Test
     void noPodHoldsUntilTheSingleNodeVotesAgain() {
-        in("single");
+        createNamespace("single");
         Example.named("single-node").applyTo(kube);
         ExamplePods pods = new ExamplePods(kube, "cleanup", "app");
         long token = token(pods.awaitLine("a holder", line -> line.contains(" holds with token ")));
         String node = name(kube.pods("holdfast.dev/node-set", "single").getFirst());
         long began = System.nanoTime();
 
-        kube.deleteAtOnce(node);
+        kube.forceDelete(node);
 
         await("no pod holds the lock")
                 .atMost(PATIENCE)
                 .until(() -> heldCondition("cleanup").equals("False"));
         String next = pods.awaitLine("a holder again", line -> token(line) > token);
-        measured.add("the only node lost, a holder again", Duration.ofNanos(System.nanoTime() - began));
+        measurements.add("the only node lost, a holder again", Duration.ofNanos(System.nanoTime() - began));
         await("the status shows the holder")
                 .atMost(PATIENCE)
                 .until(() -> holder("cleanup").asLong() >= token(next));

@@ -68,7 +68,7 @@ class NodeSetLossesE2eTest {
         recorder.close();
         System.out.println(measured);
         volumes.close();
-        kube.end();
+        kube.deleteNamespaceAsync();
     }
 
     @Test
@@ -77,7 +77,7 @@ class NodeSetLossesE2eTest {
         Observation before = payments.holder();
         long began = System.nanoTime();
 
-        kube.deleteAtOnce(NODE + "-0");
+        kube.forceDelete(NODE + "-0");
 
         awaitVotesAgain();
         Duration took = Duration.ofNanos(System.nanoTime() - began);
@@ -102,7 +102,7 @@ class NodeSetLossesE2eTest {
                 .inNamespace(kube.namespace())
                 .withName(CLAIM)
                 .delete();
-        kube.deleteAtOnce(NODE + "-0");
+        kube.forceDelete(NODE + "-0");
 
         awaitVotesAgain();
         Duration took = Duration.ofNanos(System.nanoTime() - began);
@@ -151,7 +151,7 @@ class NodeSetLossesE2eTest {
         shell.freezeApiServer(OUTAGE);
         Thread.sleep(OUTAGE.plusSeconds(1));
 
-        await("an answer").atMost(PATIENCE).until(() -> recorder.silence().compareTo(Payments.LEASE) < 0);
+        await("an answer").atMost(PATIENCE).until(() -> recorder.timeSinceLastHolder().compareTo(Payments.LEASE) < 0);
         assertThat(payments.holder()).isEqualTo(before);
         assertThat(payments.lock().at("/status/transitions").asLong()).isEqualTo(transitions);
     }
@@ -173,7 +173,7 @@ class NodeSetLossesE2eTest {
                 .until(() -> kube.resource("v1", "Service", Payments.NAME).isMissingNode());
         Thread.sleep(Payments.LEASE.multipliedBy(2));
         assertThat(payments.holder()).isEqualTo(before);
-        assertThat(recorder.silence()).isLessThan(Payments.LEASE);
+        assertThat(recorder.timeSinceLastHolder()).isLessThan(Payments.LEASE);
 
         applyExample();
         await("the status shows the holder again")
@@ -220,7 +220,7 @@ class NodeSetLossesE2eTest {
     void namespaceCanBeDeleted() {
         FencedStore.Writes writes =
                 store.awaitToken(Payments.NAME, payments.holder().token());
-        assertThat(writes.taken().violations()).as(Leaders.BROKEN).isEmpty();
+        assertThat(writes.accepted().violations()).as(Leaders.VIOLATION_LABEL).isEmpty();
 
         long began = System.nanoTime();
         kube.deleteNamespace();

@@ -87,7 +87,7 @@ class OtherPlatformsE2eTest {
 
     /** Waits until the status and the lock's Service agree on a holder with a greater token. */
     private static JsonNode awaitHolder(SmallCluster cluster, long after) {
-        Site.soon("a holder behind the Service").ignoreExceptions().untilAsserted(() -> {
+        Site.eventually("a holder behind the Service").ignoreExceptions().untilAsserted(() -> {
             JsonNode holder = holder(cluster.kube);
             long token = holder.path("fencingToken").asLong();
             assertThat(token).isGreaterThan(after);

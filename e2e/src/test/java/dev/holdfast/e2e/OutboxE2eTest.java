@@ -1,7 +1,7 @@
 package dev.holdfast.e2e;
 
 import static dev.holdfast.e2e.Outbox.SENDER;
-import static dev.holdfast.e2e.Outbox.soon;
+import static dev.holdfast.e2e.Outbox.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -51,7 +51,7 @@ class OutboxE2eTest {
     void install() {
         installation.install();
         Example.named("outbox").applyTo(kube, OutboxE2eTest::withStopLikeAClient);
-        outbox.awaitEven(3, SHARDS);
+        outbox.awaitBalanced(3, SHARDS);
         outbox.awaitSent();
     }
 
@@ -75,7 +75,7 @@ class OutboxE2eTest {
     @AfterAll
     void printResults() {
         System.out.printf("%nlongest wait of a message; lease %s%n%s%n", LEASE, waits);
-        kube.end();
+        kube.deleteNamespaceAsync();
     }
 
     @Test
@@ -87,8 +87,8 @@ class OutboxE2eTest {
         assertThat(status.path("holders").findValuesAsText("slot"))
                 .hasSize(SHARDS)
                 .doesNotHaveDuplicates();
-        assertThat(outbox.number("SELECT count(DISTINCT shard) FROM sent")).isEqualTo(SHARDS);
-        assertThat(outbox.number("SELECT count(*) FROM sent WHERE hashtext(customer) < 0"))
+        assertThat(outbox.queryNumber("SELECT count(DISTINCT shard) FROM sent")).isEqualTo(SHARDS);
+        assertThat(outbox.queryNumber("SELECT count(*) FROM sent WHERE hashtext(customer) < 0"))
                 .isPositive();
     }
 
@@ -97,17 +97,17 @@ class OutboxE2eTest {
     @Order(2)
     void rolloutMovesEachShardAboutOnce() {
         List<String> old = outbox.names();
-        long turns = outbox.turns();
+        long turns = outbox.termCount();
         old.stream().skip(1).forEach(pod -> kube.exec(pod, SENDER, "touch", STOP_LIKE_A_CLIENT));
 
         try (ShardGaps followed = new ShardGaps(kube, old)) {
             Duration wait = longestWait("rollout of three pods", 3, () -> {
                 outbox.patch("{\"spec\":{\"template\":{\"metadata\":{\"annotations\":{\"revision\":\"2\"}}}}}");
-                soon("only new pods")
+                eventually("only new pods")
                         .untilAsserted(() -> assertThat(outbox.names()).doesNotContainAnyElementsOf(old));
             });
 
-            long moves = outbox.turns() - turns;
+            long moves = outbox.termCount() - turns;
             List<Long> gaps = followed.millis(outbox.names());
             System.out.printf("moves of %d shards in a rollout: %d; ms without an owner: %s%n", SHARDS, moves, gaps);
             assertThat(moves).isBetween((long) SHARDS, (long) (1.2 * SHARDS));
@@ -131,7 +131,7 @@ class OutboxE2eTest {
             assertThat(gaps).hasSizeBetween(SHARDS / 3, SHARDS / 3 + 1);
         }
         outbox.scale(3);
-        outbox.awaitEven(3, SHARDS);
+        outbox.awaitBalanced(3, SHARDS);
     }
 
     @Test
@@ -140,7 +140,7 @@ class OutboxE2eTest {
         Pod killed = outbox.senders().getFirst();
 
         assertThat(longestWait("kill -9 of a sender and its sidecar", 3, () -> {
-                    shell.killSidecarForGood(killed);
+                    shell.killSidecarWithoutResume(killed);
                     shell.signal("KILL", killed, SENDER);
                     outbox.awaitSent();
                 }))
@@ -176,9 +176,9 @@ class OutboxE2eTest {
         Pod cut = outbox.senders().getFirst();
 
         assertThat(longestWait("a pod is cut off", 3, () -> {
-                    shell.connect(cut, SENDER, false);
+                    shell.setNetworkConnected(cut, SENDER, false);
                     awaitOwnersBeside(cut);
-                    shell.connect(cut, SENDER, true);
+                    shell.setNetworkConnected(cut, SENDER, true);
                 }))
                 .isLessThan(TAKEOVER);
     }
@@ -205,7 +205,7 @@ class OutboxE2eTest {
         longestWait("scaling from 3 to 8 pods", 8, () -> outbox.scale(8));
         long before = outbox.newestMessage();
 
-        soon("each pod sends")
+        eventually("each pod sends")
                 .untilAsserted(() -> assertThat(outbox.sendersAfter(before)).hasSize(8));
         outbox.awaitSent();
     }
@@ -215,21 +215,21 @@ class OutboxE2eTest {
     @Tag("slice-shards")
     void podGetsNoShardWhileItsContainerStarts() {
         longestWait("scaling from 8 to 2 pods", 2, () -> outbox.scale(2));
-        Map<String, Long> loads = outbox.loads();
+        Map<String, Long> loads = outbox.shardCountByPod();
 
         outbox.patch("""
                 {"spec": {"template": {"spec": {"containers": [
                   {"name": "sender", "command": ["bash", "-c", "sleep 30; exec bash /app/sender.sh"]}]}}}}""");
 
-        soon("the sidecar of a third pod")
+        eventually("the sidecar of a third pod")
                 .until(() -> outbox.status().path("candidates").asInt() == 3);
-        soon("the old pods keep their shards")
+        eventually("the old pods keep their shards")
                 .during(Duration.ofSeconds(15))
                 .atMost(Duration.ofSeconds(25))
-                .untilAsserted(() -> assertThat(outbox.loads()).isEqualTo(loads));
+                .untilAsserted(() -> assertThat(outbox.shardCountByPod()).isEqualTo(loads));
         outbox.patch("""
                 {"spec": {"template": {"spec": {"containers": [{"name": "sender", "command": ["bash", "/app/sender.sh"]}]}}}}""");
-        outbox.awaitEven(2, SHARDS);
+        outbox.awaitBalanced(2, SHARDS);
     }
 
     @Test
@@ -237,7 +237,7 @@ class OutboxE2eTest {
     @Tag("slice-shards")
     void anotherNumberOfShardsIsOneApplyAndRestartsNothing() {
         outbox.scale(2);
-        outbox.awaitEven(2, SHARDS);
+        outbox.awaitBalanced(2, SHARDS);
         List<String> pods = outbox.names();
         List<String> containers = containers();
         long before = outbox.newestMessage();
@@ -245,7 +245,7 @@ class OutboxE2eTest {
         kube.apply(
                 Project.read(Project.ROOT.resolve("examples/outbox/lock.yaml")).replace("shards: 16", "shards: 32"));
 
-        outbox.awaitEven(2, 32);
+        outbox.awaitBalanced(2, 32);
         outbox.awaitSent();
         System.out.println("longest wait of a message, from 16 shards to 32: " + outbox.longestWaitAfter(before));
         assertThat(outbox.names()).isEqualTo(pods);
@@ -267,23 +267,23 @@ class OutboxE2eTest {
     @Tag("slice-shards")
     void rolloutOfAStatefulSetMovesEachShardTwiceAtMost() {
         int shards = outbox.status().path("shards").asInt();
-        String statefulSet = Images.into(Project.read(Project.ROOT.resolve("examples/outbox/sender.yaml")))
+        String statefulSet = Images.substituteImages(Project.read(Project.ROOT.resolve("examples/outbox/sender.yaml")))
                 .replace("kind: Deployment", "kind: StatefulSet");
         outbox.scale(0);
         kube.apply(statefulSet);
-        outbox.awaitEven(3, shards);
+        outbox.awaitBalanced(3, shards);
         outbox.awaitSent();
-        long turns = outbox.turns();
+        long turns = outbox.termCount();
 
         kube.apply(statefulSet.replace("      annotations:\n", "      annotations:\n        revision: '2'\n"));
-        soon("three new pods")
+        eventually("three new pods")
                 .untilAsserted(() -> assertThat(outbox.senders())
                         .hasSize(3)
                         .allMatch(pod -> pod.getMetadata().getAnnotations().containsKey("revision")));
-        outbox.awaitEven(3, shards);
+        outbox.awaitBalanced(3, shards);
         outbox.awaitSent();
 
-        long moves = outbox.turns() - turns;
+        long moves = outbox.termCount() - turns;
         System.out.printf("moves of %d shards in a rollout of a StatefulSet: %d%n", shards, moves);
         assertThat(moves).isBetween((long) shards, 2L * shards);
     }
@@ -294,7 +294,7 @@ class OutboxE2eTest {
 
     private void awaitOwnersBeside(Pod pod) {
         String name = pod.getMetadata().getName();
-        soon("all shards have other owners")
+        eventually("all shards have other owners")
                 .untilAsserted(() -> assertThat(outbox.status().path("holders").findValuesAsText("pod"))
                         .hasSize(SHARDS)
                         .doesNotContain(name));
@@ -308,7 +308,7 @@ class OutboxE2eTest {
     }
 
     private Duration settled(String what, int pods, long before) {
-        outbox.awaitEven(pods, SHARDS);
+        outbox.awaitBalanced(pods, SHARDS);
         outbox.awaitSent();
         Duration longest = outbox.longestWaitAfter(before);
         waits.add(what, longest);

@@ -53,7 +53,7 @@ class OwnNodesE2eTest {
             assertThat(kube.resource("v1", "Secret", "holdfast-cluster").isMissingNode())
                     .isTrue();
         } finally {
-            kube.end();
+            kube.deleteNamespaceAsync();
         }
     }
 

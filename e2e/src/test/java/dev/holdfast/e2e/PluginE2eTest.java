@@ -113,8 +113,8 @@ class PluginE2eTest {
 
     @AfterAll
     void end() {
-        kube.end();
-        neighbours.end();
+        kube.deleteNamespaceAsync();
+        neighbours.deleteNamespaceAsync();
     }
 
     @Test

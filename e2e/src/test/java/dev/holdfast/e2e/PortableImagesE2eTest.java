@@ -31,7 +31,7 @@ class PortableImagesE2eTest {
     private Path folder;
 
     static boolean hasPrograms() {
-        return Files.isExecutable(Path.of(BareRoot.EMULATOR))
+        return Files.isExecutable(Path.of(MinimalImageRoot.EMULATOR))
                 && Executables.missing("bwrap", "curl", "redis-server").isEmpty();
     }
 
@@ -42,7 +42,7 @@ class PortableImagesE2eTest {
                 .directory(folder.toFile())
                 .redirectOutput(ProcessBuilder.Redirect.DISCARD)
                 .start();
-        try (BareRoot root = new BareRoot("sidecar", folder)) {
+        try (MinimalImageRoot root = new MinimalImageRoot("sidecar", folder)) {
             Files.writeString(root.file("etc/holdfast/locks/payments.json"), """
                     {"lock": "payments", "mode": "Leader", "leaseDuration": "5s", "nodeSet":
                       {"name": "one", "uid": "one", "external": true, "maxLeaseDuration": "5s", "nodes": ["127.0.0.1:%s"]}}
@@ -59,7 +59,7 @@ class PortableImagesE2eTest {
                     "HOLDFAST_HEALTH_PORT",
                     freePort()));
 
-            Site.soon("the sidecar leads")
+            Site.eventually("the sidecar leads")
                     .failFast(() -> assertThat(sidecar.isAlive()).as(root.log()).isTrue())
                     .untilAsserted(() -> assertThat(get(port, "/v1/locks/payments"))
                             .as(root.log())
@@ -76,7 +76,7 @@ class PortableImagesE2eTest {
         // It never responds, so the operator stays in its start.
         apiServer.createContext("/", call -> requests.add(call.getRequestURI().getPath()));
         apiServer.start();
-        try (BareRoot root = new BareRoot("operator", folder)) {
+        try (MinimalImageRoot root = new MinimalImageRoot("operator", folder)) {
             String port = freePort();
 
             Process operator = root.start(Map.of(
@@ -87,7 +87,7 @@ class PortableImagesE2eTest {
                     "HOLDFAST_SIDECAR_IMAGE", "sidecar",
                     "HOLDFAST_HEALTH_PORT", port));
 
-            Site.soon("the operator starts")
+            Site.eventually("the operator starts")
                     .failFast(
                             () -> assertThat(operator.isAlive()).as(root.log()).isTrue())
                     .untilAsserted(() -> {

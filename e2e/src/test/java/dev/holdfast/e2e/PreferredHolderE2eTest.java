@@ -1,7 +1,7 @@
 package dev.holdfast.e2e;
 
 import static dev.holdfast.e2e.Site.machineOf;
-import static dev.holdfast.e2e.Site.soon;
+import static dev.holdfast.e2e.Site.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -75,7 +75,7 @@ class PreferredHolderE2eTest {
     @AfterAll
     void printResults() {
         System.out.println(measured);
-        kube.end();
+        kube.deleteNamespaceAsync();
     }
 
     @Test
@@ -83,7 +83,7 @@ class PreferredHolderE2eTest {
     void bestLivingPodTakesOverWithoutTheOperator() {
         Leader before = workers.holder();
         Pod frozen = workers.pod(before);
-        soon("the condition Preferred")
+        eventually("the condition Preferred")
                 .untilAsserted(() -> assertThat(reasons()).contains("NoPodHasLabel"));
         Pod youngest = replaceAFollowerOf(before);
         label(frozen, "large");
@@ -108,14 +108,14 @@ class PreferredHolderE2eTest {
     @Order(2)
     void drainOfTheHoldersMachineEndsWithoutHelp() {
         Leader before = workers.holder();
-        soon("only the holder is Ready")
+        eventually("only the holder is Ready")
                 .untilAsserted(() -> assertThat(workers.pods())
                         .filteredOn(Readiness::isPodReady)
                         .extracting(pod -> pod.getMetadata().getName())
                         .containsExactly(before.pod()));
         Instant began = Instant.now();
         try (Drain drain = Drain.of(kube)) {
-            drain.budget(LOCK, "minAvailable: 1");
+            drain.createDisruptionBudget(LOCK, "minAvailable: 1");
             assertThat(drain.evict(before.pod())).isFalse();
         }
 

@@ -36,7 +36,7 @@ class QueryTest {
                 "rate(holdfast_lock_held[5m]); rate of a gauge",
             })
     void reportsUnknownNames(String query, String complaint) throws IOException {
-        assertThat(new Query(query).unknownTo(MetricsReference.read()))
+        assertThat(new Query(query).findUnknownNames(MetricsReference.read()))
                 .anySatisfy(said -> assertThat(said).startsWith(complaint));
     }
 }

@@ -43,7 +43,7 @@ class ReadinessGateE2eTest {
     @AfterAll
     void printResults() {
         System.out.println(measured);
-        kube.end();
+        kube.deleteNamespaceAsync();
     }
 
     @Test

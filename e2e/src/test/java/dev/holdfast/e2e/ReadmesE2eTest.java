@@ -44,7 +44,7 @@ class ReadmesE2eTest {
     private static final int PODS = 12;
     private static final String HOLDS = "this pod holds";
 
-    private final Readme today = Readme.ofToday();
+    private final Readme today = Readme.ofWorkingTree();
 
     /** This one applies an example. All later ones show their manifests. */
     private final Readme format0 = Readme.ofRelease("8c2a253");
@@ -76,7 +76,7 @@ class ReadmesE2eTest {
     @AfterAll
     void cleanUp() {
         uninstall();
-        later.values().forEach(Kube::end);
+        later.values().forEach(Kube::deleteNamespaceAsync);
     }
 
     /** {@code LauncherTest} and {@code TutorialTest} run today's commands of the launcher, and the build is this run. */
@@ -101,7 +101,7 @@ class ReadmesE2eTest {
         });
 
         List<String> firstStatuses = new ArrayList<>();
-        later.forEach((readme, kube) -> firstStatuses.addAll(Site.soon("the first calls of " + readme)
+        later.forEach((readme, kube) -> firstStatuses.addAll(Site.eventually("the first calls of " + readme)
                 .ignoreExceptions()
                 .until(() -> firstStatuses(kube), statuses -> statuses.size() == replicas)));
         assertThat(firstStatuses).hasSizeGreaterThanOrEqualTo(PODS).isSubsetOf("200", "423");
@@ -134,7 +134,7 @@ class ReadmesE2eTest {
                 .filter(name -> name.startsWith("holdfast-e2e") && !name.equals(kube.namespace()))
                 .forEach(name -> kube.client().namespaces().withName(name).delete());
         // The dry run covers the machines of the operator and of Redis.
-        Site.soon("no machine is refused")
+        Site.eventually("no machine is refused")
                 .untilAsserted(() -> assertSucceeds(shell("kubectl drain -l kubernetes.io/os=linux --dry-run=client")));
         String machine = Site.machineOf(awaitHolder(today));
 
@@ -160,7 +160,7 @@ class ReadmesE2eTest {
         Path example = Files.createDirectories(scratch.resolve("examples/leader-election"));
         for (String file : List.of("deployment.yaml", "lock.yaml")) {
             String manifest = Readme.fileOfRelease(format0.version(), "examples/leader-election/" + file);
-            Files.writeString(example.resolve(file), Images.into(manifest));
+            Files.writeString(example.resolve(file), Images.substituteImages(manifest));
         }
         install(format0);
 
@@ -168,7 +168,7 @@ class ReadmesE2eTest {
         assertThat(format0.commands("kubectl"))
                 .zipSatisfy(
                         List.of("distributedlock.holdfast.dev/payments", " payments-", "\"holder\":", "\"leads\":true"),
-                        (command, expected) -> Site.soon(command)
+                        (command, expected) -> Site.eventually(command)
                                 .untilAsserted(() ->
                                         assertThat(shell(command).output()).contains(expected)));
 
@@ -180,7 +180,7 @@ class ReadmesE2eTest {
                         List.of("\"held\":true", HOLDS),
                         (command, expected) -> assertThat(kube.exec(holder, "app", "sh", "-c", command))
                                 .contains(expected));
-        kube.end();
+        kube.deleteNamespaceAsync();
     }
 
     @Test
@@ -195,7 +195,7 @@ class ReadmesE2eTest {
         for (String file : List.of("lock.yaml", "deployment.yaml")) {
             Files.writeString(
                     example.resolve(file),
-                    Images.into(Project.read(
+                    Images.substituteImages(Project.read(
                             Example.named("leader-election").folder().resolve(file))));
         }
         Kube kube = installation.namespace("quick-start");
@@ -220,7 +220,7 @@ class ReadmesE2eTest {
                     .doesNotHaveDuplicates()
                     .isSorted();
         } finally {
-            kube.end();
+            kube.deleteNamespaceAsync();
         }
     }
 
@@ -280,7 +280,7 @@ class ReadmesE2eTest {
     private Pod awaitHolder(Readme readme) {
         Kube kube = requireNonNull(later.get(readme));
         String command = readme.commands("curl").getFirst() + "; true";
-        return Site.soon("a holder for " + readme)
+        return Site.eventually("a holder for " + readme)
                 .ignoreExceptions()
                 .until(
                         () -> pods(kube).stream()

@@ -108,7 +108,7 @@ class ReleaseE2eTest {
                     metadata: {name: payments}
                     spec: {mode: Leader}
                     """);
-            Site.soon("the webhook admits a pod")
+            Site.eventually("the webhook admits a pod")
                     .ignoreExceptions()
                     .untilAsserted(() -> shell(login
                             + "kubectl run first --labels holdfast.dev/inject=true --annotations holdfast.dev/locks=payments --image "

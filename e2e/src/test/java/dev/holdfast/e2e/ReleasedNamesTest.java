@@ -28,7 +28,7 @@ class ReleasedNamesTest {
         Path last = Project.COMPATIBILITY.resolve(Project.lastRelease()).resolve("names.txt");
         String tree = System.getProperty("release.tree");
         if (tree != null) {
-            List<String> added = new ArrayList<>(new PublicNames(Path.of(tree)).promised());
+            List<String> added = new ArrayList<>(new PublicNames(Path.of(tree)).guaranteedNames());
             added.removeAll(lines("names.txt").collect(Collectors.toSet()));
             Files.write(last, added, StandardOpenOption.CREATE_NEW);
         }
@@ -43,7 +43,7 @@ class ReleasedNamesTest {
     void everyPublicNameOfTheEngineIsReleasedOrInternal() {
         Set<String> released = lines("names.txt").collect(Collectors.toSet());
 
-        assertThat(new PublicNames(Project.ROOT).promised())
+        assertThat(new PublicNames(Project.ROOT).guaranteedNames())
                 .filteredOn(name -> name.startsWith("java dev.holdfast.redlock."))
                 .isNotEmpty()
                 .filteredOn(name -> !released.contains(name))

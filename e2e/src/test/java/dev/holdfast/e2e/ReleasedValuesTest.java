@@ -32,7 +32,7 @@ class ReleasedValuesTest {
     @ParameterizedTest
     @MethodSource("files")
     void chartAcceptsTheFile(Path values) {
-        assertThat(Rendered.chart(values).names("Deployment")).containsExactly("holdfast-operator");
+        assertThat(RenderedChart.chart(values).names("Deployment")).containsExactly("holdfast-operator");
     }
 
     /** With {@code helm upgrade --reuse-values}, the defaults of the release replace those of this chart. */
@@ -43,14 +43,14 @@ class ReleasedValuesTest {
         CommandLine.of("cp", "-r", Project.CHART.toString(), chart.toString()).output();
         Files.writeString(chart.resolve("values.yaml"), Project.read(defaults));
 
-        assertThat(Manifests.read(Rendered.text(new Helm(chart).template())))
-                .hasSameSizeAs(Rendered.chart().manifests());
+        assertThat(Manifests.read(RenderedChart.text(new Helm(chart).template())))
+                .hasSameSizeAs(RenderedChart.chart().manifests());
     }
 
     @Test
     void olderNamesMeanTheSame() {
-        assertThat(Rendered.chart(Project.COMPATIBILITY.resolve("8c2a253/values-complete.yaml")))
-                .isEqualTo(Rendered.chart(Map.of(
+        assertThat(RenderedChart.chart(Project.COMPATIBILITY.resolve("8c2a253/values-complete.yaml")))
+                .isEqualTo(RenderedChart.chart(Map.of(
                         "operator.secretPropagationTimeout",
                         "2m",
                         "clusterNodeSet.image",
@@ -68,17 +68,17 @@ class ReleasedValuesTest {
         "defaultNodeSet.image, older, clusterNodeSet.image, newer"
     })
     void olderNameAppliesUnlessTodaysIsSet(String older, String olderValue, String name, String value) {
-        assertThat(Rendered.chart(older, olderValue))
-                .isEqualTo(Rendered.chart(name, olderValue))
-                .isNotEqualTo(Rendered.chart());
-        assertThat(Rendered.chart(older, olderValue, name, value)).isEqualTo(Rendered.chart(name, value));
+        assertThat(RenderedChart.chart(older, olderValue))
+                .isEqualTo(RenderedChart.chart(name, olderValue))
+                .isNotEqualTo(RenderedChart.chart());
+        assertThat(RenderedChart.chart(older, olderValue, name, value)).isEqualTo(RenderedChart.chart(name, value));
     }
 
     @ParameterizedTest
     @CsvSource({"Enabled, On", "On, On", "Disabled, Off", "Off, Off"})
     void operatorGetsTheWordForTlsThatEveryVersionReads(String written, String passed) {
-        assertThat(Rendered.chart("clusterNodeSet.tls", written)
-                        .the("Deployment", "holdfast-operator")
+        assertThat(RenderedChart.chart("clusterNodeSet.tls", written)
+                        .manifest("Deployment", "holdfast-operator")
                         .findValuesAsText("value"))
                 .anyMatch(value -> value.contains("\"tls\":\"" + passed + '"'));
     }
@@ -90,12 +90,12 @@ class ReleasedValuesTest {
         "HoldfastClockAdmission, HoldfastClockRecovery"
     })
     void alertIsLeftOutByItsOlderName(String older, String name) {
-        assertThat(Rendered.chart(
+        assertThat(RenderedChart.chart(
                                 "monitoring.prometheusRule.enabled",
                                 "true",
                                 "monitoring.prometheusRule.withoutAlerts[0]",
                                 older)
-                        .the("PrometheusRule", "holdfast")
+                        .manifest("PrometheusRule", "holdfast")
                         .findValuesAsText("alert"))
                 .isNotEmpty()
                 .doesNotContain(name);

@@ -33,7 +33,7 @@ class RolloutsE2eTest {
     private static final Duration PATIENCE = Duration.ofMinutes(3);
     private static final String NAME = "till";
 
-    private final Cases cases = new Cases("service");
+    private final AvailabilityCases cases = new AvailabilityCases("service");
     private final Installation installation;
     private final Kube kube;
     private final RolloutStatus rollout;
@@ -50,7 +50,7 @@ class RolloutsE2eTest {
         installation.install();
         workload = Workload.withService(kube, NAME);
         workload.upgrade(installation.kubeconfig(), PATIENCE);
-        workload.awaitRolled(3, 1);
+        workload.awaitRollout(3, 1);
     }
 
     @AfterEach
@@ -61,7 +61,7 @@ class RolloutsE2eTest {
     @AfterAll
     void printResults() {
         System.out.printf("%nService of the holder; lease %s%n%s", Workload.LEASE, cases);
-        kube.end();
+        kube.deleteNamespaceAsync();
     }
 
     @Test
@@ -69,46 +69,46 @@ class RolloutsE2eTest {
     void helmUpgradeWithWaitSucceeds() {
         workload = workload.with("revision", 2);
 
-        cases.during("helm upgrade --wait", workload, () -> {
+        cases.runAndCheck("helm upgrade --wait", workload, () -> {
             workload.upgrade(installation.kubeconfig(), PATIENCE);
             assertThat(workload.ofRevision(2)).hasSize(3);
-            assertThat(workload.ready()).hasSizeGreaterThanOrEqualTo(3);
-            workload.awaitRolled(3, 2);
+            assertThat(workload.readyPods()).hasSizeGreaterThanOrEqualTo(3);
+            workload.awaitRollout(3, 2);
         });
     }
 
     @Test
     @Order(2)
     void rolloutWithDefaultSettingsCompletes() {
-        cases.during("new revision, " + rollout.by(), workload, () -> {
+        cases.runAndCheck("new revision, " + rollout.checkName(), workload, () -> {
             patch("{\"spec\":{\"template\":{\"metadata\":{\"annotations\":{\"revision\":\"3\"}}}}}");
             assertThat(rollout.of(NAME, PATIENCE)).matches(CommandResult::succeeded);
-            workload.awaitRolled(3, 3);
+            workload.awaitRollout(3, 3);
         });
     }
 
     @Test
     @Order(3)
     void lastPodHoldsTheLock() {
-        cases.during("scale from three to one", workload, () -> {
+        cases.runAndCheck("scale from three to one", workload, () -> {
             scale(1);
-            workload.awaitRolled(1, 3);
+            workload.awaitRollout(1, 3);
         });
 
-        assertThat(workload.holders()).isEqualTo(workload.ready());
+        assertThat(workload.holders()).isEqualTo(workload.readyPods());
         awaitShown(workload.holders());
     }
 
     @Test
     @Order(4)
     void noPodHoldsWhileScaledToZero() {
-        cases.during("scale to zero, and to three when no pod is left", workload, () -> {
+        cases.runAndCheck("scale to zero, and to three when no pod is left", workload, () -> {
             scale(0);
             await("no pods").atMost(PATIENCE).until(() -> kube.pods("app", NAME).isEmpty());
             awaitShown(List.of());
             assertThat(workload.lock().at("/status/holder").isMissingNode()).isTrue();
             scale(3);
-            workload.awaitRolled(3, 3);
+            workload.awaitRollout(3, 3);
         });
     }
 
@@ -120,12 +120,12 @@ class RolloutsE2eTest {
     @Order(5)
     void drainEvictsOnePodAtATime() {
         List<String> drained = new ArrayList<>(workload.holders());
-        workload.ready().stream().filter(pod -> !drained.contains(pod)).forEach(drained::add);
+        workload.readyPods().stream().filter(pod -> !drained.contains(pod)).forEach(drained::add);
         assertThat(drained).hasSize(3);
 
-        cases.during("drain: all three evicted, the holder first, budget maxUnavailable 1", workload, () -> {
+        cases.runAndCheck("drain: all three evicted, the holder first, budget maxUnavailable 1", workload, () -> {
             try (Drain drain = Drain.of(kube)) {
-                drain.budget(NAME, "maxUnavailable: 1");
+                drain.createDisruptionBudget(NAME, "maxUnavailable: 1");
                 kube.setSchedulable(false);
                 drain.evictEventually(drained.getFirst());
                 await("another pod holds the lock")
@@ -136,19 +136,19 @@ class RolloutsE2eTest {
                 drained.stream().skip(1).forEach(drain::evictEventually);
                 await("three new pods")
                         .atMost(PATIENCE)
-                        .until(() -> workload.ready().size() == 3
+                        .until(() -> workload.readyPods().size() == 3
                                 && workload.holders().size() == 1);
             }
         });
 
-        assertThat(workload.ready()).doesNotContainAnyElementsOf(drained);
+        assertThat(workload.readyPods()).doesNotContainAnyElementsOf(drained);
     }
 
     private void awaitShown(List<String> pods) {
         await("the Service's endpoints " + pods)
                 .atMost(PATIENCE)
                 .until(() -> workload.endpoints().equals(pods));
-        assertThat(workload.labelled()).isEqualTo(pods);
+        assertThat(workload.podsWithHolderLabel()).isEqualTo(pods);
     }
 
     private void scale(int replicas) {

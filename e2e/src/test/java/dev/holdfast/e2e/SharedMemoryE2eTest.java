@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 /** Sidecars resume from {@code /dev/shm}, whatever the application does with that directory. Each pod has its own lock. */
 @OnCluster
 @Tag("slice-sidecar")
-class SharedMemoryE2eTest extends EachInItsNamespace {
+class SharedMemoryE2eTest extends NamespacePerExample {
 
     SharedMemoryE2eTest(Installation installation) {
         super(installation);
@@ -22,7 +22,7 @@ class SharedMemoryE2eTest extends EachInItsNamespace {
 
     @Test
     void killedSidecarResumesUnlessTheApplicationHasChangedItsFile() {
-        in("shared-memory");
+        createNamespace("shared-memory");
         apply("host", "hostIPC: true", "");
         kube.client().namespaces().withName(kube.namespace()).patch(PatchContext.of(PatchType.JSON_MERGE), """
                         {"metadata": {"labels": {"pod-security.kubernetes.io/enforce": "restricted"}}}""");
@@ -42,9 +42,9 @@ class SharedMemoryE2eTest extends EachInItsNamespace {
         pods.forEach(pod -> run(pod, "kill -KILL $(grep -lx java /proc/[0-9]*/comm | cut -d/ -f3)"));
 
         for (String pod : pods) {
-            Site.soon("the restart in " + pod).until(() -> sidecarRestarts(pod) == 1);
+            Site.eventually("the restart in " + pod).until(() -> sidecarRestarts(pod) == 1);
             JsonNode first =
-                    Site.soon("the next sidecar in " + pod).ignoreExceptions().until(() -> state(pod), _ -> true);
+                    Site.eventually("the next sidecar in " + pod).ignoreExceptions().until(() -> state(pod), _ -> true);
             assertThat(first.path("fencingToken").asLong())
                     .as("the token in %s", pod)
                     .isEqualTo(pod.equals("truncated") ? Long.valueOf(0) : tokens.get(pod));
@@ -53,7 +53,7 @@ class SharedMemoryE2eTest extends EachInItsNamespace {
 
     private void apply(String name, String ofPod, String ofContainer) {
         // The namespace gets its ServiceAccount a moment after its creation.
-        Site.soon("the pod " + name)
+        Site.eventually("the pod " + name)
                 .ignoreExceptions()
                 .untilAsserted(() -> kube.apply("""
                 apiVersion: holdfast.dev/v1alpha1
@@ -83,7 +83,7 @@ class SharedMemoryE2eTest extends EachInItsNamespace {
     }
 
     private long awaitToken(String pod) {
-        return Site.soon(pod + " holds")
+        return Site.eventually(pod + " holds")
                 .ignoreExceptions()
                 .until(() -> state(pod).path("fencingToken").asLong(), token -> token > 0);
     }

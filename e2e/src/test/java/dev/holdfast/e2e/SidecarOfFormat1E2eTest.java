@@ -14,7 +14,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** The sidecar of 6b8e1d52 can run in today's pods, but does not know shards. */
 @OnCluster
 @Tag("slice-older-formats")
-class SidecarOfFormat1E2eTest extends EachInItsNamespace {
+class SidecarOfFormat1E2eTest extends NamespacePerExample {
 
     SidecarOfFormat1E2eTest(Installation installation) {
         super(installation);
@@ -23,7 +23,7 @@ class SidecarOfFormat1E2eTest extends EachInItsNamespace {
     /** One that took the lock for a Leader lock would lead beside the owners of the shards. */
     @Test
     void refusesShards(@TempDir Path scratch) throws IOException {
-        in("format-1");
+        createNamespace("format-1");
         ImageTar sidecar = Version.released("6b8e1d52", scratch).sidecar();
         installation.load(sidecar.file());
         kube.apply("""
@@ -46,11 +46,11 @@ class SidecarOfFormat1E2eTest extends EachInItsNamespace {
         pod.patch(PatchContext.of(PatchType.STRATEGIC_MERGE), """
                 {"spec": {"initContainers": [{"name": "holdfast", "image": "%s"}]}}""".formatted(sidecar.name()));
 
-        Site.soon("the sidecar ends, and says why")
+        Site.eventually("the sidecar ends, and says why")
                 .untilAsserted(() -> assertThat(kube.resource("v1", "Pod", "parts")
                                 .at("/status/initContainerStatuses/0/lastState/terminated/message")
                                 .asText())
                         .contains("Shards", "use Leader or Mutex"));
-        kube.deleteAtOnce("parts");
+        kube.forceDelete("parts");
     }
 }

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
  */
 @OnCluster
 @Tag("slice-java-libraries")
-class SpringOrdersE2eTest extends EachInItsNamespace {
+class SpringOrdersE2eTest extends NamespacePerExample {
 
     private static final Duration PATIENCE = Duration.ofMinutes(4);
     private static final List<String> TASKS = List.of("report", "holdfast", "jdbc");
@@ -49,7 +49,7 @@ class SpringOrdersE2eTest extends EachInItsNamespace {
 
     SpringOrdersE2eTest(Installation installation) {
         super(installation);
-        in("orders");
+        createNamespace("orders");
         shop = new Shop(kube);
         shell = NodeShell.start(kube, Images.app());
     }
@@ -75,12 +75,12 @@ class SpringOrdersE2eTest extends EachInItsNamespace {
     private void step(String name, Runnable action) {
         long began = System.nanoTime();
         action.run();
-        int acknowledged = shop.acknowledged().size();
-        long first = shop.round() + 1;
-        patiently("undisturbed rounds").until(() -> shop.round() >= first + CALM_ROUNDS);
+        int acknowledged = shop.acknowledgedPayments().size();
+        long first = shop.currentRound() + 1;
+        patiently("undisturbed rounds").until(() -> shop.currentRound() >= first + CALM_ROUNDS);
         LongStream.range(first, first + CALM_ROUNDS).forEach(calmRounds::add);
-        assertThat(shop.acknowledged()).as("payments after the " + name).hasSizeGreaterThan(acknowledged);
-        measured.add(
+        assertThat(shop.acknowledgedPayments()).as("payments after the " + name).hasSizeGreaterThan(acknowledged);
+        measurements.add(
                 name + ", and " + CALM_ROUNDS + " undisturbed rounds", Duration.ofNanos(System.nanoTime() - began));
     }
 
@@ -95,8 +95,8 @@ class SpringOrdersE2eTest extends EachInItsNamespace {
                                         "          env:\n            - name: SPRING",
                                         SETTINGS + "            - name: SPRING"));
         patiently("three ready pods").until(shop::hasThreeReadyPods);
-        shop.open();
-        patiently("the first payment").until(() -> !shop.acknowledged().isEmpty());
+        shop.startCustomers();
+        patiently("the first payment").until(() -> !shop.acknowledgedPayments().isEmpty());
     }
 
     private void rollOut() {
@@ -142,7 +142,7 @@ class SpringOrdersE2eTest extends EachInItsNamespace {
             // The sidecar goes first, so that it cannot release anything for the application.
             String processes = shell.processes(pod, "holdfast") + " " + shell.processes(pod, "app");
             shell.run(pod, "kill -KILL " + processes);
-            kube.deleteAtOnce(name(pod));
+            kube.forceDelete(name(pod));
         }
         resumeDatabaseAndAwaitSuccessors(killed);
 
@@ -183,7 +183,7 @@ class SpringOrdersE2eTest extends EachInItsNamespace {
 
     /** Each task and order 1 can go on in another pod only when the leases of the broken pods have expired. */
     private void resumeDatabaseAndAwaitSuccessors(List<Pod> broken) {
-        long round = shop.round();
+        long round = shop.currentRound();
         assertThat(shop.runs("report").getLast().pod()).as("the leader").isEqualTo(name(broken.getFirst()));
         assertThat(shop.stalledPayments()).hasSize(1);
         long paid = shop.paid(1);
@@ -225,7 +225,7 @@ class SpringOrdersE2eTest extends EachInItsNamespace {
     }
 
     private void assertNoUpdateIsLost() {
-        List<Long> acknowledged = shop.acknowledged();
+        List<Long> acknowledged = shop.acknowledgedPayments();
         List<Long> committed = shop.committed();
         System.out.printf(
                 "payments: %d acknowledged, %d committed; other responses: %s%n",

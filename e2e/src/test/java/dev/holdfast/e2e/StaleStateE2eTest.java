@@ -36,7 +36,7 @@ class StaleStateE2eTest {
     private static final List<String> FROZEN = List.of("writer", "app", "holdfast");
 
     private final Measurements measured = new Measurements();
-    private final Cases cases = new Cases("stale");
+    private final AvailabilityCases cases = new AvailabilityCases("stale");
     private final Installation installation;
     private final Kube kube;
     private final NodeShell shell;
@@ -52,7 +52,7 @@ class StaleStateE2eTest {
     void install() {
         installation.install();
         workload = Workload.withService(kube, NAME).apply();
-        workload.awaitRolled(3, 1);
+        workload.awaitRollout(3, 1);
     }
 
     @AfterAll
@@ -60,12 +60,12 @@ class StaleStateE2eTest {
         System.out.printf(
                 "%nstale state; lease %s%n%s%n%s%nstale writes refused: %s%n",
                 Workload.LEASE, cases, measured, workload.writes().refused());
-        kube.end();
+        kube.deleteNamespaceAsync();
     }
 
     @Test
     void nextHolderIsShownIfTheSidecarIsKilled() {
-        Duration hidden = hidden("the holder's sidecar is killed", shell::killSidecarForGood);
+        Duration hidden = hidden("the holder's sidecar is killed", shell::killSidecarWithoutResume);
 
         assertThat(hidden).isLessThan(HIDDEN_AT_MOST);
         awaitOneShown();
@@ -76,14 +76,14 @@ class StaleStateE2eTest {
         Pod cut = holder();
 
         Duration hidden = hidden("the holder's network is cut", holder -> {
-            shell.connect(holder, "app", false);
+            shell.setNetworkConnected(holder, "app", false);
             awaitOtherThan(holder);
         });
         try {
             assertThat(hidden).isLessThan(HIDDEN_AT_MOST);
             awaitOneShown();
         } finally {
-            shell.connect(cut, "app", true);
+            shell.setNetworkConnected(cut, "app", true);
         }
         assertStaysShown();
     }
@@ -128,7 +128,7 @@ class StaleStateE2eTest {
     /** A volume with the file of a deleted lock never changes again. The other locks must not depend on it. */
     @Test
     void podsStayUpToDateIfOneOfTheirLocksIsDeletedWithItsNodes() {
-        kube.apply(Images.into("""
+        kube.apply(Images.substituteImages("""
                 apiVersion: holdfast.dev/v1alpha1
                 kind: RedisNodeSet
                 metadata:
@@ -145,7 +145,7 @@ class StaleStateE2eTest {
                 """));
         Workload pair = Workload.withService(kube, "pair");
         kube.apply(pair.manifest().replace("holdfast.dev/locks: pair", "holdfast.dev/locks: pair,spare"));
-        pair.awaitRolled(3, 1);
+        pair.awaitRollout(3, 1);
         kube.delete("DistributedLock", "spare");
         kube.delete("RedisNodeSet", "spare");
         await("the Secrets of the lock and of its nodes are gone")
@@ -154,7 +154,7 @@ class StaleStateE2eTest {
                         .allMatch(name -> kube.resource("v1", "Secret", name).isMissingNode()));
 
         JsonNode holder = pair.lock().at("/status/holder");
-        String next = pair.ready().stream()
+        String next = pair.readyPods().stream()
                 .filter(pod -> !pod.equals(holder.path("pod").asText()))
                 .findFirst()
                 .orElseThrow();
@@ -185,18 +185,18 @@ class StaleStateE2eTest {
             await("the Service reaches the next holder")
                     .atMost(PATIENCE)
                     .ignoreExceptions() // The API server may be down.
-                    .until(() -> caller.log().firstAnswerAfter(token) != null);
+                    .until(() -> caller.log().firstResponseAfterToken(token) != null);
             Duration took = Duration.ofNanos(System.nanoTime() - began);
             CallLog log = caller.log();
             cases.add(what, took, log, workload, refused);
             long direct = pods.stream()
-                    .map(pod -> caller.log(pod).firstAnswerAfter(token))
+                    .map(pod -> caller.log(pod).firstResponseAfterToken(token))
                     .filter(Objects::nonNull)
                     .mapToLong(Long::longValue)
                     .min()
                     .orElseThrow();
             Duration hidden =
-                    Duration.ofMillis(Math.max(0, Objects.requireNonNull(log.firstAnswerAfter(token)) - direct));
+                    Duration.ofMillis(Math.max(0, Objects.requireNonNull(log.firstResponseAfterToken(token)) - direct));
             measured.add(what + ", next holder hidden", hidden);
             return hidden;
         }
@@ -212,7 +212,7 @@ class StaleStateE2eTest {
     private void awaitOtherThan(Pod pod) {
         await("another holder")
                 .atMost(PATIENCE)
-                .until(() -> workload.labelled().stream()
+                .until(() -> workload.podsWithHolderLabel().stream()
                         .anyMatch(name -> !name.equals(pod.getMetadata().getName())));
     }
 
@@ -222,7 +222,7 @@ class StaleStateE2eTest {
             List<String> shown =
                     List.of(workload.lock().at("/status/holder/pod").asText());
             assertThat(workload.holders()).isEqualTo(shown);
-            assertThat(workload.labelled()).isEqualTo(shown);
+            assertThat(workload.podsWithHolderLabel()).isEqualTo(shown);
             assertThat(workload.endpoints()).isEqualTo(shown);
             assertThat(workload.stateIn(shown.getFirst()).path("held").asBoolean())
                     .isTrue();
@@ -231,7 +231,7 @@ class StaleStateE2eTest {
 
     /** Checks that the old holder does not take the lock back when it returns. */
     private void assertStaysShown() {
-        await("three ready pods").atMost(PATIENCE).until(() -> workload.ready().size() == 3);
+        await("three ready pods").atMost(PATIENCE).until(() -> workload.readyPods().size() == 3);
         awaitOneShown();
         List<String> holding = workload.ofRevision(1).stream()
                 .filter(pod -> workload.stateIn(pod).path("held").asBoolean())

@@ -30,7 +30,7 @@ class StatefulSetRolloutsE2eTest {
     /** A rollout that is not stuck takes less time, even on a busy machine. */
     private static final Duration STUCK_AFTER = Duration.ofSeconds(12);
 
-    private final Cases cases = new Cases("statefulset");
+    private final AvailabilityCases cases = new AvailabilityCases("statefulset");
     private final Installation installation;
     private final Kube kube;
     private Workload served;
@@ -51,22 +51,22 @@ class StatefulSetRolloutsE2eTest {
         rolling = parallel("rolling");
         manual = parallel("manual").with("strategy.type", "OnDelete");
         List.of(served, ordered, rolling, manual).forEach(Workload::apply);
-        List.of(served, rolling, manual).forEach(workload -> workload.awaitRolled(3, 1));
+        List.of(served, rolling, manual).forEach(workload -> workload.awaitRollout(3, 1));
     }
 
     @AfterAll
     void printResults() {
         System.out.printf("%nStatefulSets of three; lease %s%n%s", Workload.LEASE, cases);
-        kube.end();
+        kube.deleteNamespaceAsync();
     }
 
     @Test
     @Order(1)
     void rolloutWithTheServiceCompletes() {
-        cases.during("Service, default settings", served, () -> {
+        cases.runAndCheck("Service, default settings", served, () -> {
             served.with("revision", 2).apply();
-            served.awaitRolled(3, 2);
-            await("all ready").atMost(PATIENCE).until(() -> served.ready().size() == 3);
+            served.awaitRollout(3, 2);
+            await("all ready").atMost(PATIENCE).until(() -> served.readyPods().size() == 3);
         });
     }
 
@@ -74,12 +74,12 @@ class StatefulSetRolloutsE2eTest {
     @Test
     @Order(2)
     void rollingUpdateWithTheGateGetsStuck() {
-        cases.during("gate, Parallel, RollingUpdate: gets stuck", rolling, () -> {
+        cases.runAndCheck("gate, Parallel, RollingUpdate: gets stuck", rolling, () -> {
             rolling.with("revision", 2).apply();
             await("the last pod replaced")
                     .atMost(PATIENCE)
                     .until(() -> rolling.ofRevision(2).contains("rolling-2")
-                            && rolling.podsThat("ContainersReady").size() == 3);
+                            && rolling.podsWithCondition("ContainersReady").size() == 3);
             sleep(STUCK_AFTER);
             assertThat(rolling.ofRevision(1)).contains("rolling-0");
             assertThat(rolling.holders()).hasSize(1);
@@ -89,14 +89,14 @@ class StatefulSetRolloutsE2eTest {
     @Test
     @Order(3)
     void onDeleteWithTheGateCompletesWhenPodsAreDeleted() {
-        cases.during("gate, Parallel, OnDelete: followers first, the holder last", manual, () -> {
+        cases.runAndCheck("gate, Parallel, OnDelete: followers first, the holder last", manual, () -> {
             manual.with("revision", 2).apply();
             String holder = manual.holders().getFirst();
             manual.ofRevision(1).stream().filter(pod -> !pod.equals(holder)).forEach(this::replace);
             // The holder may have already handed over to one of the new pods.
             replace(holder);
-            manual.awaitRolled(3, 2);
-            await("one ready").atMost(PATIENCE).until(() -> manual.ready().size() == 1);
+            manual.awaitRollout(3, 2);
+            await("one ready").atMost(PATIENCE).until(() -> manual.readyPods().size() == 1);
         });
     }
 
@@ -104,9 +104,9 @@ class StatefulSetRolloutsE2eTest {
     @Test
     @Order(4)
     void orderedReadyWithTheGateNeverCreatesTheThirdPod() {
-        assertThat(ordered.podsThat("ContainersReady")).containsExactlyInAnyOrder("ordered-0", "ordered-1");
+        assertThat(ordered.podsWithCondition("ContainersReady")).containsExactlyInAnyOrder("ordered-0", "ordered-1");
         assertThat(ordered.pods()).hasSize(2);
-        assertThat(ordered.ready()).containsExactly("ordered-0");
+        assertThat(ordered.readyPods()).containsExactly("ordered-0");
         assertThat(ordered.holders()).containsExactly("ordered-0");
     }
 
@@ -119,7 +119,7 @@ class StatefulSetRolloutsE2eTest {
         await("a new " + pod)
                 .atMost(PATIENCE)
                 .until(() -> manual.ofRevision(2).contains(pod)
-                        && manual.podsThat("ContainersReady").contains(pod));
+                        && manual.podsWithCondition("ContainersReady").contains(pod));
     }
 
     private static void sleep(Duration duration) {

@@ -26,7 +26,7 @@ import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
         matches = ".+",
         disabledReason = "needs three machines; run e2e/gate as root")
 @Tag("slice-jobs")
-class StopOnLossE2eTest extends EachInItsNamespace {
+class StopOnLossE2eTest extends NamespacePerExample {
 
     static final String MACHINE = "HOLDFAST_E2E_MACHINE";
 
@@ -56,7 +56,7 @@ class StopOnLossE2eTest extends EachInItsNamespace {
 
         assertStoppedInTime(shell, "the machine is cut off", fault, "its renewals fail");
         try (Kube operator = installation.operator()) {
-            new RedisPods(operator, "cluster").awaitWell();
+            new RedisPods(operator, "cluster").awaitHealthy();
             new Operator(operator).scale(2);
         }
     }
@@ -93,7 +93,7 @@ class StopOnLossE2eTest extends EachInItsNamespace {
             try {
                 redis.pods()
                         .forEach(
-                                node -> operator.deleteAtOnce(node.getMetadata().getName()));
+                                node -> operator.forceDelete(node.getMetadata().getName()));
                 awaitPhase("first", "Failed");
             } finally {
                 kube.setSchedulable(true);
@@ -101,7 +101,7 @@ class StopOnLossE2eTest extends EachInItsNamespace {
             awaitPhase("second", "Running");
 
             assertStoppedInTime(shell, "all Redis nodes are lost", fault, "lock books");
-            redis.awaitWell();
+            redis.awaitHealthy();
         }
     }
 
@@ -120,12 +120,12 @@ class StopOnLossE2eTest extends EachInItsNamespace {
                 .first()
                 .returns(1, ContainerStatus::getRestartCount);
         assertThat(pod("first").getStatus().getPhase()).isEqualTo("Running");
-        assertThat(pod("second").getStatus().getPhase()).as(Leaders.BROKEN).isEqualTo("Pending");
+        assertThat(pod("second").getStatus().getPhase()).as(Leaders.VIOLATION_LABEL).isEqualTo("Pending");
     }
 
     /** Returns when the first Job works and the second one waits, on another machine. */
     private NodeShell startTwoJobs(String namespace) {
-        in(namespace);
+        createNamespace(namespace);
         kube.apply("""
                 apiVersion: holdfast.dev/v1alpha1
                 kind: DistributedLock
@@ -178,10 +178,10 @@ class StopOnLossE2eTest extends EachInItsNamespace {
         awaitPhase("first", "Failed");
         Instant last = step(shell, "first", "tail");
         Instant next = step(shell, "second", "head");
-        measured.add(event + ", until the Job's last step", Duration.between(at, last));
-        measured.add(event + ", from then until the next Job's first step", Duration.between(last, next));
+        measurements.add(event + ", until the Job's last step", Duration.between(at, last));
+        measurements.add(event + ", from then until the next Job's first step", Duration.between(last, next));
 
-        assertThat(last).as(Leaders.BROKEN).isBefore(next);
+        assertThat(last).as(Leaders.VIOLATION_LABEL).isBefore(next);
         assertThat(last).as("the first Job worked until then").isAfter(at);
         assertThat(pod("first").getStatus().getInitContainerStatuses())
                 .first()

@@ -64,10 +64,10 @@ class TimelineTest {
         works("a", 0, 1, 2600, 2600);
 
         assertThat(timeline().longestGapBeyondTheEvent()).hasMillis(600);
-        assertThat(timeline().withoutWork()).hasMillis(1000);
+        assertThat(timeline().totalDowntime()).hasMillis(1000);
         assertThat(timeline()
                         .during(Instant.ofEpochMilli(1450), Instant.ofEpochMilli(2000))
-                        .withoutWork())
+                        .totalDowntime())
                 .hasMillis(100);
     }
 
@@ -78,9 +78,9 @@ class TimelineTest {
         signs("a", 0, "granted", 2500, 3000);
         signs("a", 0, "granted", 9000, 9100);
 
-        assertThat(timeline().longestWithoutAnswers("a", Instant.EPOCH, Instant.MAX))
+        assertThat(timeline().longestSidecarOutage("a", Instant.EPOCH, Instant.MAX))
                 .hasMillis(1500);
-        assertThat(timeline().longestWithoutAnswers("a", Instant.ofEpochMilli(2600), Instant.MAX))
+        assertThat(timeline().longestSidecarOutage("a", Instant.ofEpochMilli(2600), Instant.MAX))
                 .isZero();
     }
 }

@@ -1,6 +1,6 @@
 package dev.holdfast.e2e;
 
-import static dev.holdfast.e2e.Site.soon;
+import static dev.holdfast.e2e.Site.eventually;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -47,7 +47,7 @@ class TrafficPageE2eTest {
     void startThePods(@TempDir Path folder) throws IOException {
         installation.install();
         shell = UserShell.in(folder, installation, kube);
-        String example = Images.into(Project.read(Project.ROOT.resolve(DEPLOYMENT)));
+        String example = Images.substituteImages(Project.read(Project.ROOT.resolve(DEPLOYMENT)));
         assertThat(example).containsOnlyOnce(LOOP);
         String draining = "    $SIG{TERM} = sub { close $server; sleep 1 while -e '%s'; exit 0 };\n".formatted(DRAIN);
         shell.write(DEPLOYMENT, example.replace(LOOP, draining + LOOP));
@@ -59,7 +59,7 @@ class TrafficPageE2eTest {
 
     @AfterAll
     void end() {
-        kube.end();
+        kube.deleteNamespaceAsync();
     }
 
     @Test
@@ -132,7 +132,7 @@ class TrafficPageE2eTest {
         shell.run(
                 section("Keep your Services with a readiness gate").blocks("sh").getFirst());
 
-        soon("a gate in each pod")
+        eventually("a gate in each pod")
                 .untilAsserted(() -> assertThat(pods(PAYMENTS))
                         .hasSize(3)
                         .noneMatch(pod -> pod.getSpec().getReadinessGates().isEmpty()));
@@ -162,7 +162,7 @@ class TrafficPageE2eTest {
 
     /** Waits until three servers run, and five calls in a row reach the holder among them. Returns the holder. */
     private String awaitOnlyHolder(String lock, Supplier<String> call) {
-        soon("responses of only the holder of " + lock).ignoreExceptions().untilAsserted(() -> {
+        eventually("responses of only the holder of " + lock).ignoreExceptions().untilAsserted(() -> {
             assertThat(podsWith(lock, "ContainersReady")).hasSize(3);
             for (int i = 0; i < 5; i++) {
                 assertThat(podsWith(lock, "holdfast.dev/" + lock)).containsExactly(responder(call.get()));

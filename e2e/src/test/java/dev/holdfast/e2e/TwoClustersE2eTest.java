@@ -180,7 +180,7 @@ class TwoClustersE2eTest {
     @Order(3)
     void otherClusterTakesOverFromOneThatIsCutOffAndOutlastsARestartOfTheWitness() {
         Instant cut = Instant.now();
-        dub.machine("cut");
+        dub.runMachineScript("cut");
         assertTakenOver(fra, cut, "cluster cut off", TAKEOVER);
 
         Instant restart = Instant.now();
@@ -195,7 +195,7 @@ class TwoClustersE2eTest {
         gaps.add("witness restarted meanwhile", log().since(restart).longestGap());
 
         Leader staying = holder();
-        dub.machine("join");
+        dub.runMachineScript("join");
         awaitShown(fra, dub);
         awaitAllVote();
         assertThat(holder()).isEqualTo(staying);
@@ -205,13 +205,13 @@ class TwoClustersE2eTest {
     @Order(4)
     void otherClusterTakesOverFromALostOneWhichFollowsWhenItIsBack() {
         Instant lost = Instant.now();
-        fra.machine("lose");
+        fra.runMachineScript("lose");
         Leader holder = assertTakenOver(dub, lost, "cluster lost", TAKEOVER);
         patiently("a missing standby")
                 .until(() -> condition(dub.status("DistributedLock", LOCK), "StandbyReady")
                         .equals("NoStandby"));
 
-        fra.machine("start");
+        fra.runMachineScript("start");
 
         awaitShown(dub, fra);
         awaitAllVote();
@@ -219,7 +219,7 @@ class TwoClustersE2eTest {
     }
 
     private static void deploy(Region region) {
-        region.kube.putFile("worker", Project.RESOURCES.resolve("worker.sh"));
+        region.kube.applyConfigMap("worker", Project.RESOURCES.resolve("worker.sh"));
         region.kube.apply("""
                 apiVersion: apps/v1
                 kind: StatefulSet
@@ -246,8 +246,8 @@ class TwoClustersE2eTest {
 
     /** Fails if two pods have ever worked at once. */
     private WorkLog log() {
-        WorkLog log = WorkLog.parse(Stream.concat(fra.steps(), dub.steps()), LOCK);
-        assertThat(log.leaders().violations()).as(Leaders.BROKEN).isEmpty();
+        WorkLog log = WorkLog.parse(Stream.concat(fra.workLogLines(), dub.workLogLines()), LOCK);
+        assertThat(log.leaders().violations()).as(Leaders.VIOLATION_LABEL).isEmpty();
         return log;
     }
 
@@ -258,7 +258,7 @@ class TwoClustersE2eTest {
                 .until(this::log, log -> log.goesOnAfter(now))
                 .steps()
                 .getLast()
-                .by();
+                .leader();
     }
 
     private Leader assertTakenOver(Region by, Instant since, String event, Duration within) {

@@ -111,17 +111,17 @@ class UpgradesE2eTest {
                 .forEach(installation::load);
         install(older);
         applyTheLocks();
-        nodeSets.forEach(RedisPods::awaitWell);
+        nodeSets.forEach(RedisPods::awaitHealthy);
         changeThePassword();
         workloads.forEach(workers -> workers.apply(2));
         workloads.forEach(workers -> workers.awaitCandidates(2));
-        workloads.forEach(Workers::awaitSpread);
+        workloads.forEach(Workers::awaitBalanced);
     }
 
     /** Every released version accepts these, except for the shards. */
     private void applyTheLocks() {
         external.apply(4);
-        kube.apply(Images.into("""
+        kube.apply(Images.substituteImages("""
                 apiVersion: holdfast.dev/v1alpha1
                 kind: RedisNodeSet
                 metadata: {name: vault}
@@ -181,7 +181,7 @@ class UpgradesE2eTest {
                         .list()
                         .getItems()
                         .isEmpty());
-        nodeSets.forEach(RedisPods::awaitWell);
+        nodeSets.forEach(RedisPods::awaitHealthy);
         assertThat(password()).isNotEqualTo(before);
     }
 
@@ -191,7 +191,7 @@ class UpgradesE2eTest {
                 "%nlongest time without work, %s and this build; lease %s%n%s%n", commit, Workers.LEASE, gaps);
         helm("uninstall", "holdfast", "--ignore-not-found");
         volumes.close();
-        kube.end();
+        kube.deleteNamespaceAsync();
         operator.close();
     }
 
@@ -217,7 +217,7 @@ class UpgradesE2eTest {
 
         Plugin.build(scratch, installation, kube).assertPauseStopsTheWork(workers);
 
-        workers.awaitShown(workers.holder());
+        workers.awaitHolderPublished(workers.holder());
     }
 
     @Test
@@ -231,7 +231,7 @@ class UpgradesE2eTest {
             }
             handOverTo(newer);
             // So sidecars of both versions own shards during the rollback.
-            workloads.forEach(Workers::awaitSpread);
+            workloads.forEach(Workers::awaitBalanced);
         });
     }
 
@@ -268,7 +268,7 @@ class UpgradesE2eTest {
     @Tag("slice-older-formats")
     void redisNodesRestartOneByOne() {
         assertHoldersStay("each Redis node restarts, and an external one is replaced", () -> {
-            external.lead(0, 3);
+            external.routeToServer(0, 3);
             kube.deleteWithGrace("redis-0");
             for (int slot = 0; slot < 3; slot++) {
                 restart(slot);
@@ -297,7 +297,7 @@ class UpgradesE2eTest {
             helm("rollback", "holdfast", "--wait");
             awaitOperator(older);
             if (!isFormat0) { // Its operator cannot manage the sets of a later one; see compatibility/UPGRADING.md.
-                nodeSets.forEach(RedisPods::awaitWell);
+                nodeSets.forEach(RedisPods::awaitHealthy);
             }
             if (isBeforeFormat4 && !isFormat0) {
                 await("no bounds").atMost(PATIENCE).until(() -> bounds().isMissingNode());
@@ -306,7 +306,7 @@ class UpgradesE2eTest {
         if (!isBeforeFormat4) {
             assertThat(setsWithBounds()).containsAll(bounded);
         }
-        fresh.end();
+        fresh.deleteNamespaceAsync();
     }
 
     private JsonNode bounds() {
@@ -345,8 +345,8 @@ class UpgradesE2eTest {
 
         assertThat(workers.owners())
                 .zipSatisfy(before, (owner, former) -> assertThat(owner.token()).isGreaterThan(former.token()));
-        workers.awaitSpread();
-        workers.awaitOwnersShown();
+        workers.awaitBalanced();
+        workers.awaitOwnersInStatus();
     }
 
     private JsonNode shardsLock() {
@@ -401,20 +401,20 @@ class UpgradesE2eTest {
 
         restart(0, 1, 2);
 
-        workloads.forEach(workers -> workers.awaitShown(workers.holder()));
+        workloads.forEach(workers -> workers.awaitHolderPublished(workers.holder()));
         assertThat(workloads.getFirst().awaitWork("orders").since(began).longestGap())
-                .as(Leaders.BROKEN)
+                .as(Leaders.VIOLATION_LABEL)
                 .isGreaterThan(Workers.LEASE);
         // An owner works on while its old lease is valid, and keeps its shard if the nodes return in that time.
         for (WorkLog shard : workloads.getFirst().awaitWorkOnShards()) {
             List<WorkLog.Step> steps = shard.since(began).steps();
             assertThat(steps)
-                    .as(Leaders.BROKEN)
+                    .as(Leaders.VIOLATION_LABEL)
                     .isNotEmpty()
-                    .filteredOn(step -> !step.by().equals(steps.getFirst().by()))
+                    .filteredOn(step -> !step.leader().equals(steps.getFirst().leader()))
                     .allMatch(step -> step.at().isAfter(began.plus(Workers.LEASE)));
         }
-        workloads.forEach(Workers::awaitSpread);
+        workloads.forEach(Workers::awaitBalanced);
     }
 
     @Test
@@ -518,12 +518,12 @@ class UpgradesE2eTest {
         Instant began = Instant.now();
         action.run();
         for (Workers workers : workloads) {
-            workers.awaitShown(workers.holder());
+            workers.awaitHolderPublished(workers.holder());
             for (String lock : workers.locks()) {
                 Duration limit = lock.equals(workers.name()) ? SHORT_GAP : gapOfKeys;
                 assertGap(description + ", " + lock, workers.awaitWork(lock).since(began), limit);
             }
-            workers.awaitOwnersShown();
+            workers.awaitOwnersInStatus();
             List<WorkLog> shards = workers.awaitWorkOnShards();
             for (int shard = 0; shard < shards.size(); shard++) {
                 assertGap(description + ", shard " + shard, shards.get(shard).since(began), SHORT_GAP);
@@ -540,7 +540,7 @@ class UpgradesE2eTest {
         List<Leader> holders = workloads.stream()
                 .gather(Gatherers.mapConcurrent(workloads.size(), workers -> workers.handOverTo(version.runsIn())))
                 .toList();
-        assertThat(workloads).zipSatisfy(holders, Workers::awaitShown);
+        assertThat(workloads).zipSatisfy(holders, Workers::awaitHolderPublished);
     }
 
     private void restart(int... slots) {
@@ -548,12 +548,12 @@ class UpgradesE2eTest {
             IntStream.of(slots)
                     .forEach(slot -> nodes.kube().deleteWithGrace("holdfast-" + nodes.set() + "-" + slot + "-0"));
         }
-        nodeSets.forEach(RedisPods::awaitWell);
+        nodeSets.forEach(RedisPods::awaitHealthy);
     }
 
     private void upgrade() {
         install(newer);
-        nodeSets.forEach(RedisPods::awaitWell);
+        nodeSets.forEach(RedisPods::awaitHealthy);
     }
 
     /** Both versions get the values that a user of the release has. Short times keep the test short. */
@@ -561,7 +561,7 @@ class UpgradesE2eTest {
         String nodes = isFormat0 ? "defaultNodeSet" : "clusterNodeSet";
         String values = String.join(
                 ",",
-                version.images(),
+                version.imageValues(),
                 isFormat0 ? "operator.secretsArriveWithin=5s" : "operator.secretPropagationTimeout=5s",
                 nodes + ".maxLeaseDuration=10s",
                 Images.redis().map(image -> nodes + ".image=" + image).orElse(""));

@@ -47,10 +47,10 @@ class WhenHeldRolloutE2eTest {
             Instant killed = awaitTime(
                     kube, "old", pod -> Optional.ofNullable(pod.getMetadata().getDeletionTimestamp()));
             assertThat(awaitStart(kube, "new")).isAfterOrEqualTo(killed);
-            Site.soon("the end of the rollout")
+            Site.eventually("the end of the rollout")
                     .until(() -> kube.pods("release", "old").isEmpty());
         } finally {
-            kube.end();
+            kube.deleteNamespaceAsync();
         }
     }
 
@@ -65,7 +65,7 @@ class WhenHeldRolloutE2eTest {
     }
 
     private static Instant awaitTime(Kube kube, String release, Function<Pod, Optional<String>> time) {
-        return Instant.parse(Site.soon("the " + release + " pod")
+        return Instant.parse(Site.eventually("the " + release + " pod")
                 .atMost(Duration.ofMinutes(2))
                 .until(
                         () -> kube.pods("release", release).stream()

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 /** The application of a {@code WhenHeld} pod starts only while the pod holds its lock, whatever the kubelet does. */
 @OnCluster
 @Tag("slice-jobs")
-class WhenHeldStartE2eTest extends EachInItsNamespace {
+class WhenHeldStartE2eTest extends NamespacePerExample {
 
     /** Longer than a kubelet needs to start a container that it may start. */
     private static final Duration QUIET = Duration.ofSeconds(6);
@@ -80,7 +80,7 @@ class WhenHeldStartE2eTest extends EachInItsNamespace {
     }
 
     private void assertStartsOnlyAfterTheHolder(String standby, String holder) {
-        Site.soon(Leaders.BROKEN)
+        Site.eventually(Leaders.VIOLATION_LABEL)
                 .during(QUIET)
                 .untilAsserted(() -> assertThat(hasStarted(pod(standby))).isFalse());
 
@@ -96,7 +96,7 @@ class WhenHeldStartE2eTest extends EachInItsNamespace {
     }
 
     private void applyLock(String namespace) {
-        in(namespace);
+        createNamespace(namespace);
         kube.apply("""
                 apiVersion: holdfast.dev/v1alpha1
                 kind: DistributedLock
@@ -104,7 +104,7 @@ class WhenHeldStartE2eTest extends EachInItsNamespace {
                 spec: {}
                 """);
         // The API server refuses bare pods until then.
-        Site.soon("the service account")
+        Site.eventually("the service account")
                 .until(() -> kube.client()
                                 .serviceAccounts()
                                 .inNamespace(kube.namespace())
@@ -136,7 +136,7 @@ class WhenHeldStartE2eTest extends EachInItsNamespace {
     }
 
     private Pod await(String name, Predicate<Pod> state) {
-        return Site.soon("pod " + name)
+        return Site.eventually("pod " + name)
                 .atMost(Duration.ofMinutes(3))
                 .ignoreExceptions() // The kubelet has not reported the pod yet.
                 .until(() -> pod(name), state);

@@ -14,7 +14,7 @@ import java.util.List;
 record AlertNamespace(Installation installation, Kube kube) implements AutoCloseable {
 
     /** A script that keeps a container running. */
-    static final String IDLE = "sleep infinity";
+    static final String IDLE_SCRIPT = "sleep infinity";
 
     private static final Duration TIMEOUT = Duration.ofMinutes(4);
 
@@ -35,32 +35,32 @@ record AlertNamespace(Installation installation, Kube kube) implements AutoClose
         return Kubectl.find(installation.kubeconfig(), name()).orElseThrow();
     }
 
-    void lock(String name, String spec) {
-        resource("DistributedLock", name, spec);
+    void applyLock(String name, String spec) {
+        applyResource("DistributedLock", name, spec);
     }
 
-    void nodeSet(String name, String spec) {
-        resource("RedisNodeSet", name, spec);
+    void applyNodeSet(String name, String spec) {
+        applyResource("RedisNodeSet", name, spec);
     }
 
-    private void resource(String kind, String name, String spec) {
+    private void applyResource(String kind, String name, String spec) {
         kube.apply("apiVersion: holdfast.dev/v1alpha1\nkind: %s\nmetadata: {name: %s}\nspec: {%s}"
                 .formatted(kind, name, spec));
     }
 
     /** Applies a Deployment of one pod that names these locks, and runs a bash script. */
-    void app(String name, String locks, String script) {
-        app(name, locks, script, "", "");
+    void applyApp(String name, String locks, String script) {
+        applyApp(name, locks, script, "", "");
     }
 
     /**
-     * Like {@link #app(String, String, String)}, with more lines for the pod. The script finds the URL of the locks in
+     * Like {@link #applyApp(String, String, String)}, with more lines for the pod. The script finds the URL of the locks in
      * {@code $LOCKS}, and a folder that survives restarts in {@code /state}.
      *
      * @param annotation a line of the pod's annotations
      * @param podSpec lines of the pod's spec, right after its containers
      */
-    void app(String name, String locks, String script, String annotation, String podSpec) {
+    void applyApp(String name, String locks, String script, String annotation, String podSpec) {
         kube.apply("""
                 apiVersion: apps/v1
                 kind: Deployment
@@ -95,7 +95,7 @@ record AlertNamespace(Installation installation, Kube kube) implements AutoClose
     }
 
     /** Starts a pod with independent Redis servers on the ports from 6380 up, behind a Service of the same name. */
-    void redis(String name, int servers) {
+    void startRedis(String name, int servers) {
         var ports = new StringBuilder();
         for (int port = 6380; port < 6380 + servers; port++) {
             ports.append("{name: redis-%1$d, port: %1$d}, ".formatted(port));
@@ -124,13 +124,13 @@ record AlertNamespace(Installation installation, Kube kube) implements AutoClose
         awaitPod(name);
     }
 
-    /** Applies a node set on these ports of the servers that {@link #redis} has started with the name {@code redis}. */
-    void externalNodeSet(String name, Duration maxLease, int... ports) {
+    /** Applies a node set on these ports of the servers that {@link #startRedis} has started with the name {@code startRedis}. */
+    void applyExternalNodeSet(String name, Duration maxLease, int... ports) {
         var endpoints = new StringBuilder();
         for (int port : ports) {
             endpoints.append("\"redis.%s.svc:%d\", ".formatted(name(), port));
         }
-        nodeSet(name, "maxLeaseDuration: %ds, external: {endpoints: [%s]}".formatted(maxLease.toSeconds(), endpoints));
+        applyNodeSet(name, "maxLeaseDuration: %ds, external: {endpoints: [%s]}".formatted(maxLease.toSeconds(), endpoints));
     }
 
     /** Applies an admission policy that refuses the updates of a resource in this namespace, if they match a CEL expression. */
@@ -173,17 +173,17 @@ record AlertNamespace(Installation installation, Kube kube) implements AutoClose
     }
 
     /** Returns a selector for the series of a metric from this namespace. */
-    String series(String metric) {
+    String seriesSelector(String metric) {
         return metric + "{namespace=\"" + name() + "\"}";
     }
 
     /** Drops the packets that a pod sends to a TCP port. */
-    static void cut(Pod pod, int port) {
-        machine("cut-pod", pod.getSpec().getNodeName(), pod.getStatus().getPodIP(), Integer.toString(port));
+    static void dropPackets(Pod pod, int port) {
+        runMachineScript("cut-pod", pod.getSpec().getNodeName(), pod.getStatus().getPodIP(), Integer.toString(port));
     }
 
     /** Runs {@code e2e/cluster/machine}. */
-    static void machine(String... arguments) {
+    static void runMachineScript(String... arguments) {
         CommandLine.of(System.getenv("HOLDFAST_E2E_MACHINE")).with(arguments).output();
     }
 
@@ -192,6 +192,6 @@ record AlertNamespace(Installation installation, Kube kube) implements AutoClose
     public void close() {
         kubectl("delete validatingadmissionpolicybinding,validatingadmissionpolicy,validatingwebhookconfiguration "
                 + name() + " --ignore-not-found");
-        kube.end();
+        kube.deleteNamespaceAsync();
     }
 }

@@ -1,6 +1,6 @@
 package dev.holdfast.e2e;
 
-import static dev.holdfast.e2e.AlertNamespace.IDLE;
+import static dev.holdfast.e2e.AlertNamespace.IDLE_SCRIPT;
 import static dev.holdfast.e2e.AlertScenario.Phase.CLUSTER_WIDE;
 import static dev.holdfast.e2e.AlertScenario.Phase.NO_OPERATOR;
 import static dev.holdfast.e2e.Installation.OPERATOR_NAMESPACE;
@@ -16,10 +16,10 @@ import java.util.Map;
 final class AlertScenarios {
 
     /** The alerts that no scenario provokes. {@code e2e/README.md} gives the reason for each. */
-    static final List<String> NOT_PROVOKED = List.of("HoldfastHeapNearlyFull");
+    static final List<String> ALERTS_WITHOUT_SCENARIO = List.of("HoldfastHeapNearlyFull");
 
     /** The chart's values: a short quarantine, and a limit of 400 connections for each Redis node. */
-    static final Map<String, String> VALUES = Map.of(
+    static final Map<String, String> CHART_VALUES = Map.of(
             "clusterNodeSet.maxLeaseDuration", "15s",
             "clusterNodeSet.pods", "100",
             "clusterNodeSet.resources.limits.memory", "128Mi");
@@ -57,24 +57,24 @@ final class AlertScenarios {
                 noOperator());
     }
 
-    /** Returns {@link #VALUES} with a change of an immutable field of the cluster's Redis. */
+    /** Returns {@link #CHART_VALUES} with a change of an immutable field of the cluster's Redis. */
     static Map<String, String> refusedValues() {
-        var values = new HashMap<>(VALUES);
+        var values = new HashMap<>(CHART_VALUES);
         values.put("clusterNodeSet.tls", "Enabled");
         return values;
     }
 
     private static AlertScenario unhealthyApplication() {
         return AlertScenario.of("unhealthy", "HoldfastLockWithoutHolder").given(it -> {
-            it.lock("work", "appHealth: {httpGet: {path: /, port: 8080}}");
-            it.app("app", "work", IDLE);
+            it.applyLock("work", "appHealth: {httpGet: {path: /, port: 8080}}");
+            it.applyApp("app", "work", IDLE_SCRIPT);
         });
     }
 
     private static AlertScenario endedWorker() {
         return AlertScenario.of("worker", "HoldfastHolderWithoutWorker").given(it -> {
-            it.lock("work", "");
-            it.app("app", "work", """
+            it.applyLock("work", "");
+            it.applyApp("app", "work", """
                     until curl -sf -H 'Holdfast-Worker: first' $LOCKS/work/held; do sleep 1; done
                     sleep infinity
                     """);
@@ -85,20 +85,20 @@ final class AlertScenarios {
         return AlertScenario.of(
                         "cut-off", "HoldfastPodRunsWithoutLock", "HoldfastLeaseLost", "HoldfastPodWithoutQuorum")
                 .given(it -> {
-                    it.lock("work", "");
-                    it.app("holder", "work", IDLE, "holdfast.dev/start: WhenHeld", "");
+                    it.applyLock("work", "");
+                    it.applyApp("holder", "work", IDLE_SCRIPT, "holdfast.dev/start: WhenHeld", "");
                     it.awaitPod("holder");
-                    it.app("standby", "work", IDLE);
+                    it.applyApp("standby", "work", IDLE_SCRIPT);
                 })
                 .when((it, prometheus) -> {
-                    prometheus.awaitMatch(it.series("holdfast_lock_held") + " == 1");
-                    AlertNamespace.cut(it.awaitPod("holder"), 6379);
+                    prometheus.awaitMatch(it.seriesSelector("holdfast_lock_held") + " == 1");
+                    AlertNamespace.dropPackets(it.awaitPod("holder"), 6379);
                 });
     }
 
     private static AlertScenario labelAddedToRunningPod() {
         return AlertScenario.of("no-sidecar", "HoldfastPodWithoutSidecar").given(it -> {
-            it.lock("work", "");
+            it.applyLock("work", "");
             it.kube().apply("""
                     apiVersion: v1
                     kind: Pod
@@ -117,14 +117,14 @@ final class AlertScenarios {
         return AlertScenario.of("split", "HoldfastTooManyHolders", "HoldfastShardHasTwoOwners")
                 .withSideEffects("HoldfastClockRecovery")
                 .given(it -> {
-                    it.redis("redis", 1);
-                    it.redis("other", 1);
-                    it.externalNodeSet("split", Duration.ofSeconds(10), 6380);
-                    it.lock("work", "nodeSet: split");
-                    it.lock("shards", "nodeSet: split, mode: Shards, shards: 2");
+                    it.startRedis("redis", 1);
+                    it.startRedis("other", 1);
+                    it.applyExternalNodeSet("split", Duration.ofSeconds(10), 6380);
+                    it.applyLock("work", "nodeSet: split");
+                    it.applyLock("shards", "nodeSet: split, mode: Shards, shards: 2");
                     String poll = "while sleep 2; do curl -so /dev/null $LOCKS/shards; done";
-                    it.app("first", "work,shards", poll);
-                    it.app(
+                    it.applyApp("first", "work,shards", poll);
+                    it.applyApp(
                             "second",
                             "work,shards",
                             poll,
@@ -139,14 +139,14 @@ final class AlertScenarios {
         return AlertScenario.of("stalls", "HoldfastLeadershipFlaps", "HoldfastLeaseLost", "HoldfastMutexLeaseLost")
                 .withSideEffects("HoldfastClockRecovery", "HoldfastNoQuorum")
                 .given(it -> {
-                    it.redis("redis", 1);
-                    it.externalNodeSet("stalling", Duration.ofSeconds(10), 6380);
-                    it.lock("work", "nodeSet: stalling, leaseDuration: 2s");
-                    it.lock("keys", "nodeSet: stalling, leaseDuration: 2s, mode: Mutex");
-                    it.app("app", "work,keys", "while sleep 1; do curl -sN $LOCKS/keys/keys/one/hold; done");
+                    it.startRedis("redis", 1);
+                    it.applyExternalNodeSet("stalling", Duration.ofSeconds(10), 6380);
+                    it.applyLock("work", "nodeSet: stalling, leaseDuration: 2s");
+                    it.applyLock("keys", "nodeSet: stalling, leaseDuration: 2s, mode: Mutex");
+                    it.applyApp("app", "work,keys", "while sleep 1; do curl -sN $LOCKS/keys/keys/one/hold; done");
                 })
                 .when((it, prometheus) -> {
-                    prometheus.awaitMatch(it.series("holdfast_lock_held") + " == 1");
+                    prometheus.awaitMatch(it.seriesSelector("holdfast_lock_held") + " == 1");
                     it.exec("redis", "while redis-cli -p 6380 client pause 3000; do sleep 8; done >/dev/null 2>&1 &");
                 });
     }
@@ -156,13 +156,13 @@ final class AlertScenarios {
         return AlertScenario.of("slow-redis", "HoldfastRenewalsMissed")
                 .withSideEffects("HoldfastClockRecovery", "HoldfastNoQuorum", "HoldfastLeaseLost")
                 .given(it -> {
-                    it.redis("redis", 1);
-                    it.externalNodeSet("slow", Duration.ofSeconds(21), 6380);
-                    it.lock("work", "nodeSet: slow, leaseDuration: 21s");
-                    it.app("app", "work", IDLE);
+                    it.startRedis("redis", 1);
+                    it.applyExternalNodeSet("slow", Duration.ofSeconds(21), 6380);
+                    it.applyLock("work", "nodeSet: slow, leaseDuration: 21s");
+                    it.applyApp("app", "work", IDLE_SCRIPT);
                 })
                 .when((it, prometheus) -> {
-                    prometheus.awaitMatch(it.series("holdfast_lock_held") + " == 1");
+                    prometheus.awaitMatch(it.seriesSelector("holdfast_lock_held") + " == 1");
                     it.exec("redis", "while redis-cli -p 6380 client pause 11000; do sleep 20; done >/dev/null 2>&1 &");
                 });
     }
@@ -172,15 +172,15 @@ final class AlertScenarios {
         return AlertScenario.of("scaled", "HoldfastLeaseLost")
                 .withSideEffects("HoldfastNoQuorum")
                 .given(it -> {
-                    it.lock("work", "");
-                    it.app("app", "work", IDLE);
+                    it.applyLock("work", "");
+                    it.applyApp("app", "work", IDLE_SCRIPT);
                 })
                 .when((it, prometheus) -> {
-                    prometheus.awaitMatch(it.series("holdfast_lock_held") + " == 1");
-                    AlertNamespace.cut(it.awaitPod("app"), 6379);
+                    prometheus.awaitMatch(it.seriesSelector("holdfast_lock_held") + " == 1");
+                    AlertNamespace.dropPackets(it.awaitPod("app"), 6379);
                     prometheus.awaitMatch("ALERTS{alertname=\"HoldfastLeaseLost\", namespace=\"" + it.name() + "\"}");
                     it.kubectl("scale deployment app --replicas=0");
-                    prometheus.awaitMatch("absent(" + it.series("holdfast_lock_held") + ")");
+                    prometheus.awaitMatch("absent(" + it.seriesSelector("holdfast_lock_held") + ")");
                 });
     }
 
@@ -188,8 +188,8 @@ final class AlertScenarios {
     private static AlertScenario forgottenKeys() {
         return AlertScenario.of("keys", "HoldfastOrphanedKeys", "HoldfastMutexLeaseLost")
                 .given(it -> {
-                    it.lock("orphaned", "mode: Mutex");
-                    it.lock("limited", "mode: Mutex, maxHold: 2s");
+                    it.applyLock("orphaned", "mode: Mutex");
+                    it.applyLock("limited", "mode: Mutex, maxHold: 2s");
                     String script = """
                             acquire() { curl -sf $LOCKS/$1/keys/one/acquire -d '{"autoRenew":true}'; }
                             if mkdir /state/crashed; then
@@ -200,15 +200,15 @@ final class AlertScenarios {
                             while sleep 5; do acquire limited; done
                             """;
                     String second = "  - {name: second, image: %s, command: [bash, -c, 'trap exit TERM; %s & wait']}"
-                            .formatted(Images.app(), IDLE);
-                    it.app("app", "orphaned,limited", script, "", second);
+                            .formatted(Images.app(), IDLE_SCRIPT);
+                    it.applyApp("app", "orphaned,limited", script, "", second);
                 });
     }
 
     private static AlertScenario applicationThatNeverPolls() {
         return AlertScenario.of("no-polls", "HoldfastShardsWithoutOwner").given(it -> {
-            it.lock("shards", "mode: Shards, shards: 2");
-            it.app("app", "shards", IDLE);
+            it.applyLock("shards", "mode: Shards, shards: 2");
+            it.applyApp("app", "shards", IDLE_SCRIPT);
         });
     }
 
@@ -217,8 +217,8 @@ final class AlertScenarios {
         return AlertScenario.of("rare-polls", "HoldfastShardChangesOwner")
                 .withSideEffects("HoldfastShardsWithoutOwner")
                 .given(it -> {
-                    it.lock("shards", "mode: Shards, shards: 2");
-                    it.app("app", "shards", """
+                    it.applyLock("shards", "mode: Shards, shards: 2");
+                    it.applyApp("app", "shards", """
                             while true; do
                               until curl -s $LOCKS/shards | grep -q fencingToken; do sleep 0.5; done
                               while curl -s $LOCKS/shards/status | grep -q fencingToken; do sleep 1; done
@@ -232,12 +232,12 @@ final class AlertScenarios {
         return AlertScenario.of("lost-node", "HoldfastNodeNotVoting", "HoldfastNoSpareNode", "HoldfastNoQuorum")
                 .withSideEffects("HoldfastClockRecovery", "HoldfastLeaseLost", "HoldfastNodeSetNotReady")
                 .given(it -> {
-                    it.redis("redis", 5);
-                    it.externalNodeSet("five", Duration.ofSeconds(10), 6380, 6381, 6382, 6383, 6384);
-                    it.externalNodeSet("three", Duration.ofSeconds(10), 6380, 6381, 6382);
-                    it.externalNodeSet("one", Duration.ofSeconds(10), 6380);
-                    List.of("five", "three", "one").forEach(set -> it.lock(set, "nodeSet: " + set));
-                    it.app("app", "five,three,one", IDLE);
+                    it.startRedis("redis", 5);
+                    it.applyExternalNodeSet("five", Duration.ofSeconds(10), 6380, 6381, 6382, 6383, 6384);
+                    it.applyExternalNodeSet("three", Duration.ofSeconds(10), 6380, 6381, 6382);
+                    it.applyExternalNodeSet("one", Duration.ofSeconds(10), 6380);
+                    List.of("five", "three", "one").forEach(set -> it.applyLock(set, "nodeSet: " + set));
+                    it.applyApp("app", "five,three,one", IDLE_SCRIPT);
                 })
                 .when((it, prometheus) -> {
                     prometheus.awaitMatch(
@@ -248,7 +248,7 @@ final class AlertScenarios {
 
     private static AlertScenario redisOnOneMachine() {
         return AlertScenario.of("crowded", "HoldfastMajorityOnOneMachine")
-                .given(it -> it.nodeSet(
+                .given(it -> it.applyNodeSet(
                         "crowded",
                         "image: \"%s\", scheduling: {nodeSelector: {kubernetes.io/hostname: node2}}"
                                 .formatted(Images.redis().orElseThrow())));
@@ -258,8 +258,8 @@ final class AlertScenarios {
     private static AlertScenario leakedConnections() {
         return AlertScenario.of("connections", "HoldfastNodesExhausted")
                 .given(it -> {
-                    it.lock("work", "");
-                    it.app("app", "work", IDLE);
+                    it.applyLock("work", "");
+                    it.applyApp("app", "work", IDLE_SCRIPT);
                 })
                 .when((it, _) -> {
                     it.awaitPod("app");
@@ -283,8 +283,8 @@ final class AlertScenarios {
     private static AlertScenario recreatedServiceAccount() {
         return AlertScenario.of("account", "HoldfastPodConditionsFail")
                 .given(it -> {
-                    it.lock("work", "maxHold: 10s");
-                    it.app("app", "work", IDLE);
+                    it.applyLock("work", "maxHold: 10s");
+                    it.applyApp("app", "work", IDLE_SCRIPT);
                 })
                 .when((it, _) -> {
                     it.awaitPod("app");
@@ -296,8 +296,8 @@ final class AlertScenarios {
         return AlertScenario.of("quota", "HoldfastPodsRefused").given(it -> {
             it.kubectl("create quota full --hard=pods=0");
             it.kubectl("wait quota/full --for=jsonpath={.status.hard.pods}=0 --timeout=2m");
-            it.lock("work", "");
-            it.app("app", "work", IDLE);
+            it.applyLock("work", "");
+            it.applyApp("app", "work", IDLE_SCRIPT);
         });
     }
 
@@ -305,11 +305,11 @@ final class AlertScenarios {
     private static AlertScenario missingApplicationImage() {
         return AlertScenario.of("app-image", "HoldfastPodsPending")
                 .given(it -> {
-                    it.lock("work", "");
-                    it.app(
+                    it.applyLock("work", "");
+                    it.applyApp(
                             "app",
                             "work",
-                            IDLE,
+                            IDLE_SCRIPT,
                             "holdfast.dev/start: WhenHeld",
                             "  - {name: worker, image: holdfast-e2e/missing:local}");
                 })
@@ -318,19 +318,19 @@ final class AlertScenarios {
 
     private static AlertScenario unschedulablePod() {
         return AlertScenario.of("no-node", "HoldfastPodsPending").given(it -> {
-            it.lock("shards", "mode: Shards, shards: 2");
-            it.app("app", "shards", IDLE, "", "nodeSelector: {pool: missing}");
+            it.applyLock("shards", "mode: Shards, shards: 2");
+            it.applyApp("app", "shards", IDLE_SCRIPT, "", "nodeSelector: {pool: missing}");
         });
     }
 
     private static AlertScenario leaseTooLong() {
-        return AlertScenario.of("long-lease", "HoldfastLockNotReady").given(it -> it.lock("work", "leaseDuration: 5m"));
+        return AlertScenario.of("long-lease", "HoldfastLockNotReady").given(it -> it.applyLock("work", "leaseDuration: 5m"));
     }
 
     private static AlertScenario missingRedisImage() {
         return AlertScenario.of("no-image", "HoldfastNodeSetNotReady").given(it -> {
-            it.nodeSet("broken", "nodes: 1, image: \"holdfast-e2e/missing:local\"");
-            it.lock("work", "nodeSet: broken");
+            it.applyNodeSet("broken", "nodes: 1, image: \"holdfast-e2e/missing:local\"");
+            it.applyLock("work", "nodeSet: broken");
         });
     }
 
@@ -339,7 +339,7 @@ final class AlertScenarios {
         return AlertScenario.of("refused", "HoldfastConfigurationRefused", "HoldfastReconciliationsFail")
                 .withSideEffects("HoldfastLockNotReady")
                 .given(it -> it.refuseUpdates("holdfast.dev", "distributedlocks/status", "true"))
-                .when((it, _) -> it.lock("work", ""));
+                .when((it, _) -> it.applyLock("work", ""));
     }
 
     /**
@@ -352,8 +352,8 @@ final class AlertScenarios {
                 .withSideEffects("HoldfastLockWithoutHolder")
                 .given(it -> {
                     List<String> locks = List.of("a", "b", "c", "d");
-                    locks.forEach(lock -> it.lock(lock, "maxHold: 2s"));
-                    it.app(
+                    locks.forEach(lock -> it.applyLock(lock, "maxHold: 2s"));
+                    it.applyApp(
                             "app",
                             String.join(",", locks),
                             "perl -MIO::Socket::INET -e '$port = IO::Socket::INET->new(LocalPort => 8443, Listen => 99); sleep'");
@@ -390,7 +390,7 @@ final class AlertScenarios {
                     .getFirst()
                     .path("pod")
                     .asText();
-            AlertNamespace.cut(
+            AlertNamespace.dropPackets(
                     it.kube()
                             .client()
                             .pods()
@@ -411,20 +411,20 @@ final class AlertScenarios {
                             "",
                             "pods/status",
                             "object.metadata.name.startsWith('behind') && request.userInfo.username.endsWith(':default')");
-                    it.lock("shards", "mode: Shards, shards: 2");
-                    it.app(
+                    it.applyLock("shards", "mode: Shards, shards: 2");
+                    it.applyApp(
                             "current",
                             "shards",
                             "while sleep 2; do curl -so /dev/null $LOCKS/shards; done",
                             "",
                             "nodeName: node1");
                     it.awaitPod("current");
-                    it.app("behind", "shards", IDLE, "", "nodeName: node3");
+                    it.applyApp("behind", "shards", IDLE_SCRIPT, "", "nodeName: node3");
                 })
                 .when((it, _) -> {
                     it.awaitPod("behind");
-                    AlertNamespace.machine("pause-kubelet", "node3");
-                    it.lock("shards", "mode: Shards, shards: 4");
+                    AlertNamespace.runMachineScript("pause-kubelet", "node3");
+                    it.applyLock("shards", "mode: Shards, shards: 4");
                 });
     }
 
@@ -433,8 +433,8 @@ final class AlertScenarios {
         return AlertScenario.of("restart", "HoldfastClockRecovery")
                 .in(CLUSTER_WIDE)
                 .given(it -> {
-                    it.lock("work", "");
-                    it.app("app", "work", IDLE, "", "nodeName: node1");
+                    it.applyLock("work", "");
+                    it.applyApp("app", "work", IDLE_SCRIPT, "", "nodeName: node1");
                 })
                 .when((it, _) -> {
                     try (Kube operator = it.installation().operator()) {
@@ -463,7 +463,7 @@ final class AlertScenarios {
                                         .forEach(rule -> rule.getVerbs().remove("get"));
                                 return role;
                             });
-                    it.app("app", "work", IDLE);
+                    it.applyApp("app", "work", IDLE_SCRIPT);
                 });
     }
 

@@ -10,7 +10,7 @@ import java.time.Instant;
 final class BusyLoops {
 
     /** The loops end by themselves, because otherwise a gap might never end. */
-    static final Duration LONGEST = Duration.ofSeconds(75);
+    static final Duration MAX_BUSY_TIME = Duration.ofSeconds(75);
 
     /** Starts four loops in the background. They are busy until the time in a file. */
     static final String SCRIPT = "for _ in 1 2 3 4; do while sleep 1; do"
@@ -20,7 +20,7 @@ final class BusyLoops {
 
     /** Makes the loops of all pods busy, until the site is repaired. */
     static void start(Site site) {
-        runUntil(Instant.now().plus(LONGEST));
+        runUntil(Instant.now().plus(MAX_BUSY_TIME));
         site.onRepair(() -> runUntil(Instant.EPOCH));
     }
 
@@ -45,14 +45,14 @@ final class BusyLoops {
                           resources: {requests: {cpu: 1400m}}
                           volumeMounts: [{name: shared, mountPath: /shared}]
                       volumes: [{name: shared, hostPath: {path: '%s'}}]
-                """.formatted(ElectorApp.NOT_THE_CONTROL_PLANE, Images.app(), SCRIPT, ElectorApp.SHARED));
+                """.formatted(ElectorApp.NOT_THE_CONTROL_PLANE, Images.app(), SCRIPT, ElectorApp.SHARED_FOLDER));
         site.onRepair(() -> site.kubectl(kube.namespace()).output("delete", "daemonset/neighbor"));
         site.kubectl(kube.namespace()).output("rollout", "status", "daemonset/neighbor");
     }
 
     private static void runUntil(Instant end) {
         try {
-            Files.writeString(ElectorApp.SHARED.resolve("busy"), end.getEpochSecond() + "\n");
+            Files.writeString(ElectorApp.SHARED_FOLDER.resolve("busy"), end.getEpochSecond() + "\n");
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -15,19 +15,19 @@ import org.jspecify.annotations.Nullable;
  */
 record CallLog(List<Call> calls) {
 
-    private static final int FIELDS = 5;
+    private static final int FIELD_COUNT = 5;
     private static final String NO_STATUS = "-";
     private static final int OK = 200;
 
     /**
      * One call.
      *
-     * @param began in milliseconds of the client's monotonic clock
-     * @param ended in milliseconds of the same clock
+     * @param startMillis in milliseconds of the client's monotonic clock
+     * @param endMillis in milliseconds of the same clock
      * @param leader the pod that answered as the leader; null if there was no answer, or the pod does not lead
      */
     record Call(
-            long began, long ended, int status, @Nullable Leader leader) {}
+            long startMillis, long endMillis, int status, @Nullable Leader leader) {}
 
     /** Reads the calls of service-caller.pl to one of its targets. */
     static CallLog parse(Stream<String> lines, String target) {
@@ -38,8 +38,8 @@ record CallLog(List<Call> calls) {
     }
 
     private static String[] fields(String line) {
-        String[] fields = line.split(" ", FIELDS);
-        if (fields.length < FIELDS) {
+        String[] fields = line.split(" ", FIELD_COUNT);
+        if (fields.length < FIELD_COUNT) {
             throw new IllegalArgumentException("not a call: " + line);
         }
         return fields;
@@ -60,12 +60,12 @@ record CallLog(List<Call> calls) {
     }
 
     /** Returns how many calls were answered with status 200. */
-    long answers() {
+    long successCount() {
         return calls.stream().filter(call -> call.status == OK).count();
     }
 
     Leaders leaders() {
-        return Leaders.of(ledCalls().map(Call::leader).toList());
+        return Leaders.of(callsServedByLeader().map(Call::leader).toList());
     }
 
     int handovers() {
@@ -78,11 +78,11 @@ record CallLog(List<Call> calls) {
 
     /** Returns the longest time without an answer of a leader, from the first such answer to the end of the log. */
     Duration longestGap() {
-        List<Long> answered = new ArrayList<>(ledCalls().map(Call::ended).toList());
+        List<Long> answered = new ArrayList<>(callsServedByLeader().map(Call::endMillis).toList());
         if (answered.isEmpty()) {
             throw new IllegalStateException("no leader ever answered in " + calls.size() + " calls");
         }
-        answered.add(calls.getLast().ended);
+        answered.add(calls.getLast().endMillis);
         long longest = 0;
         for (int i = 1; i < answered.size(); i++) {
             longest = Math.max(longest, answered.get(i) - answered.get(i - 1));
@@ -92,26 +92,26 @@ record CallLog(List<Call> calls) {
 
     /** Returns when a leader with a greater token first answered, by the client's clock. Returns null if none did. */
     @Nullable
-    Long firstAnswerAfter(long token) {
-        return ledCalls()
+    Long firstResponseAfterToken(long token) {
+        return callsServedByLeader()
                 .filter(call -> Objects.requireNonNull(call.leader).token() > token)
-                .map(Call::ended)
+                .map(Call::endMillis)
                 .findFirst()
                 .orElse(null);
     }
 
     /** Returns the leader that answered the last call, or null. */
     @Nullable
-    Leader last() {
+    Leader lastLeader() {
         return calls.isEmpty() ? null : calls.getLast().leader;
     }
 
     /** Returns the log without its first calls. */
-    CallLog after(int count) {
+    CallLog skipFirst(int count) {
         return new CallLog(calls.subList(Math.min(count, calls.size()), calls.size()));
     }
 
-    private Stream<Call> ledCalls() {
+    private Stream<Call> callsServedByLeader() {
         return calls.stream().filter(call -> Objects.nonNull(call.leader));
     }
 }

@@ -56,20 +56,20 @@ record Campaign(Site site) {
                 .toList();
         Instant began = Instant.now();
         try {
-            together(runs, run -> {
+            runStepInParallel(runs, run -> {
                 run.trial.start();
                 run.incident.prepare().accept(run.trial);
             });
-            awaitCalm(runs);
+            awaitCleanup(runs);
             // A gap depends on the time since the last renewal.
             Site.sleep(Duration.ofMillis(ThreadLocalRandom.current().nextLong(1000, 4333)));
-            together(runs, run -> run.trial.begin());
-            together(runs, run -> {
-                run.incident.inflict().accept(run.trial);
-                run.trial.end();
+            runStepInParallel(runs, run -> run.trial.startMeasurement());
+            runStepInParallel(runs, run -> {
+                run.incident.inject().accept(run.trial);
+                run.trial.endMeasurement();
             });
             site.repair();
-            CampaignLogs.keep(site, incidents.getFirst().id(), began);
+            CampaignLogs.save(site, incidents.getFirst().id(), began);
             return runs.stream()
                     .map(run -> run.attempt(Run::measure))
                     .map(run ->
@@ -83,7 +83,7 @@ record Campaign(Site site) {
     }
 
     /** Does a step of all trials that have not failed, and waits for all of them. */
-    private static void together(List<Run> runs, Consumer<Run> step) {
+    private static void runStepInParallel(List<Run> runs, Consumer<Run> step) {
         runs.stream()
                 .filter(run -> run.failures.isEmpty())
                 .gather(Gatherers.mapConcurrent(runs.size(), run -> run.attempt(step)))
@@ -91,10 +91,10 @@ record Campaign(Site site) {
     }
 
     /** Waits until nothing is left of earlier trials. */
-    private void awaitCalm(List<Run> runs) {
+    private void awaitCleanup(List<Run> runs) {
         List<String> names = runs.stream().map(run -> run.trial.name()).toList();
-        Site.soon("the end of earlier trials' pods").until(() -> endPodsExcept(names));
-        site.awaitWell();
+        Site.eventually("the end of earlier trials' pods").until(() -> endPodsExcept(names));
+        site.awaitHealthy();
     }
 
     /** Shortens the grace period of all other trials' pods. Returns whether they were gone already. */

@@ -15,7 +15,7 @@ final class CampaignLogs {
 
     private CampaignLogs() {}
 
-    static void keep(Site site, String event, Instant since) {
+    static void save(Site site, String event, Instant since) {
         if (Executables.has("kubectl")) {
             // After a restart, the beginning of the event is in the log of the previous container.
             String script = """

@@ -40,10 +40,10 @@ final class CampaignReport {
                 "\t",
                 outcome.incident().id(),
                 outcome.incident().description(),
-                outcome.competitor().words(),
-                words(outcome.bounds()),
+                outcome.competitor().displayName(),
+                formatLimits(outcome.bounds()),
                 outcome.failures().isEmpty() ? verdict(outcome, outcome.bounds()) : "failed",
-                words(outcome.aims()),
+                formatLimits(outcome.aims()),
                 verdict(outcome, outcome.aims()),
                 each(figure -> Optional.ofNullable(outcome.figures().get(figure))
                         .map(Duration::toMillis)
@@ -52,7 +52,7 @@ final class CampaignReport {
                 setting)));
     }
 
-    private static String words(List<Limit> limits) {
+    private static String formatLimits(List<Limit> limits) {
         return limits.stream().map(Limit::toString).collect(joining(", "));
     }
 
@@ -60,7 +60,7 @@ final class CampaignReport {
         if (limits.isEmpty()) {
             return "";
         }
-        return limits.stream().allMatch(outcome::keeps) ? "yes" : "no";
+        return limits.stream().allMatch(outcome::meets) ? "yes" : "no";
     }
 
     /**

@@ -19,14 +19,14 @@ import java.util.regex.Pattern;
  * file system and clock.
  */
 final class CeleryBeat {
-    static final Duration PATIENCE = Duration.ofMinutes(3);
+    static final Duration AWAIT_TIMEOUT = Duration.ofMinutes(3);
     private static final Path MANIFESTS = Example.named("celery-beat").folder().resolve("manifests");
 
     private final Kube kube;
     private final Path folder;
 
-    /** @param at in milliseconds */
-    record Step(long at, String pod, long token) {}
+    /** @param atMillis in milliseconds */
+    record Step(long atMillis, String pod, long token) {}
 
     CeleryBeat(Kube kube, Path folder) throws IOException {
         this.kube = kube;
@@ -65,7 +65,7 @@ final class CeleryBeat {
     }
 
     /** The steps that a scheduler took after another one had begun. */
-    List<Step> lateSteps() {
+    List<Step> overlappingSteps() {
         List<String> runs = new ArrayList<>();
         List<Step> late = new ArrayList<>();
         for (Step step : steps()) {
@@ -80,12 +80,12 @@ final class CeleryBeat {
     }
 
     Duration longestGapSince(Step first) {
-        long last = first.at;
+        long last = first.atMillis;
         long longest = 0;
         for (Step step : steps()) {
-            if (step.at > last) {
-                longest = Math.max(longest, step.at - last);
-                last = step.at;
+            if (step.atMillis > last) {
+                longest = Math.max(longest, step.atMillis - last);
+                last = step.atMillis;
             }
         }
         return Duration.ofMillis(longest);
@@ -95,14 +95,14 @@ final class CeleryBeat {
     Step awaitSteps(Predicate<Step> kind) {
         int seen = steps().size();
         return await("tasks")
-                .atMost(PATIENCE)
+                .atMost(AWAIT_TIMEOUT)
                 .pollInterval(Duration.ofMillis(500))
                 .until(() -> steps().stream().skip(seen).filter(kind).toList(), found -> found.size() >= 10)
                 .getLast();
     }
 
     /** Changes how a pod's scheduler behaves; see tasks.py. */
-    void make(String pod, String behavior) throws IOException {
+    void setBehavior(String pod, String behavior) throws IOException {
         Files.writeString(folder.resolve(pod + '.' + behavior), "");
         awaitSteps(_ -> true);
     }
@@ -125,7 +125,7 @@ final class CeleryBeat {
     /** Waits until one scheduler works, no pod ends, and another pod's supervisor waits. */
     Step awaitStandby() {
         await("a standby")
-                .atMost(PATIENCE)
+                .atMost(AWAIT_TIMEOUT)
                 .pollInterval(Duration.ofSeconds(1))
                 .until(
                         this::pods,

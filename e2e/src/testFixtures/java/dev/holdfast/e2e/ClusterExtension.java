@@ -20,22 +20,22 @@ import org.testcontainers.DockerClientFactory;
 final class ClusterExtension implements ExecutionCondition, ParameterResolver, AfterTestExecutionCallback {
 
     private static final Namespace NAMESPACE = Namespace.create(ClusterExtension.class);
-    private static final String KUBECONFIG = "HOLDFAST_E2E_KUBECONFIG";
-    private static final String LOAD = "HOLDFAST_E2E_LOAD";
-    private static final String HOW =
+    private static final String KUBECONFIG_VARIABLE = "HOLDFAST_E2E_KUBECONFIG";
+    private static final String LOAD_COMMAND_VARIABLE = "HOLDFAST_E2E_LOAD";
+    private static final String SETUP_HINT =
             "e2e tests are skipped, because there is no cluster; run e2e/gate as root, start Docker, or set "
-                    + KUBECONFIG + " to a cluster's kubeconfig and " + LOAD
+                    + KUBECONFIG_VARIABLE + " to a cluster's kubeconfig and " + LOAD_COMMAND_VARIABLE
                     + " to a command that loads an image's tar into it";
 
     @Override
     public ConditionEvaluationResult evaluateExecutionCondition(ExtensionContext context) {
-        if (isNamed()
+        if (isClusterConfigured()
                 || context.getRoot()
                         .getStore(NAMESPACE)
-                        .getOrComputeIfAbsent("docker", _ -> isDocker(), Boolean.class)) {
+                        .getOrComputeIfAbsent("docker", _ -> isDockerAvailable(), Boolean.class)) {
             return ConditionEvaluationResult.enabled("there is a cluster");
         }
-        return ConditionEvaluationResult.disabled(HOW);
+        return ConditionEvaluationResult.disabled(SETUP_HINT);
     }
 
     @Override
@@ -69,27 +69,27 @@ final class ClusterExtension implements ExecutionCondition, ParameterResolver, A
     }
 
     private static Cluster find() {
-        String kubeconfig = environment(KUBECONFIG);
+        String kubeconfig = environment(KUBECONFIG_VARIABLE);
         if (kubeconfig == null) {
             return K3sCluster.start();
         }
-        String loader = environment(LOAD);
+        String loader = environment(LOAD_COMMAND_VARIABLE);
         if (loader == null) {
-            throw new IllegalStateException(KUBECONFIG + " is set, but " + LOAD
+            throw new IllegalStateException(KUBECONFIG_VARIABLE + " is set, but " + LOAD_COMMAND_VARIABLE
                     + " is not; set it to a command that loads an image's tar into that cluster");
         }
-        return new GivenCluster(Path.of(kubeconfig), loader);
+        return new ExistingCluster(Path.of(kubeconfig), loader);
     }
 
-    private static boolean isNamed() {
-        return environment(KUBECONFIG) != null;
+    private static boolean isClusterConfigured() {
+        return environment(KUBECONFIG_VARIABLE) != null;
     }
 
     /** Prints how to provide a cluster if there is no Docker. The result is stored, so this happens once. */
-    private static boolean isDocker() {
+    private static boolean isDockerAvailable() {
         boolean docker = DockerClientFactory.instance().isDockerAvailable();
         if (!docker) {
-            System.out.println(HOW);
+            System.out.println(SETUP_HINT);
         }
         return docker;
     }

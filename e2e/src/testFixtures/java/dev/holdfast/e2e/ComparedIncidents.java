@@ -21,7 +21,7 @@ import java.util.stream.Stream;
  */
 final class ComparedIncidents {
 
-    private static final Duration OUTAGE = Duration.ofMinutes(1);
+    private static final Duration OUTAGE_DURATION = Duration.ofMinutes(1);
     private static final Duration APART = Duration.ofSeconds(20);
 
     /** By then, deleted Redis pods vote again for a lease of ten seconds. */
@@ -34,8 +34,8 @@ final class ComparedIncidents {
     private static final Duration AFTER_WARM_UP = Duration.ofSeconds(65);
 
     static final Incident ROLLOUT = of("rollout", "a rollout", Incidents::rollOut)
-            .within(GapBounds.RESIGNED)
-            .aiming(GAP.atMost(0.5));
+            .withBounds(GapBounds.RESIGNED)
+            .withAims(GAP.atMost(0.5));
 
     private ComparedIncidents() {}
 
@@ -49,63 +49,63 @@ final class ComparedIncidents {
     private static Stream<Incident> ofOneFailure() {
         return Stream.of(
                 ROLLOUT,
-                of("crash", "the application crashes", ComparedIncidents::crash).within(GapBounds.WORKER_FAILED),
+                of("crash", "the application crashes", ComparedIncidents::crash).withBounds(GapBounds.WORKER_FAILED),
                 of("second-crash", "the application crashes again", ComparedIncidents::crash)
-                        .after(trial -> {
-                            trial.begin();
+                        .withPreparation(trial -> {
+                            trial.startMeasurement();
                             crash(trial);
                             trial.findHolder();
                         })
-                        .within(GapBounds.WORKER_FAILED),
-                of("freeze", "the application freezes", Incidents::freeze).within(GapBounds.WORKER_FAILED),
+                        .withBounds(GapBounds.WORKER_FAILED),
+                of("freeze", "the application freezes", Incidents::freeze).withBounds(GapBounds.WORKER_FAILED),
                 of(
                                 "hanging",
                                 "a release hangs before it campaigns, then the holder's pod is deleted",
                                 Incidents::deleteHolder)
-                        .after(trial -> {
-                            trial.releaseBadly(Revision.HANGING);
-                            trial.watch(AFTER_START);
+                        .withPreparation(trial -> {
+                            trial.startStuckRollout(Revision.HANGING);
+                            trial.observeFor(AFTER_START);
                         })
                         // As in a rollout, which deletes the holder without such a pod.
-                        .within(GapBounds.RESIGNED)
-                        .aiming(GAP.atMost(0.5))
-                        .checking(ComparedIncidents::workMovesOnce),
+                        .withBounds(GapBounds.RESIGNED)
+                        .withAims(GAP.atMost(0.5))
+                        .withCheck(ComparedIncidents::workMovesOnce),
                 of(
                                 "unready",
                                 "the holder fails its readiness probe (the gap of its Service)",
                                 ComparedIncidents::turnUnready)
-                        .among(List.of(HOLDFAST))
-                        .with(Trait.SERVES)
-                        .after(trial -> trial.watch(AFTER_WARM_UP))
-                        .within(GapBounds.UNREADY)
-                        .aiming(GAP.atMost(20))
-                        .checking(ComparedIncidents::workMovesOnce),
+                        .withCompetitors(List.of(HOLDFAST))
+                        .withTraits(Trait.SERVES_TRAFFIC)
+                        .withPreparation(trial -> trial.observeFor(AFTER_WARM_UP))
+                        .withBounds(GapBounds.UNREADY)
+                        .withAims(GAP.atMost(20))
+                        .withCheck(ComparedIncidents::workMovesOnce),
                 of("drain", "the holder's Kubernetes node is drained", trial -> {
-                            trial.site().once(site -> site.drain(trial.victim()));
+                            trial.site().injectSharedFault(site -> site.drain(trial.victim()));
                             trial.awaitNextHolder();
                         })
-                        .on(Site::anyBreakable)
-                        .within(GapBounds.RESIGNED),
+                        .withVictim(Site::anyBreakableMachine)
+                        .withBounds(GapBounds.RESIGNED),
                 of("machine-lost", "the holder's Kubernetes node is lost", Incidents::loseMachine)
-                        .on(Site::anyBreakable)
-                        .within(GapBounds.EXPIRED),
+                        .withVictim(Site::anyBreakableMachine)
+                        .withBounds(GapBounds.EXPIRED),
                 ofSite(
                                 "no-api-server",
                                 "a minute without the API server",
-                                OUTAGE,
-                                site -> site.shell().freezeApiServer(OUTAGE))
-                        .within(GapBounds.UNDISTURBED)
-                        .aiming(GAP.atMost(0.5)),
-                ofSite("silent", "the pods' connections to the API server go silent", APART, Site::forgetConnections)
-                        .within(GapBounds.UNDISTURBED)
-                        .aiming(GAP.atMost(0.5)),
+                                OUTAGE_DURATION,
+                                site -> site.shell().freezeApiServer(OUTAGE_DURATION))
+                        .withBounds(GapBounds.UNDISTURBED)
+                        .withAims(GAP.atMost(0.5)),
+                ofSite("silent", "the pods' connections to the API server go silent", APART, Site::blackholeApiServerConnections)
+                        .withBounds(GapBounds.UNDISTURBED)
+                        .withAims(GAP.atMost(0.5)),
                 of("silent-service", "the same, and the holder is deleted (the gap of its Service)", trial -> {
-                            trial.site().once(Site::forgetConnections);
+                            trial.site().injectSharedFault(Site::blackholeApiServerConnections);
                             Incidents.deleteHolder(trial);
                         })
-                        .among(List.of(HOLDFAST))
-                        .with(Trait.SERVES)
-                        .within(GapBounds.SILENT_SERVICE));
+                        .withCompetitors(List.of(HOLDFAST))
+                        .withTraits(Trait.SERVES_TRAFFIC)
+                        .withBounds(GapBounds.SILENT_SERVICE));
     }
 
     /** These and the following events have no bound, because their gaps depend on how soon machines and pods start. */
@@ -114,7 +114,7 @@ final class ComparedIncidents {
                         "reboot-and-loss",
                         "one Kubernetes node reboots, then the holder's is lost",
                         ComparedIncidents::rebootAndLose)
-                .on(Site::anyBreakable);
+                .withVictim(Site::anyBreakableMachine);
         return Stream.of(
                 List.of(ofSite("two-redis-pods", "two Redis pods are deleted, 20 s apart", LEASE, site -> {
                     site.deleteRedisPods(pods -> pods.subList(0, 1));
@@ -136,7 +136,7 @@ final class ComparedIncidents {
                 ofSite("three-reboots", "all three Kubernetes nodes reboot", LEASE, ComparedIncidents::rebootAll),
                 ofSite("all-pods", "all pods of the cluster are deleted", LEASE, Site::deleteAllPods),
                 of("no-dns", "the application's pods are deleted while DNS is frozen", trial -> {
-                    trial.site().once(site -> {
+                    trial.site().injectSharedFault(site -> {
                         site.shell().signalDns("STOP");
                         site.onRepair(() -> site.shell().signalDns("CONT"));
                     });
@@ -156,7 +156,7 @@ final class ComparedIncidents {
 
     /** These events have no bound, because the manual promises nothing to a sidecar that lacks CPU. */
     private static Stream<List<Incident>> ofBusyCores() {
-        Incident busy = ofSite("busy", "the application uses all CPU", BusyLoops.LONGEST, BusyLoops::start);
+        Incident busy = ofSite("busy", "the application uses all CPU", BusyLoops.MAX_BUSY_TIME, BusyLoops::start);
         Incident busyDeleted = of(
                 "busy-deleted",
                 "the application uses all CPU, and the holder is deleted",
@@ -176,37 +176,37 @@ final class ComparedIncidents {
 
     /** Only two applications with 850m fit on a machine with two cores. */
     private static Stream<List<Incident>> inPairs(Incident incident) {
-        Incident busy = incident.with(Trait.BUSY);
+        Incident busy = incident.withTraits(Trait.BUSY);
         Incident small = busy.named(incident.id() + "-10m", "the same, with a CPU request of 10m for the sidecar")
-                .with(Trait.SMALL_REQUEST);
+                .withTraits(Trait.SMALL_SIDECAR_CPU_REQUEST);
         return Stream.of(
-                List.of(busy.among(List.of(HOLDFAST, CLIENT_GO))),
-                List.of(busy.among(List.of(CLIENT_GO_EQUAL)), small.among(List.of(HOLDFAST))));
+                List.of(busy.withCompetitors(List.of(HOLDFAST, CLIENT_GO))),
+                List.of(busy.withCompetitors(List.of(CLIENT_GO_EQUAL)), small.withCompetitors(List.of(HOLDFAST))));
     }
 
     private static List<Incident> alsoWithWholeQuarantine(Incident incident) {
         return List.of(
                 incident,
                 incident.named(incident.id() + "-whole", "the same, in a namespace that keeps the whole quarantine")
-                        .with(Trait.WHOLE_QUARANTINE)
-                        .among(List.of(HOLDFAST)));
+                        .withTraits(Trait.FULL_QUARANTINE)
+                        .withCompetitors(List.of(HOLDFAST)));
     }
 
     private static Incident of(String id, String description, Consumer<Trial> inflict) {
-        return Incident.of(id, description, inflict).among(Competitor.COMPARED);
+        return Incident.of(id, description, inflict).withCompetitors(Competitor.COMPARED);
     }
 
     /** @param watch a holder that still works so long after the fault has outlasted it */
     private static Incident ofSite(String id, String description, Duration watch, Consumer<Site> fault) {
         return of(id, description, trial -> {
-            trial.site().once(fault);
-            trial.watch(watch);
+            trial.site().injectSharedFault(fault);
+            trial.observeFor(watch);
         });
     }
 
     private static Consumer<Trial> whileBusy(Consumer<Site> prepare, Consumer<Trial> event) {
         return trial -> {
-            trial.site().once(prepare.andThen(BusyLoops::start).andThen(_ -> Site.sleep(Duration.ofSeconds(7))));
+            trial.site().injectSharedFault(prepare.andThen(BusyLoops::start).andThen(_ -> Site.sleep(Duration.ofSeconds(7))));
             event.accept(trial);
         };
     }
@@ -220,11 +220,11 @@ final class ComparedIncidents {
     }
 
     private static void crash(Trial trial) {
-        Incidents.endApplication(trial, "KILL");
+        Incidents.signalApplication(trial, "KILL");
     }
 
     private static void turnUnready(Trial trial) {
-        trial.kube().exec(trial.first().pod(), "app", "touch", "/tmp/unready");
+        trial.kube().exec(trial.initialHolder().pod(), "app", "touch", "/tmp/unready");
         trial.awaitNextHolder();
     }
 
@@ -233,11 +233,11 @@ final class ComparedIncidents {
         assertThat(timeline.work().leaders().inOrder())
                 .as("the holders")
                 .hasSize(2)
-                .startsWith(trial.first());
+                .startsWith(trial.initialHolder());
     }
 
     private static void rebootTwo(Site site) {
-        site.reboot(site.breakable());
+        site.reboot(site.breakableMachines());
     }
 
     private static void rebootAll(Site site) {
@@ -245,9 +245,9 @@ final class ComparedIncidents {
     }
 
     private static void rebootAndLose(Trial trial) {
-        trial.site().once(site -> {
+        trial.site().injectSharedFault(site -> {
             Instant later = Instant.now().plus(APART);
-            site.reboot(site.breakable().stream()
+            site.reboot(site.breakableMachines().stream()
                     .filter(machine -> !machine.equals(trial.victim()))
                     .toList());
             Site.sleep(Duration.between(Instant.now(), later));

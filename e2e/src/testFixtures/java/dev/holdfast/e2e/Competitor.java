@@ -18,16 +18,16 @@ enum Competitor {
     /** These run the same Go program. */
     static final List<Competitor> COMPARED = List.of(HOLDFAST, CLIENT_GO, CLIENT_GO_EQUAL);
 
-    private final String words;
+    private final String displayName;
     private final String flag;
 
     Competitor(String words, String flag) {
-        this.words = words;
+        this.displayName = words;
         this.flag = flag;
     }
 
-    String words() {
-        return words;
+    String displayName() {
+        return displayName;
     }
 
     /** The value of {@code -elector} for the Go program. */

@@ -37,7 +37,7 @@ record Dashboard(JsonNode json) {
     }
 
     /** Returns the query that Grafana sends if all namespaces and locks are selected. */
-    static String sent(JsonNode target) {
+    static String expandedQuery(JsonNode target) {
         return target.at("/expr")
                 .asText()
                 .replace("$__rate_interval", "1m")

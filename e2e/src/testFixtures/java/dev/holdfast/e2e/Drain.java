@@ -9,9 +9,9 @@ import java.util.concurrent.TimeUnit;
 import org.awaitility.Awaitility;
 
 /** Evicts pods, as {@code kubectl drain} does. A disruption budget can refuse an eviction. */
-record Drain(Kube kube, KubernetesClient impatient) implements AutoCloseable {
+record Drain(Kube kube, KubernetesClient clientWithoutRetries) implements AutoCloseable {
 
-    private static final Duration PATIENCE = Duration.ofMinutes(2);
+    private static final Duration AWAIT_TIMEOUT = Duration.ofMinutes(2);
 
     static Drain of(Kube kube) {
         // The client must not retry, because the tests check whether an eviction is refused.
@@ -26,13 +26,13 @@ record Drain(Kube kube, KubernetesClient impatient) implements AutoCloseable {
 
     /** Returns whether the eviction was accepted. A disruption budget that allows no disruption refuses it. */
     boolean evict(String pod) {
-        return impatient.pods().inNamespace(kube.namespace()).withName(pod).evict();
+        return clientWithoutRetries.pods().inNamespace(kube.namespace()).withName(pod).evict();
     }
 
     /** Retries the eviction until it is accepted, and waits until the pod is gone. */
     void evictEventually(String pod) {
         Awaitility.await("eviction of " + pod)
-                .atMost(PATIENCE)
+                .atMost(AWAIT_TIMEOUT)
                 .pollDelay(Duration.ZERO)
                 .pollInterval(Duration.ofSeconds(1))
                 .until(() -> evict(pod));
@@ -44,11 +44,11 @@ record Drain(Kube kube, KubernetesClient impatient) implements AutoCloseable {
                 .pods()
                 .inNamespace(kube.namespace())
                 .withName(pod)
-                .waitUntilCondition(Objects::isNull, PATIENCE.toSeconds(), TimeUnit.SECONDS);
+                .waitUntilCondition(Objects::isNull, AWAIT_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
     }
 
     /** Creates a disruption budget for the pods of a workload, and waits until its controller has counted them. */
-    void budget(String app, String limit) {
+    void createDisruptionBudget(String app, String limit) {
         kube.apply("""
                 apiVersion: policy/v1
                 kind: PodDisruptionBudget
@@ -58,7 +58,7 @@ record Drain(Kube kube, KubernetesClient impatient) implements AutoCloseable {
                   selector: {matchLabels: {app: %1$s}}
                 """.formatted(app, limit));
         Awaitility.await("the disruption budget counts its pods")
-                .atMost(PATIENCE)
+                .atMost(AWAIT_TIMEOUT)
                 .until(() -> {
                     var budget = kube.resource("policy/v1", "PodDisruptionBudget", app);
                     return budget.at("/status/observedGeneration").asLong()
@@ -69,6 +69,6 @@ record Drain(Kube kube, KubernetesClient impatient) implements AutoCloseable {
 
     @Override
     public void close() {
-        impatient.close();
+        clientWithoutRetries.close();
     }
 }

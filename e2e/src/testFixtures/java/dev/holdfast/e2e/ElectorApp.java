@@ -16,7 +16,7 @@ import java.util.Set;
 record ElectorApp(String name, Set<Trait> traits, Competitor competitor) implements TrialApp {
 
     /** The pods find this folder at /shared. */
-    static final Path SHARED = Project.ROOT.resolve("e2e/target/campaign/shared");
+    static final Path SHARED_FOLDER = Project.ROOT.resolve("e2e/target/campaign/shared");
 
     static final String NOT_THE_CONTROL_PLANE =
             "requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [{matchExpressions:"
@@ -30,7 +30,7 @@ record ElectorApp(String name, Set<Trait> traits, Competitor competitor) impleme
         CommandLine.bash(
                         Project.ROOT,
                         "CGO_ENABLED=0 go build -C benchmarks/elector -trimpath -buildvcs=false -o '%s/elector'"
-                                .formatted(SHARED))
+                                .formatted(SHARED_FOLDER))
                 .timeout(Duration.ofMinutes(15))
                 .output();
     }
@@ -55,8 +55,8 @@ record ElectorApp(String name, Set<Trait> traits, Competitor competitor) impleme
                 spec: {mode: Mutex%2$s}
                 """.formatted(
                 name,
-                traits.contains(Trait.WHOLE_QUARANTINE) ? "" : ", maxLeaseDuration: 10s",
-                traits.contains(Trait.SERVES) ? "exposure: {service: {ports: [{port: 80, targetPort: 8080}]}}" : "",
+                traits.contains(Trait.FULL_QUARANTINE) ? "" : ", maxLeaseDuration: 10s",
+                traits.contains(Trait.SERVES_TRAFFIC) ? "exposure: {service: {ports: [{port: 80, targetPort: 8080}]}}" : "",
                 lockDelay());
         return competitor.hasSidecar() ? locks : """
                 apiVersion: rbac.authorization.k8s.io/v1
@@ -75,7 +75,7 @@ record ElectorApp(String name, Set<Trait> traits, Competitor competitor) impleme
     @Override
     public String deployment(Revision revision, int replicas, Optional<String> victim) {
         boolean isBusy = traits.contains(Trait.BUSY);
-        boolean serves = traits.contains(Trait.SERVES);
+        boolean serves = traits.contains(Trait.SERVES_TRAFFIC);
         // A release that hangs adds one pod, beside one of the two that work, and its rollout gets no further.
         boolean hangs = revision == Revision.HANGING;
         return """
@@ -121,12 +121,12 @@ record ElectorApp(String name, Set<Trait> traits, Competitor competitor) impleme
                         competitor.hasSidecar() ? ", holdfast.dev/inject: 'true'" : "",
                         competitor.hasSidecar() ? annotations() : "",
                         NOT_THE_CONTROL_PLANE,
-                        victim.map(ScriptApp::preferring).orElse(""),
+                        victim.map(ScriptApp::preferredNodeAffinity).orElse(""),
                         Images.app(),
                         isBusy ? BusyLoops.SCRIPT : "",
                         competitor.flag(),
                         isBusy ? "850m" : "100m",
-                        SHARED,
+                        SHARED_FOLDER,
                         hangs ? "maxSurge: 1, maxUnavailable: 0" : "maxSurge: 0, maxUnavailable: 1",
                         hangs ? 500 : 0,
                         hangs ? "In" : "NotIn",
@@ -137,12 +137,12 @@ record ElectorApp(String name, Set<Trait> traits, Competitor competitor) impleme
 
     private String annotations() {
         return "holdfast.dev/locks: '%1$s,%1$s-keys'".formatted(name)
-                + (traits.contains(Trait.SMALL_REQUEST) ? ", holdfast.dev/sidecar-cpu-request: 10m" : "");
+                + (traits.contains(Trait.SMALL_SIDECAR_CPU_REQUEST) ? ", holdfast.dev/sidecar-cpu-request: 10m" : "");
     }
 
     @Override
     public List<String> lines(Site site) {
-        Path log = SHARED.resolve(name + ".log");
+        Path log = SHARED_FOLDER.resolve(name + ".log");
         String text = Files.exists(log) ? Project.read(log) : "";
         return text.substring(0, text.lastIndexOf('\n') + 1).lines().toList();
     }

@@ -26,7 +26,7 @@ record Example(Path folder) {
      * @param spec more fields for the spec of the RedisNodeSet, as YAML
      */
     void applyWithNodes(Kube kube, String spec, UnaryOperator<String> change) {
-        kube.apply(Images.into("""
+        kube.apply(Images.substituteImages("""
                 apiVersion: holdfast.dev/v1alpha1
                 kind: RedisNodeSet
                 metadata:
@@ -47,7 +47,7 @@ record Example(Path folder) {
                     .sorted(Comparator.comparing((Path file) -> !file.endsWith("lock.yaml")))
                     .toList();
             for (Path file : manifests) {
-                kube.apply(Images.into(change.apply(Files.readString(file))));
+                kube.apply(Images.substituteImages(change.apply(Files.readString(file))));
             }
         } catch (IOException e) {
             throw new UncheckedIOException(e);

@@ -12,7 +12,7 @@ import java.util.function.Predicate;
 /** The pods of an example's application, and their logs. */
 record ExamplePods(Kube kube, String app, String container) {
 
-    private static final Duration PATIENCE = Duration.ofMinutes(3);
+    private static final Duration AWAIT_TIMEOUT = Duration.ofMinutes(3);
 
     /** Returns the pods that are not being deleted. */
     List<Pod> all() {
@@ -55,7 +55,7 @@ record ExamplePods(Kube kube, String app, String container) {
     /** Waits for a matching line, and returns the first one. */
     String awaitLine(String what, Predicate<String> matches) {
         return await(what)
-                .atMost(PATIENCE)
+                .atMost(AWAIT_TIMEOUT)
                 .until(() -> lines().stream().filter(matches).toList(), found -> !found.isEmpty())
                 .getFirst();
     }

@@ -26,7 +26,7 @@ import org.awaitility.core.ConditionFactory;
  */
 final class ExposedLocks {
 
-    private static final String API = "holdfast.dev/v1alpha1";
+    private static final String API_VERSION = "holdfast.dev/v1alpha1";
     private static final String KIND = "DistributedLock";
     private static final String NO_RESPONSE = "no response";
 
@@ -34,15 +34,15 @@ final class ExposedLocks {
     private final Plugin plugin;
 
     /** The first message of the condition Degraded of each lock that has ever had one. */
-    private final Map<String, String> alarms = new ConcurrentHashMap<>();
+    private final Map<String, String> degradedMessages = new ConcurrentHashMap<>();
 
     /** Many sidecars that start at once would starve each other on a small cluster. */
-    private final Semaphore starts = new Semaphore(2, true);
+    private final Semaphore startPermits = new Semaphore(2, true);
 
     ExposedLocks(Kube kube, Plugin plugin) {
         this.kube = kube;
         this.plugin = plugin;
-        kube.putFile("server", Project.ROOT.resolve("e2e/src/test/resources/dev/holdfast/e2e/name-server.pl"));
+        kube.applyConfigMap("server", Project.ROOT.resolve("e2e/src/test/resources/dev/holdfast/e2e/name-server.pl"));
         kube.apply("""
                 apiVersion: v1
                 kind: Pod
@@ -53,13 +53,13 @@ final class ExposedLocks {
                 """.formatted(Images.app()));
         plugin.kubectl().output("wait", "pod/client", "--for=condition=Ready", "--timeout=2m");
         kube.client()
-                .genericKubernetesResources(API, KIND)
+                .genericKubernetesResources(API_VERSION, KIND)
                 .inNamespace(kube.namespace())
-                .inform(new AlarmRecorder());
+                .inform(new DegradedRecorder());
     }
 
     /** Creates or changes a lock. */
-    void lock(String name, String spec) {
+    void applyLock(String name, String spec) {
         kube.apply("""
                 apiVersion: holdfast.dev/v1alpha1
                 kind: DistributedLock
@@ -70,7 +70,7 @@ final class ExposedLocks {
     }
 
     /** Creates a user's Service for all pods of an application. */
-    void service(String name, String app) {
+    void createService(String name, String app) {
         kube.apply("""
                 apiVersion: v1
                 kind: Service
@@ -81,7 +81,7 @@ final class ExposedLocks {
 
     /** Creates or changes a Deployment of servers, and waits until its pods have started. */
     void deploy(String app, int replicas, String locks, UnaryOperator<String> edit) {
-        starts.acquireUninterruptibly();
+        startPermits.acquireUninterruptibly();
         try {
             kube.apply(edit.apply("""
                     apiVersion: apps/v1
@@ -114,7 +114,7 @@ final class ExposedLocks {
                                     .count()
                             >= replicas);
         } finally {
-            starts.release();
+            startPermits.release();
         }
     }
 
@@ -145,13 +145,13 @@ final class ExposedLocks {
     void handOver(String lock, String pod) {
         if (!holder(lock).equals(pod)) {
             // A standby delays its reports by up to two seconds, so its containers may be ready first.
-            eventually(pod + " campaigns").until(() -> campaigns(lock, pod));
+            eventually(pod + " campaigns").until(() -> isCampaigning(lock, pod));
             plugin.run("hand-over", lock, pod).orThrow();
         }
         eventually(pod + " holds " + lock).until(() -> holder(lock).equals(pod));
     }
 
-    private boolean campaigns(String lock, String name) {
+    private boolean isCampaigning(String lock, String name) {
         Pod pod = kube.client()
                 .pods()
                 .inNamespace(kube.namespace())
@@ -162,7 +162,7 @@ final class ExposedLocks {
     }
 
     /** Waits until the holder no longer counts as warming up. */
-    void awaitFirstMinute(String lock) {
+    void awaitWarmUpEnd(String lock) {
         holder(lock);
         Instant end = Instant.parse(status(lock).at("/holder/since").asText()).plusSeconds(62);
         eventually("the first minute of " + lock).until(() -> Instant.now().isAfter(end));
@@ -213,14 +213,14 @@ final class ExposedLocks {
     }
 
     /** Only the holder responds at the Service of the lock's name, and {@code check} agrees. */
-    void assertInOrder(String lock) {
+    void assertOnlyHolderServes(String lock) {
         eventually("the holder of " + lock + " responds")
                 .untilAsserted(() -> assertThat(responders(lock)).containsExactly(holder(lock)));
         assertCheck(lock, 0, "Everything is in order");
     }
 
     void assertNeverDegraded(String lock) {
-        assertThat(alarms.get(lock)).as("the condition Degraded of " + lock).isNull();
+        assertThat(degradedMessages.get(lock)).as("the condition Degraded of " + lock).isNull();
     }
 
     static ConditionFactory eventually(String what) {
@@ -233,7 +233,7 @@ final class ExposedLocks {
     }
 
     private JsonNode status(String lock) {
-        return kube.resource(API, KIND, lock).path("status");
+        return kube.resource(API_VERSION, KIND, lock).path("status");
     }
 
     private static JsonNode degraded(JsonNode status) {
@@ -244,12 +244,12 @@ final class ExposedLocks {
                 .orElseGet(() -> Kube.json("{}"));
     }
 
-    private final class AlarmRecorder implements ResourceEventHandler<GenericKubernetesResource> {
+    private final class DegradedRecorder implements ResourceEventHandler<GenericKubernetesResource> {
         @Override
         public void onAdd(GenericKubernetesResource lock) {
             JsonNode condition = degraded(Kube.json(Serialization.asJson(lock)).path("status"));
             if (!condition.isEmpty()) {
-                alarms.putIfAbsent(
+                degradedMessages.putIfAbsent(
                         lock.getMetadata().getName(), condition.path("message").asText());
             }
         }

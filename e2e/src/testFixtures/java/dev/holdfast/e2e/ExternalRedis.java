@@ -12,11 +12,11 @@ import java.time.Duration;
  */
 record ExternalRedis(Kube kube) {
 
-    private static final Duration PATIENCE = Duration.ofMinutes(3);
+    private static final Duration AWAIT_TIMEOUT = Duration.ofMinutes(3);
 
     /** Starts this many servers, and leads the endpoints to the first three. */
     void apply(int servers) {
-        kube.apply(Images.into("""
+        kube.apply(Images.substituteImages("""
                 apiVersion: apps/v1
                 kind: StatefulSet
                 metadata: {name: redis}
@@ -37,7 +37,7 @@ record ExternalRedis(Kube kube) {
                           workingDir: /tmp
                 """.formatted(servers)));
         for (int node = 0; node < 3; node++) {
-            lead(node, node);
+            routeToServer(node, node);
         }
         kube.apply("""
                 apiVersion: holdfast.dev/v1alpha1
@@ -51,7 +51,7 @@ record ExternalRedis(Kube kube) {
     }
 
     /** New connections to this node reach that server. Open connections stay on their server. */
-    void lead(int node, int server) {
+    void routeToServer(int node, int server) {
         select(node, "{app: redis, statefulset.kubernetes.io/pod-name: redis-" + server + "}");
     }
 
@@ -77,7 +77,7 @@ record ExternalRedis(Kube kube) {
     /** Waits until the condition AllNodesVoting has this reason, and returns its message. */
     String awaitReason(String reason) {
         await("the reason " + reason + " of the external set")
-                .atMost(PATIENCE)
+                .atMost(AWAIT_TIMEOUT)
                 .pollInterval(Duration.ofMillis(500))
                 .untilAsserted(() -> assertThat(allNodesVoting().path("reason").asText())
                         .as("%s", allNodesVoting())

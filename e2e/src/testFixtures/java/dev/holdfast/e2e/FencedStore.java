@@ -18,14 +18,14 @@ record FencedStore(Kube kube) {
 
     private static final String WRITER = "fenced-writer";
 
-    private static final Duration PATIENCE = Duration.ofMinutes(3);
+    private static final Duration AWAIT_TIMEOUT = Duration.ofMinutes(3);
 
     /**
      * The writes to one resource, without repetitions.
      *
      * @param refused one entry for each series of stale writes
      */
-    record Writes(Leaders taken, List<Leader> refused) {
+    record Writes(Leaders accepted, List<Leader> refused) {
 
         /** Ignores the lines of other resources. */
         static Writes parse(List<String> lines, String resource) {
@@ -45,16 +45,16 @@ record FencedStore(Kube kube) {
 
         /** Returns the token of the last accepted write, or 0. */
         long token() {
-            return taken.inOrder().isEmpty() ? 0 : taken.inOrder().getLast().token();
+            return accepted.inOrder().isEmpty() ? 0 : accepted.inOrder().getLast().token();
         }
     }
 
     /** Starts the store unless it runs already, and returns when it is ready. */
     static FencedStore start(Kube kube) {
 
-        kube.putFile(NAME, Project.RESOURCES.resolve("fenced-store.pl"));
-        kube.putFile(WRITER, Project.RESOURCES.resolve("fenced-writer.pl"));
-        kube.apply(Images.into(Project.read(Project.RESOURCES.resolve("fenced-store.yaml"))));
+        kube.applyConfigMap(NAME, Project.RESOURCES.resolve("fenced-store.pl"));
+        kube.applyConfigMap(WRITER, Project.RESOURCES.resolve("fenced-writer.pl"));
+        kube.apply(Images.substituteImages(Project.read(Project.RESOURCES.resolve("fenced-store.yaml"))));
         kube.client().pods().inNamespace(kube.namespace()).withName(NAME).waitUntilReady(3, TimeUnit.MINUTES);
         return new FencedStore(kube);
     }
@@ -87,7 +87,7 @@ record FencedStore(Kube kube) {
     /** Waits until the store has accepted a write with this token or a greater one. Returns all writes so far. */
     Writes awaitToken(String resource, long token) {
         return await("a write with token " + token)
-                .atMost(PATIENCE)
+                .atMost(AWAIT_TIMEOUT)
                 .until(() -> writes(resource), writes -> writes.token() >= token);
     }
 }

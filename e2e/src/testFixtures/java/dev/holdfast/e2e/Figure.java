@@ -17,10 +17,10 @@ enum Figure {
     /** For how long the last holder worked without being the endpoint of the lock's Service. */
     SERVICE("Service late");
 
-    private final String words;
+    private final String displayName;
 
-    Figure(String words) {
-        this.words = words;
+    Figure(String displayName) {
+        this.displayName = displayName;
     }
 
     String column() {
@@ -32,14 +32,14 @@ enum Figure {
     }
 
     /** A bound or an aim. */
-    record Limit(Figure figure, Duration most) {
+    record Limit(Figure figure, Duration max) {
 
         @Override
         public String toString() {
             return "%s ≤ %s s"
                     .formatted(
-                            figure.words,
-                            BigDecimal.valueOf(most.toMillis(), 3)
+                            figure.displayName,
+                            BigDecimal.valueOf(max.toMillis(), 3)
                                     .stripTrailingZeros()
                                     .toPlainString());
         }

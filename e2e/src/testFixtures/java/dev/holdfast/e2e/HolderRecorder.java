@@ -17,23 +17,23 @@ import org.jspecify.annotations.Nullable;
 final class HolderRecorder implements AutoCloseable {
 
     private static final int PORT = 8080;
-    private static final Duration BETWEEN_ANSWERS = Duration.ofMillis(30);
-    private static final Duration BETWEEN_LISTS = Duration.ofMillis(300);
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(30);
+    private static final Duration POD_LIST_INTERVAL = Duration.ofMillis(300);
 
     private final Kube kube;
     private final String app;
-    private final Map<String, Thread> pods = new ConcurrentHashMap<>();
+    private final Map<String, Thread> pollersByPod = new ConcurrentHashMap<>();
     private final List<Observation> holders = new ArrayList<>();
     private final List<String> violations = new ArrayList<>();
-    private final Set<String> denials = new HashSet<>();
+    private final Set<String> podsNotLeading = new HashSet<>();
     private final Thread lister;
-    private long answers;
-    private long lastHeld = System.nanoTime();
+    private long responseCount;
+    private long lastHeldNanos = System.nanoTime();
 
     HolderRecorder(Kube kube, String app) {
         this.kube = kube;
         this.app = app;
-        this.lister = Thread.ofVirtual().name("recorder").start(this::follow);
+        this.lister = Thread.ofVirtual().name("recorder").start(this::trackPods);
     }
 
     /** Returns the newest holder so far, or null. */
@@ -42,18 +42,18 @@ final class HolderRecorder implements AutoCloseable {
     }
 
     /** Returns how long no pod has said that it leads. Perhaps no pod has answered at all. */
-    synchronized Duration silence() {
-        return Duration.ofNanos(System.nanoTime() - lastHeld);
+    synchronized Duration timeSinceLastHolder() {
+        return Duration.ofNanos(System.nanoTime() - lastHeldNanos);
     }
 
     /** Returns whether all these pods have said that they do not lead, since a pod last said that it does. */
-    synchronized boolean allDeny(Set<String> names) {
-        return denials.containsAll(names);
+    synchronized boolean allReportNotLeading(Set<String> names) {
+        return podsNotLeading.containsAll(names);
     }
 
     /** Returns when a pod last said that it leads, as a reading of {@link System#nanoTime}. */
-    synchronized long lastHeld() {
-        return lastHeld;
+    synchronized long lastHeldNanos() {
+        return lastHeldNanos;
     }
 
     synchronized List<Observation> holders() {
@@ -64,16 +64,16 @@ final class HolderRecorder implements AutoCloseable {
         return List.copyOf(violations);
     }
 
-    synchronized long answers() {
-        return answers;
+    synchronized long responseCount() {
+        return responseCount;
     }
 
-    private void follow() {
-        while (pause(BETWEEN_LISTS)) {
+    private void trackPods() {
+        while (pause(POD_LIST_INTERVAL)) {
             try {
                 for (var pod : kube.pods("app", app)) {
                     String name = pod.getMetadata().getName();
-                    pods.computeIfAbsent(name, _ -> Thread.ofVirtual().start(() -> ask(name)));
+                    pollersByPod.computeIfAbsent(name, _ -> Thread.ofVirtual().start(() -> pollPod(name)));
                 }
             } catch (KubernetesClientException _) {
                 // The next round tries again.
@@ -81,13 +81,13 @@ final class HolderRecorder implements AutoCloseable {
         }
     }
 
-    private void ask(String pod) {
-        while (pause(BETWEEN_ANSWERS)) {
+    private void pollPod(String pod) {
+        while (pause(POLL_INTERVAL)) {
             Observation before = latest();
-            JsonNode answer = kube.get(pod, PORT);
+            JsonNode answer = kube.httpGet(pod, PORT);
             if (answer != null) {
                 record(pod, answer, before);
-            } else if (!pause(BETWEEN_LISTS)) {
+            } else if (!pause(POD_LIST_INTERVAL)) {
                 return;
             }
         }
@@ -95,14 +95,14 @@ final class HolderRecorder implements AutoCloseable {
 
     /** Compares an answer with the newest holder that was known before the request. The token must not be smaller. */
     private synchronized void record(String pod, JsonNode answer, @Nullable Observation before) {
-        answers++;
+        responseCount++;
         if (!answer.path("leads").asBoolean()) {
-            denials.add(pod);
+            podsNotLeading.add(pod);
             return;
         }
         Observation seen = new Observation(pod, answer.path("fencingToken").asLong(), System.nanoTime());
-        lastHeld = seen.at();
-        denials.clear();
+        lastHeldNanos = seen.atNanos();
+        podsNotLeading.clear();
         if (before != null && seen.token() < before.token()) {
             violations.add(seen + " after " + before);
         }
@@ -126,6 +126,6 @@ final class HolderRecorder implements AutoCloseable {
     @Override
     public void close() {
         lister.interrupt();
-        pods.values().forEach(Thread::interrupt);
+        pollersByPod.values().forEach(Thread::interrupt);
     }
 }

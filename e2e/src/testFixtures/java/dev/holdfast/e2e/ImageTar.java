@@ -67,7 +67,7 @@ record ImageTar(Path file) {
     }
 
     /** Writes a copy of the image with another tag into a folder. */
-    ImageTar tagged(String tag, Path folder) {
+    ImageTar copyWithTag(String tag, Path folder) {
         Path copy = folder.resolve(tag + ".tar").toAbsolutePath();
         try {
             Path content = Files.createDirectory(folder.resolve(tag));

@@ -16,7 +16,7 @@ final class Images {
     private static final String PUBLIC_APP = "buildpack-deps:bookworm-curl";
 
     /** The public images of the examples, and the variable that replaces each one. */
-    private static final Map<String, String> PUBLIC = Map.of(
+    private static final Map<String, String> VARIABLE_BY_PUBLIC_IMAGE = Map.of(
             PUBLIC_APP,
             "HOLDFAST_E2E_APP_IMAGE",
             "postgres:17-alpine",
@@ -52,9 +52,9 @@ final class Images {
     }
 
     /** Returns all images that the examples may use. */
-    static Set<String> ofExamples() {
+    static Set<String> exampleImages() {
         Set<String> images = new HashSet<>();
-        PUBLIC.keySet().forEach(image -> images.add(REGISTRY + image));
+        VARIABLE_BY_PUBLIC_IMAGE.keySet().forEach(image -> images.add(REGISTRY + image));
         images.add(NIGHTLY_REPORT);
         images.add("spring-orders:latest");
         images.add("ghcr.io/holdfast-dev/run:0.1.0-SNAPSHOT");
@@ -62,13 +62,13 @@ final class Images {
     }
 
     /** Replaces the images in a manifest with those of this run. */
-    static String into(String yaml) {
-        return into(yaml, System.getenv());
+    static String substituteImages(String yaml) {
+        return substituteImages(yaml, System.getenv());
     }
 
-    private static String into(String yaml, Map<String, String> environment) {
+    private static String substituteImages(String yaml, Map<String, String> environment) {
         String changed = yaml;
-        for (var each : PUBLIC.entrySet()) {
+        for (var each : VARIABLE_BY_PUBLIC_IMAGE.entrySet()) {
             String image = environment.get(each.getValue());
             if (image != null) {
                 // The examples of released versions name no registry.

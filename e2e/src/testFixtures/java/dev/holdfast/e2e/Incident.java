@@ -21,7 +21,7 @@ import java.util.stream.Stream;
  * @param aims are what Holdfast reaches on a fast and quiet computer, and are only reported
  * @param victim chooses the machine of the first holder, if that matters
  * @param prepare is not measured
- * @param inflict returns when the event is over
+ * @param inject returns when the event is over
  * @param check asserts more than the bounds, and than that two pods never work at once
  */
 record Incident(
@@ -33,7 +33,7 @@ record Incident(
         Set<Trait> traits,
         Function<Site, Optional<String>> victim,
         Consumer<Trial> prepare,
-        Consumer<Trial> inflict,
+        Consumer<Trial> inject,
         BiConsumer<Trial, Timeline> check) {
 
     static Incident of(String id, String description, Consumer<Trial> inflict) {
@@ -51,29 +51,29 @@ record Incident(
     }
 
     Incident named(String otherId, String words) {
-        return new Incident(otherId, words, competitors, bounds, aims, traits, victim, prepare, inflict, check);
+        return new Incident(otherId, words, competitors, bounds, aims, traits, victim, prepare, inject, check);
     }
 
-    Incident among(List<Competitor> others) {
-        return new Incident(id, description, others, bounds, aims, traits, victim, prepare, inflict, check);
+    Incident withCompetitors(List<Competitor> others) {
+        return new Incident(id, description, others, bounds, aims, traits, victim, prepare, inject, check);
     }
 
-    Incident within(Limit... limits) {
+    Incident withBounds(Limit... limits) {
         return new Incident(
-                id, description, competitors, List.of(limits), aims, traits, victim, prepare, inflict, check);
+                id, description, competitors, List.of(limits), aims, traits, victim, prepare, inject, check);
     }
 
-    Incident aiming(Limit... limits) {
+    Incident withAims(Limit... limits) {
         return new Incident(
-                id, description, competitors, bounds, List.of(limits), traits, victim, prepare, inflict, check);
+                id, description, competitors, bounds, List.of(limits), traits, victim, prepare, inject, check);
     }
 
-    Incident with(Trait... more) {
+    Incident withTraits(Trait... more) {
         Set<Trait> all = Stream.concat(traits.stream(), Stream.of(more)).collect(toUnmodifiableSet());
-        return new Incident(id, description, competitors, bounds, aims, all, victim, prepare, inflict, check);
+        return new Incident(id, description, competitors, bounds, aims, all, victim, prepare, inject, check);
     }
 
-    Incident on(Function<Site, String> machine) {
+    Incident withVictim(Function<Site, String> machine) {
         return new Incident(
                 id,
                 description,
@@ -83,17 +83,17 @@ record Incident(
                 traits,
                 machine.andThen(Optional::of),
                 prepare,
-                inflict,
+                inject,
                 check);
     }
 
-    Incident after(Consumer<Trial> preparation) {
-        return new Incident(id, description, competitors, bounds, aims, traits, victim, preparation, inflict, check);
+    Incident withPreparation(Consumer<Trial> preparation) {
+        return new Incident(id, description, competitors, bounds, aims, traits, victim, preparation, inject, check);
     }
 
-    Incident checking(BiConsumer<Trial, Timeline> more) {
+    Incident withCheck(BiConsumer<Trial, Timeline> more) {
         return new Incident(
-                id, description, competitors, bounds, aims, traits, victim, prepare, inflict, check.andThen(more));
+                id, description, competitors, bounds, aims, traits, victim, prepare, inject, check.andThen(more));
     }
 
     @Override

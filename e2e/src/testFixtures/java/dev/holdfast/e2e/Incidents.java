@@ -6,8 +6,8 @@ import static dev.holdfast.e2e.Figure.SERVICE;
 import static dev.holdfast.e2e.Figure.UNANSWERED;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.e2e.Timeline.Answer;
-import dev.holdfast.e2e.Timeline.Sign;
+import dev.holdfast.e2e.Timeline.PollResult;
+import dev.holdfast.e2e.Timeline.Heartbeat;
 import dev.holdfast.e2e.TrialApp.Revision;
 import dev.holdfast.e2e.TrialApp.Trait;
 import dev.holdfast.e2e.WorkLog.Step;
@@ -26,35 +26,35 @@ final class Incidents {
                     "missing-image",
                     "a release has no image, then the holder's pod is deleted",
                     Incidents::deleteHolder)
-            .after(trial -> trial.releaseBadly(Revision.WITHOUT_IMAGE))
-            .within(GapBounds.EXITED)
-            .aiming(GAP.atMost(1));
+            .withPreparation(trial -> trial.startStuckRollout(Revision.WITHOUT_IMAGE))
+            .withBounds(GapBounds.EXITED)
+            .withAims(GAP.atMost(1));
 
-    static final Incident DEAF = Incident.of(
+    static final Incident IGNORES_SIGTERM = Incident.of(
                     "deaf", "the holder's pod is deleted, and its application ignores SIGTERM", Incidents::deleteHolder)
-            .with(Trait.DEAF)
-            .within(GapBounds.KILLED)
-            .checking(Incidents::nextBeginsAfterTheKill);
+            .withTraits(Trait.IGNORES_SIGTERM)
+            .withBounds(GapBounds.KILLED)
+            .withCheck(Incidents::nextBeginsAfterTheKill);
 
     static final Incident SIDECAR_KILLED = Incident.of("sidecar-killed", "the holder's sidecar is killed", trial -> {
                 killSidecar(trial);
-                trial.watch(Workers.LEASE); // Only renewals of the next process keep the lock for so long.
+                trial.observeFor(Workers.LEASE); // Only renewals of the next process keep the lock for so long.
             })
             // The promise is that the holder stays. How soon a container and a JVM start depends on the processor.
-            .aiming(GAP.atMost(1), UNANSWERED.atMost(2.5))
-            .checking(Incidents::holderStays);
+            .withAims(GAP.atMost(1), UNANSWERED.atMost(2.5))
+            .withCheck(Incidents::assertHolderStays);
 
     private Incidents() {}
 
-    static Incident deafWithGrace(int seconds) {
+    static Incident ignoresSigtermWithGrace(int seconds) {
         return Incident.of(
                         "grace-" + seconds,
                         "the holder ignores SIGTERM, and has a grace period of " + seconds + " s",
                         Incidents::deleteHolder)
-                .with(Trait.DEAF, Trait.valueOf("GRACE_" + seconds))
-                .within(GapBounds.killedAfter(seconds))
-                .aiming(BEYOND.atMost(1))
-                .checking(Incidents::nextBeginsAfterTheKill);
+                .withTraits(Trait.IGNORES_SIGTERM, Trait.valueOf("GRACE_" + seconds))
+                .withBounds(GapBounds.killedAfter(seconds))
+                .withAims(BEYOND.atMost(1))
+                .withCheck(Incidents::nextBeginsAfterTheKill);
     }
 
     /** All events. Those of one list happen at the same time, each to a lock of its own. */
@@ -71,76 +71,76 @@ final class Incidents {
 
     private static List<Incident> ofPods() {
         return List.of(
-                deafWithGrace(1),
-                deafWithGrace(2),
-                deafWithGrace(5),
-                deafWithGrace(30),
+                ignoresSigtermWithGrace(1),
+                ignoresSigtermWithGrace(2),
+                ignoresSigtermWithGrace(5),
+                ignoresSigtermWithGrace(30),
                 Incident.of(
                                 "applied-again",
                                 "lock and workload are deleted and applied again, with a grace period of 2 s",
                                 trial -> {
-                                    trial.applyAgain();
+                                    trial.recreate();
                                     trial.awaitNextHolder();
                                 })
-                        .with(Trait.DEAF, Trait.GRACE_2)
-                        .within(GapBounds.killedAfter(2))
-                        .aiming(BEYOND.atMost(1)),
+                        .withTraits(Trait.IGNORES_SIGTERM, Trait.GRACE_2)
+                        .withBounds(GapBounds.killedAfter(2))
+                        .withAims(BEYOND.atMost(1)),
                 MISSING_IMAGE,
                 Incident.of("crashing", "a release crashes, then the holder's pod is deleted", Incidents::deleteHolder)
-                        .after(trial -> trial.releaseBadly(Revision.CRASHING))
-                        .within(GapBounds.EXITED)
-                        .aiming(GAP.atMost(1)),
-                DEAF,
+                        .withPreparation(trial -> trial.startStuckRollout(Revision.CRASHING))
+                        .withBounds(GapBounds.EXITED)
+                        .withAims(GAP.atMost(1)),
+                IGNORES_SIGTERM,
                 Incident.of(
                                 "slow-prestop",
                                 "the same, with a preStop hook that outlasts the grace period",
                                 Incidents::deleteHolder)
-                        .with(Trait.DEAF, Trait.SLOW_PRE_STOP)
-                        .within(GapBounds.KILLED),
+                        .withTraits(Trait.IGNORES_SIGTERM, Trait.SLOW_PRE_STOP)
+                        .withBounds(GapBounds.KILLED),
                 Incident.of("all-deleted", "the application's pods are deleted", Incidents::deleteAll)
-                        .within(GapBounds.EXITED_AND_REPLACED)
-                        .aiming(GAP.atMost(5)),
-                Incident.of("exit", "the application's process exits", trial -> endApplication(trial, "TERM"))
-                        .within(GapBounds.RESTARTED)
-                        .aiming(BEYOND.atMost(0.5)),
+                        .withBounds(GapBounds.EXITED_AND_REPLACED)
+                        .withAims(GAP.atMost(5)),
+                Incident.of("exit", "the application's process exits", trial -> signalApplication(trial, "TERM"))
+                        .withBounds(GapBounds.RESTARTED)
+                        .withAims(BEYOND.atMost(0.5)),
                 Incident.of("memory", "the application is OOM-killed", Incidents::useUpMemory)
-                        .with(Trait.LIMITS)
-                        .within(GapBounds.RESTARTED)
-                        .aiming(BEYOND.atMost(0.5)),
+                        .withTraits(Trait.RESOURCE_LIMITS)
+                        .withBounds(GapBounds.RESTARTED)
+                        .withAims(BEYOND.atMost(0.5)),
                 SIDECAR_KILLED,
                 Incident.of("stranger", "another pod calls the holder's `/ending`", Incidents::callEnding)
-                        .with(Trait.SHORT_GRACE)
-                        .within(GapBounds.UNDISTURBED)
-                        .aiming(GAP.atMost(0.5))
-                        .checking(Incidents::holderStays));
+                        .withTraits(Trait.SHORT_GRACE)
+                        .withBounds(GapBounds.UNDISTURBED)
+                        .withAims(GAP.atMost(0.5))
+                        .withCheck(Incidents::assertHolderStays));
     }
 
     /** Timers decide these gaps, and they last seconds. So the start of another event's pod does not distort them. */
     private static List<Incident> slowOnesOfPods() {
         return List.of(
                 Incident.of("forced", "the holder's pod is deleted by force, and ignores SIGTERM", trial -> {
-                            trial.kube().deleteAtOnce(trial.first().pod());
+                            trial.kube().forceDelete(trial.initialHolder().pod());
                             trial.awaitNextHolder();
                         })
-                        .with(Trait.DEAF)
-                        .within(GapBounds.EXPIRED_AFTER_KILL),
+                        .withTraits(Trait.IGNORES_SIGTERM)
+                        .withBounds(GapBounds.EXPIRED_AFTER_KILL),
                 Incident.of("hang", "the application hangs; `appHealth` checks once a second", Incidents::freeze)
-                        .with(Trait.HEALTH_CHECK)
-                        .within(GapBounds.UNHEALTHY),
+                        .withTraits(Trait.HEALTH_CHECK)
+                        .withBounds(GapBounds.UNHEALTHY),
                 Incident.of("disk", "the holder's pod fills its share of the disk, and is evicted", Incidents::fillDisk)
-                        .with(Trait.LIMITS)
-                        .within(GapBounds.EXPIRED_AFTER_KILL),
+                        .withTraits(Trait.RESOURCE_LIMITS)
+                        .withBounds(GapBounds.EXPIRED_AFTER_KILL),
                 Incident.of("sidecar-killed-twice", "the holder's sidecar is killed twice", Incidents::killSidecarTwice)
-                        .within(GapBounds.EXPIRED),
+                        .withBounds(GapBounds.EXPIRED),
                 Incident.of(
                                 "when-held",
                                 "with `WhenHeld`, a release has no image, and its pod gets the lock",
                                 Incidents::releaseWithoutImageAndProvideIt)
-                        .with(Trait.WHEN_HELD)
+                        .withTraits(Trait.WHEN_HELD)
                         // The manual promises no time. A minute of failed probes and two starts of a JVM are part of
                         // it.
-                        .aiming(GAP.atMost(100))
-                        .checking(Incidents::badPodNeverStarts));
+                        .withAims(GAP.atMost(100))
+                        .withCheck(Incidents::badPodNeverStarts));
     }
 
     private static List<Incident> ofHoldfast() {
@@ -149,16 +149,16 @@ final class Incidents {
                                 "operator",
                                 "the operator is rolled out",
                                 trial -> trial.site().restartOperator())
-                        .within(GapBounds.UNDISTURBED)
-                        .aiming(GAP.atMost(0.5))
-                        .checking(Incidents::holderStays),
+                        .withBounds(GapBounds.UNDISTURBED)
+                        .withAims(GAP.atMost(0.5))
+                        .withCheck(Incidents::assertHolderStays),
                 Incident.of("redis-node", "one Redis node is deleted", trial -> {
                             trial.site().deleteRedisNode();
-                            trial.watch(Workers.LEASE);
+                            trial.observeFor(Workers.LEASE);
                         })
-                        .within(GapBounds.UNDISTURBED)
-                        .aiming(GAP.atMost(0.5))
-                        .checking(Incidents::holderStays));
+                        .withBounds(GapBounds.UNDISTURBED)
+                        .withAims(GAP.atMost(0.5))
+                        .withCheck(Incidents::assertHolderStays));
     }
 
     /** One machine has the holders of both locks. */
@@ -167,18 +167,18 @@ final class Incidents {
                 lostMachine(
                                 "missing-image-machine-lost",
                                 "a release has no image, then the holder's Kubernetes node is lost")
-                        .after(trial -> trial.releaseBadly(Revision.WITHOUT_IMAGE)),
+                        .withPreparation(trial -> trial.startStuckRollout(Revision.WITHOUT_IMAGE)),
                 lostMachine("crashing-machine-lost", "a release crashes, then the holder's Kubernetes node is lost")
-                        .after(trial -> trial.releaseBadly(Revision.CRASHING)));
+                        .withPreparation(trial -> trial.startStuckRollout(Revision.CRASHING)));
     }
 
     private static List<Incident> ofMachines() {
         return List.of(
                 lostMachine("leader-lost", "the holder's Kubernetes node is lost, with the operator's leader")
-                        .on(Site::machineWithOperatorLeader),
+                        .withVictim(Site::machineWithOperatorLeader),
                 Incident.of("paused", "the holder's Kubernetes node is paused, and goes on", Incidents::pause)
-                        .on(Site::machineWithoutOperatorLeader)
-                        .within(GapBounds.EXPIRED),
+                        .withVictim(Site::machineWithoutOperatorLeader)
+                        .withBounds(GapBounds.EXPIRED),
                 Incident.of(
                                 "deaf-drain",
                                 "the holder's Kubernetes node is drained, and its application ignores SIGTERM",
@@ -186,41 +186,41 @@ final class Incidents {
                                     trial.site().drain(trial.victim());
                                     trial.awaitNextHolder();
                                 })
-                        .with(Trait.DEAF)
-                        .on(Site::machineWithoutOperatorLeader)
-                        .within(GapBounds.KILLED)
-                        .checking(Incidents::nextBeginsAfterTheKill),
+                        .withTraits(Trait.IGNORES_SIGTERM)
+                        .withVictim(Site::machineWithoutOperatorLeader)
+                        .withBounds(GapBounds.KILLED)
+                        .withCheck(Incidents::nextBeginsAfterTheKill),
                 Incident.of("pool", "two Kubernetes nodes are drained and replaced, one by one", Incidents::replacePool)
-                        .on(site -> site.breakable().getFirst())
-                        .within(GapBounds.EXITED_AND_REPLACED));
+                        .withVictim(site -> site.breakableMachines().getFirst())
+                        .withBounds(GapBounds.EXITED_AND_REPLACED));
     }
 
     private static Incident lostMachine(String id, String description) {
         return Incident.of(id, description, Incidents::loseMachine)
-                .on(Site::machineWithoutOperatorLeader)
-                .within(GapBounds.EXPIRED, GapBounds.SERVICE_FOLLOWS)
-                .aiming(SERVICE.atMost(1));
+                .withVictim(Site::machineWithoutOperatorLeader)
+                .withBounds(GapBounds.EXPIRED, GapBounds.SERVICE_FOLLOWS)
+                .withAims(SERVICE.atMost(1));
     }
 
     static void loseMachine(Trial trial) {
-        trial.site().inflict("lose", trial.victim());
+        trial.site().injectFault("lose", trial.victim());
         trial.awaitNextHolder();
     }
 
     static void freeze(Trial trial) {
-        trial.site().shell().signal("STOP", trial.firstPod(), "app");
+        trial.site().shell().signal("STOP", trial.initialHolderPod(), "app");
         trial.awaitNextHolder();
     }
 
     static void rollOut(Trial trial) {
-        trial.release(Revision.NEXT);
-        Site.soon("the end of the old pods")
+        trial.rollOut(Revision.NEXT);
+        Site.eventually("the end of the old pods")
                 .until(() -> trial.pods(Revision.FIRST).isEmpty());
     }
 
     static void deleteHolder(Trial trial) {
-        trial.kube().deleteWithGrace(trial.first().pod());
-        awaitWorkOfAnotherPod(trial, List.of(trial.first().pod()));
+        trial.kube().deleteWithGrace(trial.initialHolder().pod());
+        awaitWorkOfAnotherPod(trial, List.of(trial.initialHolder().pod()));
     }
 
     static void deleteAll(Trial trial) {
@@ -238,13 +238,13 @@ final class Incidents {
     private static void awaitWorkOfAnotherPod(Trial trial, List<String> old) {
         trial.awaitLog(
                 "work of another pod",
-                log -> !old.contains(log.work().steps().getLast().by().pod()));
+                log -> !old.contains(log.work().steps().getLast().leader().pod()));
     }
 
     /** Signals the first process of the holder's application. */
-    static void endApplication(Trial trial, String signal) {
+    static void signalApplication(Trial trial, String signal) {
         NodeShell shell = trial.site().shell();
-        Pod pod = trial.firstPod();
+        Pod pod = trial.initialHolderPod();
         long process = Stream.of(shell.processes(pod, "app").split(" ", -1))
                 .mapToLong(Long::parseLong)
                 .min()
@@ -259,23 +259,23 @@ final class Incidents {
      */
     private static void useUpMemory(Trial trial) {
         long before = oomKills(trial);
-        endApplication(trial, "USR1");
+        signalApplication(trial, "USR1");
         assertThat(oomKills(trial)).as("the kernel's count of OOM kills").isGreaterThan(before);
     }
 
     private static long oomKills(Trial trial) {
-        String count = trial.site().shell().run(trial.firstPod(), "sed -n 's/^oom_kill //p' /proc/vmstat");
+        String count = trial.site().shell().run(trial.initialHolderPod(), "sed -n 's/^oom_kill //p' /proc/vmstat");
         return Long.parseLong(count.strip());
     }
 
     /** All machines share this computer's disk. A kubelet evicts a pod above its limit as it does when a disk is full. */
     private static void fillDisk(Trial trial) {
-        trial.kube().exec(trial.first().pod(), "app", "sh", "-c", "head -c 8M /dev/zero >/tmp/filling");
+        trial.kube().exec(trial.initialHolder().pod(), "app", "sh", "-c", "head -c 8M /dev/zero >/tmp/filling");
         trial.awaitNextHolder();
     }
 
     private static void killSidecar(Trial trial) {
-        trial.site().shell().signal("KILL", trial.firstPod(), "holdfast");
+        trial.site().shell().signal("KILL", trial.initialHolderPod(), "holdfast");
     }
 
     /** The kubelet delays the second restart for longer than the lease lasts. */
@@ -284,10 +284,10 @@ final class Incidents {
         Instant killed = Instant.now();
         trial.awaitLog(
                 "an answer of the next sidecar",
-                log -> log.signsOf(trial.first().pod()).stream()
-                        .anyMatch(sign -> sign.at().isAfter(killed) && sign.answer() != Answer.UNANSWERED));
-        Site.soon("the id of the next sidecar")
-                .until(() -> trial.firstPod().getStatus().getInitContainerStatuses().stream()
+                log -> log.heartbeatsOf(trial.initialHolder().pod()).stream()
+                        .anyMatch(heartbeat -> heartbeat.at().isAfter(killed) && heartbeat.answer() != PollResult.UNANSWERED));
+        Site.eventually("the id of the next sidecar")
+                .until(() -> trial.initialHolderPod().getStatus().getInitContainerStatuses().stream()
                         .anyMatch(sidecar -> sidecar.getRestartCount() > 0
                                 && sidecar.getState().getRunning() != null));
         killSidecar(trial);
@@ -297,53 +297,53 @@ final class Incidents {
     private static void callEnding(Trial trial) {
         String other = trial.pods().stream()
                 .map(pod -> pod.getMetadata().getName())
-                .filter(pod -> !pod.equals(trial.first().pod()))
+                .filter(pod -> !pod.equals(trial.initialHolder().pod()))
                 .findFirst()
                 .orElseThrow();
-        String url = "http://" + trial.firstPod().getStatus().getPodIP() + ":4041/ending";
+        String url = "http://" + trial.initialHolderPod().getStatus().getPodIP() + ":4041/ending";
         trial.kube().exec(other, "app", "curl", "-sSf", url);
-        trial.watch(Workers.LEASE.plusSeconds(1)); // Beyond the grace period, and beyond all earlier promises.
+        trial.observeFor(Workers.LEASE.plusSeconds(1)); // Beyond the grace period, and beyond all earlier promises.
     }
 
     /** The operator hands the lock over to the new pod, because that cannot start without it. */
     private static void releaseWithoutImageAndProvideIt(Trial trial) {
-        trial.release(Revision.WITHOUT_IMAGE);
+        trial.rollOut(Revision.WITHOUT_IMAGE);
         trial.awaitNextHolder();
         Kube kube = trial.kube();
         kube.client()
                 .resource(trial.pods(Revision.WITHOUT_IMAGE).getFirst())
                 .patch(PatchContext.of(PatchType.STRATEGIC_MERGE), """
                         {"spec":{"containers":[{"name":"app","image":"%s"}]}}""".formatted(Images.app()));
-        trial.watch(Duration.ofSeconds(5));
+        trial.observeFor(Duration.ofSeconds(5));
     }
 
     private static void pause(Trial trial) {
-        trial.site().inflict("pause", trial.victim());
+        trial.site().injectFault("pause", trial.victim());
         trial.awaitNextHolder();
         trial.site().repair();
         trial.awaitLog(
                 "a refusal to the old holder",
-                log -> log.signsOf(trial.first().pod()).getLast().answer() == Answer.REFUSED);
+                log -> log.heartbeatsOf(trial.initialHolder().pod()).getLast().answer() == PollResult.REFUSED);
     }
 
     private static void replacePool(Trial trial) {
-        for (String machine : trial.site().breakable()) {
-            trial.site().awaitWell();
-            trial.site().replace(machine);
+        for (String machine : trial.site().breakableMachines()) {
+            trial.site().awaitHealthy();
+            trial.site().replaceMachine(machine);
         }
     }
 
-    private static void holderStays(Trial trial, Timeline timeline) {
-        assertThat(timeline.work().leaders().inOrder()).as("the holders").containsExactly(trial.first());
-        assertThat(timeline.signsOf(trial.first().pod()))
+    private static void assertHolderStays(Trial trial, Timeline timeline) {
+        assertThat(timeline.work().leaders().inOrder()).as("the holders").containsExactly(trial.initialHolder());
+        assertThat(timeline.heartbeatsOf(trial.initialHolder().pod()))
                 .as("refusals to the holder")
-                .noneMatch(sign -> sign.at().isAfter(trial.began()) && sign.answer() == Answer.REFUSED);
+                .noneMatch(heartbeat -> heartbeat.at().isAfter(trial.began()) && heartbeat.answer() == PollResult.REFUSED);
     }
 
     private static void nextBeginsAfterTheKill(Trial trial, Timeline timeline) {
         List<Step> steps = timeline.work().steps();
         Step next = steps.stream()
-                .filter(step -> !step.by().equals(trial.first()))
+                .filter(step -> !step.leader().equals(trial.initialHolder()))
                 .findFirst()
                 .orElseThrow();
         assertThat(next.at()).as("the first step of the next holder").isAfter(timeline.endOfProcess(steps.getFirst()));
@@ -351,9 +351,9 @@ final class Incidents {
 
     private static void badPodNeverStarts(Trial trial, Timeline timeline) {
         String bad = trial.pods(Revision.WITHOUT_IMAGE).getFirst().getMetadata().getName();
-        assertThat(timeline.signs())
+        assertThat(timeline.heartbeats())
                 .as("applications that ran, although the image came after the lock had left")
-                .extracting(Sign::pod)
+                .extracting(Heartbeat::pod)
                 .doesNotContain(bad);
     }
 }

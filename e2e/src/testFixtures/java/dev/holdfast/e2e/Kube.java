@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 record Kube(KubernetesClient client, String namespace) implements AutoCloseable {
 
     private static final ObjectMapper JSON = new ObjectMapper();
-    private static final Duration EXEC = Duration.ofSeconds(30);
+    private static final Duration EXEC_TIMEOUT = Duration.ofSeconds(30);
 
     static Kube of(Path kubeconfig, String namespace) {
         Config config = new ConfigBuilder(Config.fromKubeconfig(kubeconfig.toFile()))
@@ -68,7 +68,7 @@ record Kube(KubernetesClient client, String namespace) implements AutoCloseable 
     }
 
     /** Deletes the namespace, and does not wait until it is gone. */
-    void end() {
+    void deleteNamespaceAsync() {
         client.namespaces().withName(namespace).delete();
         close();
     }
@@ -80,7 +80,7 @@ record Kube(KubernetesClient client, String namespace) implements AutoCloseable 
     }
 
     /** Applies a ConfigMap with one file. */
-    void putFile(String name, Path file) {
+    void applyConfigMap(String name, Path file) {
         client.resource(new ConfigMapBuilder()
                         .withNewMetadata()
                         .withName(name)
@@ -110,7 +110,7 @@ record Kube(KubernetesClient client, String namespace) implements AutoCloseable 
                 .writingOutput(output)
                 .writingError(errors)
                 .exec(command)) {
-            int code = running.exitCode().get(EXEC.toSeconds(), TimeUnit.SECONDS);
+            int code = running.exitCode().get(EXEC_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
             if (code != 0) {
                 throw new IllegalStateException("%s in %s/%s ended with %d: %s%s"
                         .formatted(
@@ -132,7 +132,7 @@ record Kube(KubernetesClient client, String namespace) implements AutoCloseable 
 
     /** Sends a GET request to a pod through the API server. Returns null if there is no answer. */
     @Nullable
-    JsonNode get(String pod, int port) {
+    JsonNode httpGet(String pod, int port) {
         try {
             String body = client.raw("/api/v1/namespaces/" + namespace + "/pods/" + pod + ":" + port + "/proxy/");
             return body == null ? null : JSON.readTree(body);
@@ -189,7 +189,7 @@ record Kube(KubernetesClient client, String namespace) implements AutoCloseable 
     }
 
     /** Deletes a pod without a grace period. */
-    void deleteAtOnce(String pod) {
+    void forceDelete(String pod) {
         client.pods().inNamespace(namespace).withName(pod).withGracePeriod(0).delete();
     }
 

@@ -9,7 +9,7 @@ import java.util.Map;
 record Leaders(List<Leader> inOrder) {
 
     /** Describes assertions about two holders. It sets their failures apart from timeouts in the reports. */
-    static final String BROKEN = "BROKEN GUARANTEE";
+    static final String VIOLATION_LABEL = "BROKEN GUARANTEE";
 
     /** A pod that says that it leads, and its fencing token. */
     record Leader(String pod, long token) {}

@@ -12,8 +12,8 @@ import java.util.function.Predicate;
 /** The payments in the database of the example invoice-worker. */
 record Ledger(Kube kube) {
 
-    private static final String DATABASE = "invoices-database-0";
-    private static final Duration PATIENCE = Duration.ofMinutes(3);
+    private static final String DATABASE_POD = "invoices-database-0";
+    private static final Duration AWAIT_TIMEOUT = Duration.ofMinutes(3);
 
     /** One payment. */
     record Entry(long entry, long invoice, long token, String pod) {
@@ -25,7 +25,7 @@ record Ledger(Kube kube) {
     }
 
     List<String> sql(String statement) {
-        return new Psql(kube, DATABASE).rows(statement);
+        return new Psql(kube, DATABASE_POD).rows(statement);
     }
 
     List<Entry> entries() {
@@ -72,7 +72,7 @@ record Ledger(Kube kube) {
     /** Waits for three matching entries after this one, and returns the first. Retries while the database is down. */
     Entry awaitAfter(long entry, Predicate<Entry> matches) {
         return await("invoices paid after entry " + entry)
-                .atMost(PATIENCE)
+                .atMost(AWAIT_TIMEOUT)
                 .ignoreException(IllegalStateException.class)
                 .until(() -> after(entry).stream().filter(matches).toList(), found -> found.size() >= 3)
                 .getFirst();

@@ -21,8 +21,8 @@ import java.util.regex.Pattern;
  */
 record MetricsReference(Map<String, String> types, Map<String, Set<String>> labels, Map<String, Set<String>> values) {
 
-    private static final Pattern DECISION = Pattern.compile("(?m)^\\| `(inject|skip|deny)` \\| `([a-z-]+)` \\|");
-    private static final String ADMISSIONS = "holdfast_admissions_total";
+    private static final Pattern DECISION_ROW_PATTERN = Pattern.compile("(?m)^\\| `(inject|skip|deny)` \\| `([a-z-]+)` \\|");
+    private static final String ADMISSIONS_METRIC = "holdfast_admissions_total";
 
     static MetricsReference read() throws IOException {
         var types = new HashMap<String, String>();
@@ -41,10 +41,10 @@ record MetricsReference(Map<String, String> types, Map<String, Set<String>> labe
             }
         }
         var injection = Files.readString(Project.ROOT.resolve("docs/injection.md"));
-        for (var row : DECISION.matcher(injection).results().toList()) {
-            values.computeIfAbsent("decision " + ADMISSIONS, _ -> new HashSet<>())
+        for (var row : DECISION_ROW_PATTERN.matcher(injection).results().toList()) {
+            values.computeIfAbsent("decision " + ADMISSIONS_METRIC, _ -> new HashSet<>())
                     .add(row.group(1));
-            values.computeIfAbsent("reason " + ADMISSIONS, _ -> new HashSet<>()).add(row.group(2));
+            values.computeIfAbsent("reason " + ADMISSIONS_METRIC, _ -> new HashSet<>()).add(row.group(2));
         }
         return new MetricsReference(types, labels, values);
     }

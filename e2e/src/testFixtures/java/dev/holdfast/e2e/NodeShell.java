@@ -28,13 +28,13 @@ record NodeShell(Kube kube, Map<String, String> pods) {
     static final String FOLDER = "/var/tmp/holdfast-e2e";
 
     private static final String NAME = "node-shell";
-    private static final String API_SERVERS = "grep -slxE 'kube-apiserver|k3s-server' /proc/[0-9]*/comm | cut -d/ -f3";
+    private static final String FIND_API_SERVERS_COMMAND = "grep -slxE 'kube-apiserver|k3s-server' /proc/[0-9]*/comm | cut -d/ -f3";
 
     /**
      * Does the same as {@code ip link set dev … up} or {@code down}, for images without {@code ip}. The ioctls are
      * SIOCGIFNAME, SIOCGIFFLAGS and SIOCSIFFLAGS.
      */
-    private static final String FLIP = """
+    private static final String SET_LINK_STATE_SCRIPT = """
             my ($index, $up) = @ARGV;
             socket my $socket, AF_INET, SOCK_DGRAM, 0 or die $!;
             my $request = pack "x16 i x20", $index;
@@ -109,7 +109,7 @@ record NodeShell(Kube kube, Map<String, String> pods) {
     /** Freezes the API server for a while. Returns when it no longer responds, and fails if that does not happen. */
     void freezeApiServer(Duration outage) {
         String machine = machines().stream()
-                .filter(each -> !run(each, API_SERVERS).isBlank())
+                .filter(each -> !run(each, FIND_API_SERVERS_COMMAND).isBlank())
                 .findFirst()
                 .orElseThrow(() -> new IllegalStateException("the API server runs on no machine of the cluster"));
         // The result of this script passes through the API server, so the freeze must come later. The first signal has
@@ -117,7 +117,7 @@ record NodeShell(Kube kube, Map<String, String> pods) {
         run(
                 machine,
                 "pids=$(%s); kill -CONT $pids || exit; (sleep 1; kill -STOP $pids; sleep %d; kill -CONT $pids) >/dev/null 2>&1 &"
-                        .formatted(API_SERVERS, outage.toSeconds()));
+                        .formatted(FIND_API_SERVERS_COMMAND, outage.toSeconds()));
         await("an API server that does not respond").atMost(outage).until(this::isApiServerSilent);
     }
 
@@ -165,12 +165,12 @@ record NodeShell(Kube kube, Map<String, String> pods) {
     }
 
     /** Kills a pod's sidecar so that the next one cannot resume its leases. */
-    void killSidecarForGood(Pod pod) {
-        run(pod, commandToKillSidecarForGood(pod));
+    void killSidecarWithoutResume(Pod pod) {
+        run(pod, commandToKillSidecarWithoutResume(pod));
     }
 
     /** Removes the saved leases first. */
-    String commandToKillSidecarForGood(Pod pod) {
+    String commandToKillSidecarWithoutResume(Pod pod) {
         return "for process in " + processes(pod, "holdfast") + "; do"
                 + " rm -f /proc/$process/root/dev/shm/.holdfast-*; kill -KILL $process; done";
     }
@@ -193,9 +193,9 @@ record NodeShell(Kube kube, Map<String, String> pods) {
     }
 
     /** Disconnects or connects a pod's network. This sets the machine's end of the pod's veth pair down or up. */
-    void connect(Pod pod, String container, boolean up) {
+    void setNetworkConnected(Pod pod, String container, boolean up) {
         String peer = kube.exec(pod.getMetadata().getName(), container, "cat", "/sys/class/net/eth0/iflink")
                 .strip();
-        run(pod, "perl -MSocket -e '%s' %s %d".formatted(FLIP, peer, up ? 1 : 0));
+        run(pod, "perl -MSocket -e '%s' %s %d".formatted(SET_LINK_STATE_SCRIPT, peer, up ? 1 : 0));
     }
 }

@@ -21,7 +21,7 @@ record Outbox(Kube kube) {
     static final String APP = "outbox-sender";
     static final String SENDER = "sender";
 
-    static ConditionFactory soon(String what) {
+    static ConditionFactory eventually(String what) {
         return await(what).atMost(Duration.ofMinutes(3)).pollInterval(Duration.ofSeconds(1));
     }
 
@@ -39,14 +39,14 @@ record Outbox(Kube kube) {
     }
 
     /** Returns how many shards each pod has, by the lock's status. */
-    Map<String, Long> loads() {
+    Map<String, Long> shardCountByPod() {
         return status().path("holders").findValuesAsText("pod").stream().collect(groupingBy(pod -> pod, counting()));
     }
 
     /** Waits until there are this many senders, and all shards are spread evenly over them. */
-    void awaitEven(int pods, int shards) {
-        soon(shards + " shards on " + pods + " pods").untilAsserted(() -> {
-            Map<String, Long> loads = loads();
+    void awaitBalanced(int pods, int shards) {
+        eventually(shards + " shards on " + pods + " pods").untilAsserted(() -> {
+            Map<String, Long> loads = shardCountByPod();
             assertThat(kube.pods("app", APP)).hasSize(pods);
             assertThat(loads).hasSize(pods).containsOnlyKeys(names());
             assertThat(loads.values().stream().mapToLong(Long::longValue).sum()).isEqualTo(shards);
@@ -59,31 +59,31 @@ record Outbox(Kube kube) {
     /** Waits until all messages that exist now are sent. Fails if the example's verify.sql finds an error. */
     void awaitSent() {
         long newest =
-                soon("a message").ignoreException(IllegalStateException.class).until(this::newestMessage, id -> id > 0);
-        soon("messages up to " + newest + " are sent")
-                .until(() -> number("SELECT count(*) FROM outbox WHERE id <= " + newest) == 0);
+                eventually("a message").ignoreException(IllegalStateException.class).until(this::newestMessage, id -> id > 0);
+        eventually("messages up to " + newest + " are sent")
+                .until(() -> queryNumber("SELECT count(*) FROM outbox WHERE id <= " + newest) == 0);
         String verify = Manifests.read(Project.read(Project.ROOT.resolve("examples/outbox/sql.yaml")))
                 .getFirst()
                 .at("/data")
                 .path("verify.sql")
                 .asText();
-        assertThat(sql(verify)).as(Leaders.BROKEN).isEmpty();
+        assertThat(sql(verify)).as(Leaders.VIOLATION_LABEL).isEmpty();
     }
 
     long newestMessage() {
-        return number(
+        return queryNumber(
                 "SELECT coalesce(max(id), 0) FROM (SELECT id FROM outbox UNION ALL SELECT id FROM sent) AS known");
     }
 
     /** Returns how many owners the shards have had. The status may miss a short turn, and so may the database. */
-    long turns() {
+    long termCount() {
         return Math.max(
-                status().path("transitions").asLong(), number("SELECT count(DISTINCT (shard, token)) FROM sent"));
+                status().path("transitions").asLong(), queryNumber("SELECT count(DISTINCT (shard, token)) FROM sent"));
     }
 
     /** Returns how long a message after this one has waited at most, by the database's clock. */
     Duration longestWaitAfter(long message) {
-        return Duration.ofMillis(number(
+        return Duration.ofMillis(queryNumber(
                 "SELECT (extract(epoch FROM max(at - written)) * 1000)::bigint FROM sent WHERE id > " + message));
     }
 
@@ -105,7 +105,7 @@ record Outbox(Kube kube) {
         patch("{\"spec\":{\"replicas\":" + replicas + "}}");
     }
 
-    long number(String statement) {
+    long queryNumber(String statement) {
         return Long.parseLong(sql(statement).getFirst());
     }
 

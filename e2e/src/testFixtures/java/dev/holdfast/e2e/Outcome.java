@@ -23,20 +23,20 @@ record Outcome(Incident incident, Competitor competitor, Map<Figure, Duration> f
     }
 
     /** A figure that was not measured keeps no limit, so that a bound on the wrong figure cannot pass. */
-    boolean keeps(Limit limit) {
+    boolean meets(Limit limit) {
         Duration measured = figures.get(limit.figure());
-        return measured != null && measured.toMillis() <= limit.most().toMillis();
+        return measured != null && measured.toMillis() <= limit.max().toMillis();
     }
 
     /** The failures and the missed bounds, in words. The run has passed if there are none. */
-    List<String> complaints() {
-        Stream<String> missed = bounds().stream().filter(bound -> !keeps(bound)).map(this::miss);
+    List<String> failureMessages() {
+        Stream<String> missed = bounds().stream().filter(bound -> !meets(bound)).map(this::describeMiss);
         return Stream.concat(failures.stream().map(Throwable::toString), missed)
-                .map(complaint -> incident + ", " + competitor.words() + ": " + complaint)
+                .map(complaint -> incident + ", " + competitor.displayName() + ": " + complaint)
                 .toList();
     }
 
-    private String miss(Limit bound) {
+    private String describeMiss(Limit bound) {
         Duration measured = figures.get(bound.figure());
         return (measured == null ? "no figure" : measured.toMillis() + " ms") + " instead of " + bound;
     }

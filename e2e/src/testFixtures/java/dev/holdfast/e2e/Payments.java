@@ -15,15 +15,15 @@ import java.util.stream.Collectors;
 /**
  * The running example leader-election, with its pods, its lock and its holder.
  *
- * @param nodes the namespace of its RedisNodeSet
- * @param set the name of its RedisNodeSet
+ * @param nodeSetNamespace the namespace of its RedisNodeSet
+ * @param nodeSetName the name of its RedisNodeSet
  */
-record Payments(Kube kube, HolderRecorder recorder, Kube nodes, String set) {
+record Payments(Kube kube, HolderRecorder recorder, Kube nodeSetNamespace, String nodeSetName) {
 
     static final String NAME = "payments";
     static final Duration LEASE = Duration.ofSeconds(3);
     static final String CONDITION = "holdfast.dev/" + NAME;
-    private static final String API = "holdfast.dev/v1alpha1";
+    private static final String API_VERSION = "holdfast.dev/v1alpha1";
     private static final String URL = "http://127.0.0.1:4040/v1/locks/" + NAME;
 
     /** Waits for a holder with a greater token. */
@@ -99,11 +99,11 @@ record Payments(Kube kube, HolderRecorder recorder, Kube nodes, String set) {
     }
 
     JsonNode lock() {
-        return kube.resource(API, "DistributedLock", NAME);
+        return kube.resource(API_VERSION, "DistributedLock", NAME);
     }
 
     JsonNode nodeSet() {
-        return nodes.resource(API, "RedisNodeSet", set);
+        return nodeSetNamespace.resource(API_VERSION, "RedisNodeSet", nodeSetName);
     }
 
     /** Waits until all nodes vote. */

@@ -80,7 +80,7 @@ record Plugin(Path folder, Kubectl kubectl) {
         }
 
         assertThat(workers.awaitWork(workers.name()).since(began).longestGap())
-                .as("%s: work during a pause", Leaders.BROKEN)
+                .as("%s: work during a pause", Leaders.VIOLATION_LABEL)
                 .isGreaterThan(pause);
         assertThat(workers.holder().token()).isGreaterThan(before.token());
     }

@@ -23,7 +23,7 @@ record PrometheusPod(Kube kube) implements AutoCloseable {
     private static final Duration TIMEOUT = Duration.ofMinutes(3);
 
     /** An alert that is pending or firing. The namespace is empty if the alert has no such label. */
-    record Active(String name, String namespace, boolean isFiring, Instant since, String summary) {}
+    record ActiveAlert(String name, String namespace, boolean isFiring, Instant since, String summary) {}
 
     /** Starts Prometheus without any data in this empty namespace. Returns when it has scraped the operator. */
     static PrometheusPod start(Kube kube) {
@@ -34,7 +34,7 @@ record PrometheusPod(Kube kube) implements AutoCloseable {
                 .output()
                 .strip();
         String scrapeJobs = Project.read(Project.ROOT.resolve("docs/prometheus-scrape.yaml"));
-        kube.putFile("rules", Alert.FILE);
+        kube.applyConfigMap("rules", Alert.FILE);
         kube.apply("""
                 apiVersion: v1
                 kind: ConfigMap
@@ -110,11 +110,11 @@ record PrometheusPod(Kube kube) implements AutoCloseable {
         awaitMatch("min(timestamp(up)) > " + Instant.now().getEpochSecond());
     }
 
-    List<Active> alerts() {
+    List<ActiveAlert> alerts() {
         return get("alerts")
                 .path("alerts")
                 .valueStream()
-                .map(alert -> new Active(
+                .map(alert -> new ActiveAlert(
                         alert.at("/labels/alertname").asText(),
                         alert.at("/labels/namespace").asText(),
                         alert.path("state").asText().equals("firing"),
@@ -124,7 +124,7 @@ record PrometheusPod(Kube kube) implements AutoCloseable {
     }
 
     /** Returns the labels of each alert that has ever fired. */
-    List<JsonNode> fired() {
+    List<JsonNode> firedAlerts() {
         return query("max_over_time(ALERTS{alertstate=\"firing\"}[1h])");
     }
 
@@ -149,6 +149,6 @@ record PrometheusPod(Kube kube) implements AutoCloseable {
     public void close() {
         kube.client().rbac().clusterRoleBindings().withName(kube.namespace()).delete();
         kube.client().rbac().clusterRoles().withName(kube.namespace()).delete();
-        kube.end();
+        kube.deleteNamespaceAsync();
     }
 }

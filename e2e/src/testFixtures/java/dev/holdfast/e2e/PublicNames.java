@@ -26,7 +26,7 @@ record PublicNames(Path root) {
             List.of("redlock", "crds", "clients/java", "clients/jdbc", "clients/shedlock", "clients/spring");
 
     /** The keys of a schema whose own keys or elements are names. */
-    private static final Set<String> NAMING = Set.of("paths", "parameters", "responses", "properties", "enum");
+    private static final Set<String> KEYS_CONTAINING_NAMES = Set.of("paths", "parameters", "responses", "properties", "enum");
 
     SortedSet<String> all() {
         return Stream.of(
@@ -50,7 +50,7 @@ record PublicNames(Path root) {
     }
 
     /** What a release records. An internal name that an earlier release has recorded stays in that release's file. */
-    List<String> promised() {
+    List<String> guaranteedNames() {
         InternalNames internal = new InternalNames(root);
         return all().stream().filter(name -> !internal.contains(name)).toList();
     }
@@ -99,7 +99,7 @@ record PublicNames(Path root) {
         return children.entrySet().stream().flatMap(child -> {
             String name = child.getKey().equals("properties") ? path : path + " " + child.getKey();
             return Stream.concat(
-                    Stream.of(name).filter(_ -> NAMING.contains(key)), names(name, child.getKey(), child.getValue()));
+                    Stream.of(name).filter(_ -> KEYS_CONTAINING_NAMES.contains(key)), names(name, child.getKey(), child.getValue()));
         });
     }
 

@@ -15,11 +15,11 @@ record Query(String text) {
             Pattern.compile("\\b(by|on|without|ignoring|group_left|group_right)\\s*\\(([^)]*)\\)");
     private static final Pattern SELECTOR = Pattern.compile("([a-zA-Z_:][\\w:]*)\\s*(?:\\{([^}]*)})?");
     private static final Pattern MATCHER = Pattern.compile("(\\w+)\\s*(=~|!~|!=|=)\\s*\"([^\"]*)\"");
-    private static final Pattern COUNTED = Pattern.compile("\\b(rate|increase)\\s*\\(\\s*([a-zA-Z_:][\\w:]*)");
-    private static final Set<String> WORDS = Set.of("and", "or", "unless", "bool", "offset");
+    private static final Pattern COUNTER_FUNCTION = Pattern.compile("\\b(rate|increase)\\s*\\(\\s*([a-zA-Z_:][\\w:]*)");
+    private static final Set<String> KEYWORDS = Set.of("and", "or", "unless", "bool", "offset");
 
     /** The labels that a scrape adds, that of a pod with a shared lock, and the bound of a histogram's bucket. */
-    private static final Set<String> OF_EVERY_SCRAPE = Set.of("namespace", "pod", "instance", "cluster", "le");
+    private static final Set<String> IMPLICIT_LABELS = Set.of("namespace", "pod", "instance", "cluster", "le");
 
     /** Returns the series that the query selects. */
     Set<String> series() {
@@ -43,9 +43,9 @@ record Query(String text) {
     }
 
     /** Returns a message for each name in the query that the reference does not have. */
-    List<String> unknownTo(MetricsReference reference) {
+    List<String> findUnknownNames(MetricsReference reference) {
         var complaints = new ArrayList<String>();
-        var labels = new TreeSet<>(OF_EVERY_SCRAPE);
+        var labels = new TreeSet<>(IMPLICIT_LABELS);
         for (var selector : selectors()) {
             var metric = reference.metricOf(selector.series());
             var own = reference.labels().get(metric);
@@ -56,7 +56,7 @@ record Query(String text) {
             labels.addAll(own);
             MATCHER.matcher(selector.matchers()).results().forEach(matcher -> {
                 var label = matcher.group(1);
-                if (!own.contains(label) && !OF_EVERY_SCRAPE.contains(label)) {
+                if (!own.contains(label) && !IMPLICIT_LABELS.contains(label)) {
                     complaints.add("unknown label " + label + " of " + metric);
                 }
                 var known = reference.values().getOrDefault(label + ' ' + metric, Set.of());
@@ -71,7 +71,7 @@ record Query(String text) {
         groupings().stream()
                 .filter(label -> !labels.contains(label))
                 .forEach(label -> complaints.add("unknown label " + label + " to group by"));
-        COUNTED.matcher(text).results().forEach(call -> {
+        COUNTER_FUNCTION.matcher(text).results().forEach(call -> {
             var type = reference.types().get(reference.metricOf(call.group(2)));
             if (!"counter".equals(type) && !"histogram".equals(type)) {
                 complaints.add(call.group(1) + " of a " + type + ", " + call.group(2));
@@ -89,7 +89,7 @@ record Query(String text) {
             from = names.end();
             boolean isCall = rest.substring(from).stripLeading().startsWith("(");
             boolean isInNumberOrString = names.start() > 0 && isPartOfAWord(rest, names.start());
-            if (!isCall && !isInNumberOrString && !WORDS.contains(names.group(1))) {
+            if (!isCall && !isInNumberOrString && !KEYWORDS.contains(names.group(1))) {
                 found.add(new Selector(names.group(1), names.group(2) == null ? "" : names.group(2)));
             }
         }

@@ -12,7 +12,7 @@ import java.util.stream.Stream;
  */
 record Readme(String version, String text) {
 
-    static Readme ofToday() {
+    static Readme ofWorkingTree() {
         return new Readme("today", Project.read(Project.ROOT.resolve("README.md")));
     }
 

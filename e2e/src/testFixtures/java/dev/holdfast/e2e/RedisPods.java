@@ -11,7 +11,7 @@ import java.util.List;
 /** The three nodes of a RedisNodeSet. */
 record RedisPods(Kube kube, String set) {
 
-    private static final Duration PATIENCE = Duration.ofMinutes(4);
+    private static final Duration AWAIT_TIMEOUT = Duration.ofMinutes(4);
 
     List<Pod> pods() {
         return kube.pods("holdfast.dev/node-set", set);
@@ -23,15 +23,15 @@ record RedisPods(Kube kube, String set) {
 
     void awaitVotes(int count) {
         await(count + " votes of " + set)
-                .atMost(PATIENCE)
+                .atMost(AWAIT_TIMEOUT)
                 .pollInterval(Duration.ofMillis(500))
                 .until(this::status, status -> status.path("voting").asInt() == count);
     }
 
     /** Waits until all nodes vote, and run the template that the operator wants. */
-    void awaitWell() {
+    void awaitHealthy() {
         await("all nodes of " + set)
-                .atMost(PATIENCE)
+                .atMost(AWAIT_TIMEOUT)
                 .pollInterval(Duration.ofMillis(500))
                 .untilAsserted(() -> {
                     assertThat(pods())

@@ -17,14 +17,14 @@ import java.util.stream.Stream;
  */
 final class Region implements AutoCloseable {
 
-    static final Duration ONE_WAY = Duration.ofMillis(40);
+    static final Duration ONE_WAY_DELAY = Duration.ofMillis(40);
 
     final String name;
     final Kube kube;
 
     private final int machine;
     private final SmallCluster cluster;
-    private final Distance balancer;
+    private final LatencyProxy balancer;
 
     /** Starts the cluster. */
     Region(String name, int machine) throws IOException {
@@ -32,7 +32,7 @@ final class Region implements AutoCloseable {
         this.machine = machine;
         this.cluster = new SmallCluster(machine);
         this.kube = cluster.kube;
-        this.balancer = new Distance(new InetSocketAddress("10.251.0." + machine, port()), ONE_WAY);
+        this.balancer = new LatencyProxy(new InetSocketAddress("10.251.0." + machine, port()), ONE_WAY_DELAY);
     }
 
     private int port() {
@@ -41,7 +41,7 @@ final class Region implements AutoCloseable {
 
     /** Where all clusters reach the node of this one. */
     String address() {
-        return Distance.HOST + ':' + port();
+        return LatencyProxy.HOST + ':' + port();
     }
 
     /** Installs the chart, and provides a volume for the cluster's node. */
@@ -63,7 +63,7 @@ final class Region implements AutoCloseable {
     }
 
     /** The lines of worker.sh, with this cluster's name after each pod. A pod may be in the middle of its last line. */
-    Stream<String> steps() {
+    Stream<String> workLogLines() {
         Path folder = files().resolve("steps");
         List<Path> logs = Files.isDirectory(folder) ? Project.files(folder, ".*") : List.of();
         return logs.stream()
@@ -81,7 +81,7 @@ final class Region implements AutoCloseable {
     }
 
     /** @param action as for {@code e2e/cluster/machine} */
-    void machine(String action) {
+    void runMachineScript(String action) {
         cluster.script("machine", action, Integer.toString(machine));
     }
 

@@ -17,7 +17,7 @@ record RolloutStatus(Kube kube, Optional<Kubectl> kubectl) {
     }
 
     /** Returns the name of the check, for the output of the tests. */
-    String by() {
+    String checkName() {
         return kubectl.map(it -> "kubectl rollout status").orElse("the condition of kubectl rollout status");
     }
 

@@ -19,25 +19,25 @@ import java.util.stream.Stream;
 final class RunningChart implements AutoCloseable {
 
     /** Has the lock {@code pay} on the cluster's Redis, and its holder. */
-    static final String SHOP = "holdfast-e2e-values";
+    static final String SHOP_NAMESPACE = "holdfast-e2e-values";
     /** Asks for its own Redis nodes. */
-    static final String OWN = SHOP + "-own";
+    static final String OWN_NODES_NAMESPACE = SHOP_NAMESPACE + "-own";
     /** Has an external node set without servers, and a lock on it. */
-    private static final String SETS = SHOP + "-sets";
-    /** Has a lock, and is not among {@link #WATCHED}. */
-    private static final String DROPPED = SHOP + "-dropped";
+    private static final String EXTERNAL_SET_NAMESPACE = SHOP_NAMESPACE + "-sets";
+    /** Has a lock, and is not among {@link #WATCHED_NAMESPACES}. */
+    private static final String UNWATCHED_NAMESPACE = SHOP_NAMESPACE + "-dropped";
 
-    static final List<String> WATCHED = List.of(SHOP, OWN, SETS);
+    static final List<String> WATCHED_NAMESPACES = List.of(SHOP_NAMESPACE, OWN_NODES_NAMESPACE, EXTERNAL_SET_NAMESPACE);
     static final String NODE_LABEL = "holdfast-e2e/pool";
     static final String PRIORITY_CLASS = "holdfast-e2e-values";
-    static final String CERTIFICATE = "own-certificate";
-    /** In values, this stands for the PEM of the certificate in the Secret {@link #CERTIFICATE}. */
-    static final String AUTHORITY = "OWN_AUTHORITY";
+    static final String CERTIFICATE_SECRET = "own-certificate";
+    /** In values, this stands for the PEM of the certificate in the Secret {@link #CERTIFICATE_SECRET}. */
+    static final String CA_PLACEHOLDER = "OWN_AUTHORITY";
 
     private static final Path OBJECTS = Project.RESOURCES.resolve("chart-changes.yaml");
-    private static final String OF_OPERATOR = "--selector=app.kubernetes.io/component=operator";
-    private static final String OF_REDIS = "--selector=holdfast.dev/node-set=cluster";
-    private static final String LABEL = "holdfast.dev/inject: 'true'";
+    private static final String OPERATOR_SELECTOR = "--selector=app.kubernetes.io/component=operator";
+    private static final String REDIS_SELECTOR = "--selector=holdfast.dev/node-set=cluster";
+    private static final String INJECT_LABEL = "holdfast.dev/inject: 'true'";
 
     private final Installation installation;
     private final Path folder;
@@ -49,7 +49,7 @@ final class RunningChart implements AutoCloseable {
     RunningChart(Installation installation, Path folder) {
         this.installation = installation;
         this.folder = folder;
-        this.kubectl = Kubectl.find(installation.kubeconfig(), SHOP).orElseThrow();
+        this.kubectl = Kubectl.find(installation.kubeconfig(), SHOP_NAMESPACE).orElseThrow();
         this.plugin = Plugin.build(folder, kubectl);
     }
 
@@ -65,7 +65,7 @@ final class RunningChart implements AutoCloseable {
                 .output();
         upgrade(values, "--install", "--create-namespace", "--wait");
         kubectl("", "label nodes --all --overwrite " + NODE_LABEL + "=all").orThrow();
-        system("create secret tls %s --cert=%s/tls.crt --key=%2$s/tls.key".formatted(CERTIFICATE, folder))
+        kubectlInOperatorNamespace("create secret tls %s --cert=%s/tls.crt --key=%2$s/tls.key".formatted(CERTIFICATE_SECRET, folder))
                 .orThrow();
         kubectl(Project.read(OBJECTS), "apply -f -").orThrow();
     }
@@ -75,7 +75,7 @@ final class RunningChart implements AutoCloseable {
         String pem = authority().replace("\n", "\\n");
         helm("upgrade", "holdfast", Project.CHART.toString(), "--values=-")
                 .with(options)
-                .input(values.toString().replace(AUTHORITY, pem))
+                .input(values.toString().replace(CA_PLACEHOLDER, pem))
                 .output();
     }
 
@@ -84,11 +84,11 @@ final class RunningChart implements AutoCloseable {
     }
 
     CommandResult createHolder() {
-        return kubectl(pod("holder", LABEL, ""), "create -n " + SHOP + " -f -");
+        return kubectl(pod("holder", INJECT_LABEL, ""), "create -n " + SHOP_NAMESPACE + " -f -");
     }
 
     boolean isHeld() {
-        return json("get dlock pay -n " + SHOP)
+        return json("get dlock pay -n " + SHOP_NAMESPACE)
                 .at("/status/holder/pod")
                 .asText()
                 .equals("holder");
@@ -104,12 +104,12 @@ final class RunningChart implements AutoCloseable {
                 && operatorPods().size() == replicas;
     }
 
-    /** Returns the faults that {@code kubectl holdfast check} prints for {@link #SHOP}, each with its advice. */
-    List<String> faults() {
-        return faults(SHOP);
+    /** Returns the faults that {@code kubectl holdfast check} prints for {@link #SHOP_NAMESPACE}, each with its advice. */
+    List<String> checkProblems() {
+        return checkProblems(SHOP_NAMESPACE);
     }
 
-    private List<String> faults(String namespace) {
+    private List<String> checkProblems(String namespace) {
         CommandResult check = plugin.run("check", "--namespace=" + namespace);
         return check.succeeded()
                 ? List.of()
@@ -119,18 +119,18 @@ final class RunningChart implements AutoCloseable {
     }
 
     List<JsonNode> operatorPods() {
-        return items("get pods " + OF_OPERATOR);
+        return items("get pods " + OPERATOR_SELECTOR);
     }
 
     List<JsonNode> redisPods() {
-        List<JsonNode> pods = items("get pods " + OF_REDIS);
+        List<JsonNode> pods = items("get pods " + REDIS_SELECTOR);
         // While a pod is being replaced, the others prove nothing.
         return pods.size() == 3 ? pods : List.of();
     }
 
     /** Returns a WhenHeld pod as the API server admits it in a dry run, or nothing if it refuses the pod. */
     List<JsonNode> newPod() {
-        CommandResult run = dryRun(SHOP, pod("new", LABEL, "holdfast.dev/start: WhenHeld"), " -o json");
+        CommandResult run = dryRun(SHOP_NAMESPACE, pod("new", INJECT_LABEL, "holdfast.dev/start: WhenHeld"), " -o json");
         // Warnings come before the object.
         return run.succeeded()
                 ? List.of(Kube.json(run.output().substring(run.output().indexOf("{\n"))))
@@ -146,16 +146,16 @@ final class RunningChart implements AutoCloseable {
 
     /** Returns an object of the operator's namespace as compact JSON, or the error of kubectl. */
     String object(String kind, String name) {
-        CommandResult run = system("get " + kind + " " + name + " -o json");
+        CommandResult run = kubectlInOperatorNamespace("get " + kind + " " + name + " -o json");
         return run.succeeded() ? Kube.json(run.output()).toString() : run.output();
     }
 
-    static List<String> at(List<JsonNode> objects, String pointer) {
+    static List<String> valuesAt(List<JsonNode> objects, String pointer) {
         return objects.stream().map(object -> object.at(pointer).toString()).toList();
     }
 
     String operatorLog() {
-        return system("logs --tail=-1 " + OF_OPERATOR).orThrow();
+        return kubectlInOperatorNamespace("logs --tail=-1 " + OPERATOR_SELECTOR).orThrow();
     }
 
     List<String> operatorLogLevels() {
@@ -183,42 +183,42 @@ final class RunningChart implements AutoCloseable {
 
     /** Returns the images of the operator's pods, if {@code check} fails and names the value. */
     List<String> blockedOperatorImage() {
-        return faults().stream()
+        return checkProblems().stream()
                 .filter(fault -> fault.matches("(?s).*rollout is stuck.* not in effect: [^;]*operator\\.image.*"))
-                .map(_ -> at(operatorPods(), "/spec/containers/0/image").toString())
+                .map(_ -> valuesAt(operatorPods(), "/spec/containers/0/image").toString())
                 .toList();
     }
 
     List<String> webhookEndpoints() {
-        return at(items("get endpointslices --selector=kubernetes.io/service-name=holdfast-webhook"), "/ports");
+        return valuesAt(items("get endpointslices --selector=kubernetes.io/service-name=holdfast-webhook"), "/ports");
     }
 
     List<String> webhookCertificate() {
         String own = Base64.getEncoder().encodeToString(authority().getBytes(StandardCharsets.UTF_8));
         String trust = newPod().isEmpty() ? "not trusted" : "trusted";
-        return at(webhooks(), "/clientConfig/caBundle").stream()
+        return valuesAt(webhooks(), "/clientConfig/caBundle").stream()
                 .map(bundle -> (bundle.contains(own) ? "own CA, " : "other CA, ") + trust)
                 .toList();
     }
 
     List<String> networkPolicies() {
-        return List.of(at(items("get networkpolicies"), "/spec").toString());
+        return List.of(valuesAt(items("get networkpolicies"), "/spec").toString());
     }
 
     List<String> redisBudgets() {
-        List<String> budgets = at(items("get pdb " + OF_REDIS), "/metadata/name");
+        List<String> budgets = valuesAt(items("get pdb " + REDIS_SELECTOR), "/metadata/name");
         return budgets.isEmpty() ? List.of("none") : budgets;
     }
 
     /** Returns one text with all images, because a broken image stops the replacement at the first pod. */
     List<String> redisImages() {
-        return List.of(at(redisPods(), "/spec/containers/0/image").toString());
+        return List.of(valuesAt(redisPods(), "/spec/containers/0/image").toString());
     }
 
     /** The operator enforces {@code spread: Required} only if the cluster has a Kubernetes node for each Redis node. */
     List<String> spread() {
-        boolean isEnforced = at(redisPods(), "/spec/affinity").toString().contains("requiredDuringScheduling");
-        List<String> faults = faults();
+        boolean isEnforced = valuesAt(redisPods(), "/spec/affinity").toString().contains("requiredDuringScheduling");
+        List<String> faults = checkProblems();
         return isEnforced || faults.toString().contains("clusterNodeSet.scheduling.spread")
                 ? List.of("enforced or reported")
                 : faults;
@@ -228,13 +228,13 @@ final class RunningChart implements AutoCloseable {
     List<String> passwordChange() {
         if (!hasRequestedPassword) {
             hasRequestedPassword = true;
-            system("annotate rns cluster holdfast.dev/rotate-credentials=once").orThrow();
-            system("wait rns cluster --timeout=1m --for=condition=UpToDate=False")
+            kubectlInOperatorNamespace("annotate rns cluster holdfast.dev/rotate-credentials=once").orThrow();
+            kubectlInOperatorNamespace("wait rns cluster --timeout=1m --for=condition=UpToDate=False")
                     .orThrow();
         }
         String set = object("rns", "cluster");
         String secret =
-                kubectl("", "get secret holdfast-cluster -o yaml -n " + SHOP).output();
+                kubectl("", "get secret holdfast-cluster -o yaml -n " + SHOP_NAMESPACE).output();
         boolean isComplete = secret.contains("rotate-credentials: once") && set.contains("AllReplaced");
         return List.of(isComplete ? "complete" : set);
     }
@@ -249,31 +249,31 @@ final class RunningChart implements AutoCloseable {
     }
 
     List<String> viewerListsLocks() {
-        return List.of(kubectl("", "get dlock --as=viewer -n " + SHOP).output());
+        return List.of(kubectl("", "get dlock --as=viewer -n " + SHOP_NAMESPACE).output());
     }
 
     List<String> droppedNamespace() {
-        boolean isRefused = !dryRun(DROPPED, pod("new", LABEL, ""), "").succeeded();
-        boolean isNamed = faults(DROPPED).toString().contains("watchNamespaces");
+        boolean isRefused = !dryRun(UNWATCHED_NAMESPACE, pod("new", INJECT_LABEL, ""), "").succeeded();
+        boolean isNamed = checkProblems(UNWATCHED_NAMESPACE).toString().contains("watchNamespaces");
         return List.of((isRefused ? "refused" : "admitted") + (isNamed ? ", and check names watchNamespaces" : ""));
     }
 
     List<String> sharedSet() {
-        return List.of(json("get rns shared -n " + SETS).path("status").toString());
+        return List.of(json("get rns shared -n " + EXTERNAL_SET_NAMESPACE).path("status").toString());
     }
 
     List<String> dashboard() {
-        return at(items("get configmaps -A --field-selector=metadata.name=holdfast-dashboard"), "/metadata");
+        return valuesAt(items("get configmaps -A --field-selector=metadata.name=holdfast-dashboard"), "/metadata");
     }
 
     List<String> workloadPatchesStatus() {
         String patch = "patch pod holder --subresource=status --dry-run=server -p {\"status\":{\"message\":\"a\"}}";
-        return List.of(kubectl("", patch + " -n " + SHOP + " --as=system:serviceaccount:" + SHOP + ":default")
+        return List.of(kubectl("", patch + " -n " + SHOP_NAMESPACE + " --as=system:serviceaccount:" + SHOP_NAMESPACE + ":default")
                 .output());
     }
 
     List<String> applyOfBlockedRollout() {
-        return List.of(dryRun(SHOP, """
+        return List.of(dryRun(SHOP_NAMESPACE, """
                 apiVersion: apps/v1
                 kind: Deployment
                 metadata: {name: blocked}
@@ -284,33 +284,33 @@ final class RunningChart implements AutoCloseable {
                       labels: {%1$s}
                       annotations: {holdfast.dev/locks: pay, holdfast.dev/start: WhenHeld}
                     spec: {containers: [{name: app, image: app}]}
-                """.formatted(LABEL), "").output());
+                """.formatted(INJECT_LABEL), "").output());
     }
 
     List<String> setWithForeignSecret() {
-        return List.of(dryRun(SETS, """
+        return List.of(dryRun(EXTERNAL_SET_NAMESPACE, """
                 apiVersion: holdfast.dev/v1alpha1
                 kind: RedisNodeSet
                 metadata: {name: foreign}
                 spec: {external: {endpoints: ["redis.%s.svc:6379"], credentialsSecret: login}}
-                """.formatted(SETS), " --as=author").output());
+                """.formatted(EXTERNAL_SET_NAMESPACE), " --as=author").output());
     }
 
     List<String> deletionOfUsedSet() {
         return List.of(
-                kubectl("", "delete rns shared --dry-run=server -n " + SETS).output());
+                kubectl("", "delete rns shared --dry-run=server -n " + EXTERNAL_SET_NAMESPACE).output());
     }
 
     List<String> podWithoutLabel() {
-        return List.of(dryRun(SHOP, pod("unlabelled", "", ""), "").output());
+        return List.of(dryRun(SHOP_NAMESPACE, pod("unlabelled", "", ""), "").output());
     }
 
-    /** Creates the first lock of {@link #OWN} if there is none, and returns the spec of the set that it gets. */
+    /** Creates the first lock of {@link #OWN_NODES_NAMESPACE} if there is none, and returns the spec of the set that it gets. */
     JsonNode ownNodeSet() {
         kubectl(
                 "apiVersion: holdfast.dev/v1alpha1\nkind: DistributedLock\nmetadata: {name: pay}\nspec: {}",
-                "apply -f - -n " + OWN);
-        return json("get rns own -n " + OWN).path("spec");
+                "apply -f - -n " + OWN_NODES_NAMESPACE);
+        return json("get rns own -n " + OWN_NODES_NAMESPACE).path("spec");
     }
 
     @Override
@@ -351,7 +351,7 @@ final class RunningChart implements AutoCloseable {
         return Kube.json(kubectl("", line + " -o json").orThrow());
     }
 
-    private CommandResult system(String line) {
+    private CommandResult kubectlInOperatorNamespace(String line) {
         return kubectl("", line + " -n " + OPERATOR_NAMESPACE);
     }
 

@@ -35,7 +35,7 @@ record ScriptApp(String name, Set<Trait> traits) implements TrialApp {
                   %2$s
                 """.formatted(
                         name,
-                        with(Trait.HEALTH_CHECK, "appHealth: {httpGet: {path: /, port: 8080}, periodSeconds: 1}"),
+                        ifTrait(Trait.HEALTH_CHECK, "appHealth: {httpGet: {path: /, port: 8080}, periodSeconds: 1}"),
                         lockDelay());
     }
 
@@ -89,10 +89,10 @@ record ScriptApp(String name, Set<Trait> traits) implements TrialApp {
                         revision == Revision.WITHOUT_IMAGE ? "holdfast-e2e/missing:local" : Images.app(),
                         revision == Revision.WITHOUT_IMAGE ? "Never" : "IfNotPresent",
                         revision == Revision.CRASHING ? "[sh, -c, exit 1]" : "[bash, /app/worker.sh, " + name + "]",
-                        with(Trait.DEAF, "yes"),
-                        with(Trait.HEALTH_CHECK, "yes"),
-                        with(Trait.LIMITS, "limits: {memory: 32Mi, ephemeral-storage: 4Mi}"),
-                        with(Trait.SLOW_PRE_STOP, "preStop: {exec: {command: [sleep, \"60\"]}}"),
+                        ifTrait(Trait.IGNORES_SIGTERM, "yes"),
+                        ifTrait(Trait.HEALTH_CHECK, "yes"),
+                        ifTrait(Trait.RESOURCE_LIMITS, "limits: {memory: 32Mi, ephemeral-storage: 4Mi}"),
+                        ifTrait(Trait.SLOW_PRE_STOP, "preStop: {exec: {command: [sleep, \"60\"]}}"),
                         folder());
     }
 
@@ -109,11 +109,11 @@ record ScriptApp(String name, Set<Trait> traits) implements TrialApp {
     private static String affinity(Revision revision, String victim) {
         String elsewhere = "requiredDuringSchedulingIgnoredDuringExecution: {nodeSelectorTerms: [%s]}"
                 .formatted(term("NotIn", victim));
-        return "nodeAffinity: {%s}".formatted(revision.canStart() ? preferring(victim) : elsewhere);
+        return "nodeAffinity: {%s}".formatted(revision.canStart() ? preferredNodeAffinity(victim) : elsewhere);
     }
 
     /** A field of a nodeAffinity. */
-    static String preferring(String machine) {
+    static String preferredNodeAffinity(String machine) {
         return "preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, preference: %s}]"
                 .formatted(term("In", machine));
     }
@@ -123,7 +123,7 @@ record ScriptApp(String name, Set<Trait> traits) implements TrialApp {
                 .formatted(operator, machine);
     }
 
-    private String with(Trait trait, String text) {
+    private String ifTrait(Trait trait, String text) {
         return traits.contains(trait) ? text : "";
     }
 }

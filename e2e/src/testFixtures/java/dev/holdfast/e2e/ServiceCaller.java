@@ -20,8 +20,8 @@ import java.util.concurrent.TimeUnit;
  */
 record ServiceCaller(Kube kube, String pod, String service) implements AutoCloseable {
 
-    private static final Duration PATIENCE = Duration.ofMinutes(3);
-    private static final Duration POLL = Duration.ofMillis(300);
+    private static final Duration AWAIT_TIMEOUT = Duration.ofMinutes(3);
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(300);
 
     /** Starts the caller. Returns when a leader has answered it. */
     static ServiceCaller of(Kube kube, String service) {
@@ -77,11 +77,11 @@ record ServiceCaller(Kube kube, String pod, String service) implements AutoClose
     CallLog awaitLeader() {
         int before = log().calls().size();
         return await("a leader that answers through the Service")
-                .atMost(PATIENCE)
-                .pollInterval(POLL)
+                .atMost(AWAIT_TIMEOUT)
+                .pollInterval(POLL_INTERVAL)
                 .until(
                         this::log,
-                        log -> log.after(before + 1).calls().stream().anyMatch(call -> call.leader() != null));
+                        log -> log.skipFirst(before + 1).calls().stream().anyMatch(call -> call.leader() != null));
     }
 
     private static String script() {

@@ -50,7 +50,7 @@ final class ServiceHistory implements AutoCloseable {
                         .toList();
     }
 
-    boolean names(String pod) {
+    boolean listsPod(String pod) {
         return states.getLast().pods.equals(List.of(pod));
     }
 

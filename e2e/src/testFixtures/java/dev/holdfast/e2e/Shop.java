@@ -27,13 +27,13 @@ final class Shop implements AutoCloseable {
     static final String APP = "spring-orders";
 
     /** The period of the example's schedule. A round is the number of a period since 1970. */
-    private static final int ROUND_MILLIS = 5000;
+    private static final int SCHEDULE_PERIOD_MILLIS = 5000;
 
     /** A scheduler may be a little early, because its timer and the wall clock drift apart. */
-    private static final int EARLY_MILLIS = 50;
+    private static final int SCHEDULER_TOLERANCE_MILLIS = 50;
 
     /** Prints the status and the response, which is the id of the payment. Its arguments are host, order and amount. */
-    private static final String PAY = """
+    private static final String PAY_SCRIPT = """
             pay() {
               response=$(curl -s -m "${4:-2}" -w ' %{http_code}' -d "amount=$3" "http://$1:8080/orders/$2/payments")
               echo "${response##* } ${response% *}"
@@ -41,7 +41,7 @@ final class Shop implements AutoCloseable {
             """;
 
     /** A row in the table stall makes a statement wait, so that a fault hits the application at a known point. */
-    private static final String STALLS = """
+    private static final String STALL_SQL = """
             CREATE TABLE stall (name TEXT);
             CREATE FUNCTION stall() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
               WHILE EXISTS (SELECT FROM stall WHERE name = TG_TABLE_NAME) LOOP PERFORM pg_sleep(0.05); END LOOP;
@@ -67,10 +67,10 @@ final class Shop implements AutoCloseable {
     }
 
     /** Starts four customers, two for each of the orders 1 and 2. The application must have created its tables. */
-    void open() {
-        database.rows(STALLS);
+    void startCustomers() {
+        database.rows(STALL_SQL);
         String script =
-                PAY + "for order in 1 1 2 2; do while sleep 0.3; do pay %s $order 1; done & done; wait".formatted(APP);
+                PAY_SCRIPT + "for order in 1 1 2 2; do while sleep 0.3; do pay %s $order 1; done & done; wait".formatted(APP);
         kube.apply("""
                 apiVersion: v1
                 kind: Pod
@@ -142,12 +142,12 @@ final class Shop implements AutoCloseable {
     }
 
     /** Returns the current round, by the cluster's clock. */
-    long round() {
-        return number("SELECT " + roundOf("now()"));
+    long currentRound() {
+        return queryNumber("SELECT " + roundOf("now()"));
     }
 
     private static String roundOf(String time) {
-        return "floor((extract(epoch FROM %s) * 1000 + %d) / %d)".formatted(time, EARLY_MILLIS, ROUND_MILLIS);
+        return "floor((extract(epoch FROM %s) * 1000 + %d) / %d)".formatted(time, SCHEDULER_TOLERANCE_MILLIS, SCHEDULE_PERIOD_MILLIS);
     }
 
     /** Returns the stored runs of {@code report}, or of the provider {@code holdfast} or {@code jdbc}, in order. */
@@ -166,7 +166,7 @@ final class Shop implements AutoCloseable {
                 .flatMap(pod -> line.matcher(log(pod))
                         .results()
                         .map(found -> Instant.parse(found.group(1)).toEpochMilli())
-                        .map(began -> new Run((began + EARLY_MILLIS) / ROUND_MILLIS, pod)))
+                        .map(began -> new Run((began + SCHEDULER_TOLERANCE_MILLIS) / SCHEDULE_PERIOD_MILLIS, pod)))
                 .toList();
     }
 
@@ -191,7 +191,7 @@ final class Shop implements AutoCloseable {
         database.rows("INSERT INTO stall VALUES ('payment')");
         String payment =
                 "pay %s 1 %d 300 >/proc/1/fd/1 2>&1 &".formatted(pod.getStatus().getPodIP(), amount);
-        kube.exec("customers", "customers", "bash", "-c", PAY + payment);
+        kube.exec("customers", "customers", "bash", "-c", PAY_SCRIPT + payment);
     }
 
     /** Returns the ids of the database's sessions in which a payment is stalled. */
@@ -210,12 +210,12 @@ final class Shop implements AutoCloseable {
     }
 
     long paid(int order) {
-        return number("SELECT paid FROM purchase_order WHERE id = " + order);
+        return queryNumber("SELECT paid FROM purchase_order WHERE id = " + order);
     }
 
     /** Counts the committed payments of this amount. */
     long payments(int amount) {
-        return number("SELECT count(*) FROM payment WHERE amount = " + amount);
+        return queryNumber("SELECT count(*) FROM payment WHERE amount = " + amount);
     }
 
     List<Long> committed() {
@@ -225,7 +225,7 @@ final class Shop implements AutoCloseable {
     }
 
     /** Returns the ids of the payments for which a customer got the status 200. */
-    List<Long> acknowledged() {
+    List<Long> acknowledgedPayments() {
         return customers.lines().stream()
                 .filter(line -> line.matches("200 \\d+"))
                 .map(line -> Long.valueOf(line.substring(4)))
@@ -246,7 +246,7 @@ final class Shop implements AutoCloseable {
                 GROUP BY o.id HAVING paid <> coalesce(sum(amount), 0)""");
     }
 
-    private long number(String query) {
+    private long queryNumber(String query) {
         return Long.parseLong(database.rows(query).getFirst());
     }
 

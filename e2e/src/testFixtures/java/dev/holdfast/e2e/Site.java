@@ -37,8 +37,8 @@ final class Site implements AutoCloseable {
     private final Kube kube;
     private final Kube secondNamespace;
     private final RedisPods redis;
-    private final Set<String> down = ConcurrentHashMap.newKeySet();
-    private final Set<String> drained = ConcurrentHashMap.newKeySet();
+    private final Set<String> stoppedMachines = ConcurrentHashMap.newKeySet();
+    private final Set<String> drainedMachines = ConcurrentHashMap.newKeySet();
     private final Deque<Runnable> repairs = new ConcurrentLinkedDeque<>();
     private @Nullable CompletableFuture<Void> sharedFault;
     private volatile NodeShell shell;
@@ -53,7 +53,7 @@ final class Site implements AutoCloseable {
         secondNamespace = installation.namespace(namespace + "-2");
         shell = NodeShell.start(kube, Images.app());
         redis = new RedisPods(installation.operator(), "cluster");
-        kube.putFile("worker", Project.RESOURCES.resolve("worker.sh"));
+        kube.applyConfigMap("worker", Project.RESOURCES.resolve("worker.sh"));
     }
 
     NodeShell shell() {
@@ -69,7 +69,7 @@ final class Site implements AutoCloseable {
         return kube;
     }
 
-    static ConditionFactory soon(String what) {
+    static ConditionFactory eventually(String what) {
         return await(what)
                 .atMost(Duration.ofMinutes(2))
                 .pollDelay(Duration.ZERO)
@@ -92,28 +92,28 @@ final class Site implements AutoCloseable {
     /** The lines of all files in a folder of the machines that are up. */
     List<String> lines(String folder) {
         return shell.machines().stream()
-                .filter(machine -> !down.contains(machine))
+                .filter(machine -> !stoppedMachines.contains(machine))
                 // A pod may be in the middle of its last line.
                 .map(machine -> shell.run(machine, "perl -ne 'print if /\\n/' " + folder + "/*"))
                 .flatMap(String::lines)
                 .toList();
     }
 
-    List<String> breakable() {
+    List<String> breakableMachines() {
         return kube().client().nodes().withoutLabel("node-role.kubernetes.io/control-plane").list().getItems().stream()
                 .map(node -> node.getMetadata().getName())
                 .toList();
     }
 
     /** The operator's leader may run there, as in a real failure. */
-    String anyBreakable() {
-        List<String> machines = breakable();
+    String anyBreakableMachine() {
+        List<String> machines = breakableMachines();
         return machines.get(ThreadLocalRandom.current().nextInt(machines.size()));
     }
 
     String machineWithoutOperatorLeader() {
         String leaders = machineOf(operatorLeader());
-        return breakable().stream()
+        return breakableMachines().stream()
                 .filter(machine -> !machine.equals(leaders))
                 .findFirst()
                 .orElseThrow();
@@ -121,7 +121,7 @@ final class Site implements AutoCloseable {
 
     /** Deletes replicas of the operator until the leader is on a machine that may break, and the other one is not there. */
     String machineWithOperatorLeader() {
-        return soon("a leader of the operator on a machine of its own").until(this::placeLeader, it -> !it.isEmpty());
+        return eventually("a leader of the operator on a machine of its own").until(this::placeLeader, it -> !it.isEmpty());
     }
 
     private String placeLeader() {
@@ -132,7 +132,7 @@ final class Site implements AutoCloseable {
                         .filter(machine::equals)
                         .count()
                 == 1;
-        if (isAlone && breakable().contains(machine)) {
+        if (isAlone && breakableMachines().contains(machine)) {
             return machine;
         }
         redis.kube().deleteWithGrace(leader.getMetadata().getName());
@@ -142,7 +142,7 @@ final class Site implements AutoCloseable {
     /** Waits until two replicas are ready, and one of them leads. */
     Pod operatorLeader() {
         new Operator(redis.kube()).scale(2);
-        return soon("a leader of the operator")
+        return eventually("a leader of the operator")
                 .until(this::leadingOperators, found -> !found.isEmpty())
                 .getFirst();
     }
@@ -194,19 +194,19 @@ final class Site implements AutoCloseable {
 
     /** Switches all these machines off, and then on. */
     void reboot(List<String> machines) {
-        machines.forEach(machine -> machine("lose", machine));
-        machines.forEach(machine -> machine("start", machine));
+        machines.forEach(machine -> runMachineScript("lose", machine));
+        machines.forEach(machine -> runMachineScript("start", machine));
         expectQuarantine();
         onRepair(this::awaitShells);
     }
 
     /** The open connections of all pods to the API server go silent. */
-    void forgetConnections() {
-        shell.machines().forEach(machine -> machine("forget", machine));
+    void blackholeApiServerConnections() {
+        shell.machines().forEach(machine -> runMachineScript("forget", machine));
     }
 
     /** Causes a fault that hits all trials. The first trial causes it, and the others wait for that or share its failure. */
-    synchronized void once(Consumer<Site> fault) {
+    synchronized void injectSharedFault(Consumer<Site> fault) {
         if (sharedFault == null) {
             sharedFault = CompletableFuture.runAsync(() -> fault.accept(this), Runnable::run);
         }
@@ -222,14 +222,14 @@ final class Site implements AutoCloseable {
      *
      * @param fault a command of e2e/cluster/machine
      */
-    synchronized void inflict(String fault, String machine) {
-        if (down.add(machine)) {
-            machine(fault, machine);
+    synchronized void injectFault(String fault, String machine) {
+        if (stoppedMachines.add(machine)) {
+            runMachineScript(fault, machine);
         }
     }
 
     void drain(String machine) {
-        drained.add(machine);
+        drainedMachines.add(machine);
         hasDrained = true;
         kubectl(kube().namespace())
                 .run("drain", machine, "--ignore-daemonsets", "--force", "--timeout=2m")
@@ -237,9 +237,9 @@ final class Site implements AutoCloseable {
     }
 
     /** Drains a machine and switches it off. It returns as a new Node, which has the images already. */
-    void replace(String machine) {
+    void replaceMachine(String machine) {
         drain(machine);
-        inflict("lose", machine);
+        injectFault("lose", machine);
         kube().client().nodes().withName(machine).delete();
         repair();
     }
@@ -247,18 +247,18 @@ final class Site implements AutoCloseable {
     /** Ends all faults. The Redis nodes may not vote yet. */
     synchronized void repair() {
         sharedFault = null;
-        for (String machine : List.copyOf(down)) {
-            machine("start", machine);
-            down.remove(machine);
+        for (String machine : List.copyOf(stoppedMachines)) {
+            runMachineScript("start", machine);
+            stoppedMachines.remove(machine);
             expectQuarantine();
             onRepair(this::awaitShells);
         }
         while (!repairs.isEmpty()) {
             repairs.pop().run();
         }
-        if (!drained.isEmpty()) {
+        if (!drainedMachines.isEmpty()) {
             kube().setSchedulable(true);
-            drained.clear();
+            drainedMachines.clear();
             moveEvictedRedisNodeBack();
         }
     }
@@ -270,7 +270,7 @@ final class Site implements AutoCloseable {
 
     /** A shell restarts after its machine, and has another name after a deletion. */
     private void awaitShells() {
-        soon("a shell on each machine").ignoreExceptions().until(() -> {
+        eventually("a shell on each machine").ignoreExceptions().until(() -> {
             shell = NodeShell.start(kube, Images.app());
             return shell.machines().stream()
                     .allMatch(machine -> shell.run(machine, "true").isEmpty());
@@ -279,7 +279,7 @@ final class Site implements AutoCloseable {
 
     /** The operator would first wait until the node votes, and longer after each move. */
     private void moveEvictedRedisNodeBack() {
-        List<Pod> nodes = soon("three Redis nodes").until(redis::pods, pods -> pods.size() == 3);
+        List<Pod> nodes = eventually("three Redis nodes").until(redis::pods, pods -> pods.size() == 3);
         if (nodes.stream().map(Site::machineOf).distinct().count() < 3) {
             Pod youngest = nodes.stream()
                     .max(Comparator.comparing(pod -> pod.getMetadata().getCreationTimestamp()))
@@ -290,7 +290,7 @@ final class Site implements AutoCloseable {
     }
 
     private void awaitNextProcess(Pod node) {
-        soon("the next pod of " + node.getMetadata().getName())
+        eventually("the next pod of " + node.getMetadata().getName())
                 .until(() -> redis.pods().stream()
                         .filter(pod -> pod.getMetadata()
                                 .getName()
@@ -303,15 +303,15 @@ final class Site implements AutoCloseable {
     }
 
     /** Waits until the operator has a leader, and all Redis nodes vote. */
-    void awaitWell() {
+    void awaitHealthy() {
         operatorLeader();
-        soon("the end of the quarantine").until(() -> Instant.now().isAfter(allVoteAfter));
+        eventually("the end of the quarantine").until(() -> Instant.now().isAfter(allVoteAfter));
         if (hasDrained) {
-            soon("Redis nodes on different machines")
+            eventually("Redis nodes on different machines")
                     .untilAsserted(() ->
                             assertThat(redis.pods()).extracting(Site::machineOf).doesNotHaveDuplicates());
         }
-        redis.awaitWell();
+        redis.awaitHealthy();
     }
 
     /** When and on what the trials run, in words. */
@@ -329,14 +329,14 @@ final class Site implements AutoCloseable {
         return Kubectl.find(installation.kubeconfig(), namespace).orElseThrow();
     }
 
-    private static void machine(String command, String machine) {
+    private static void runMachineScript(String command, String machine) {
         CommandLine.of(System.getenv(MachinesE2eTest.COMMAND), command, machine).output();
     }
 
     @Override
     public void close() {
-        kube.end();
-        secondNamespace.end();
+        kube.deleteNamespaceAsync();
+        secondNamespace.deleteNamespaceAsync();
         redis.kube().close();
     }
 }

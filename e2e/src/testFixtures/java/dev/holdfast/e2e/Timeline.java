@@ -16,20 +16,20 @@ import java.util.stream.Stream;
 /**
  * The activity of one lock's applications: their work steps, and the heartbeats that they log whether or not they work.
  */
-record Timeline(WorkLog work, List<Sign> signs) {
+record Timeline(WorkLog work, List<Heartbeat> heartbeats) {
 
     /** Steps are a tenth of a second apart. After a longer time than this, one is missing. */
-    private static final Duration PAUSE = Duration.ofMillis(250);
+    private static final Duration MIN_GAP = Duration.ofMillis(250);
 
     /** What a sidecar said when its application asked for the lock. */
-    enum Answer {
+    enum PollResult {
         GRANTED,
         REFUSED,
         UNANSWERED
     }
 
     /** @param started when this process of the application started */
-    record Sign(Instant at, String pod, Instant started, Answer answer) {}
+    record Heartbeat(Instant at, String pod, Instant started, PollResult answer) {}
 
     /** Reads the lines of worker.sh, in any order. */
     static Timeline parse(List<String> lines, String lock) {
@@ -38,12 +38,12 @@ record Timeline(WorkLog work, List<Sign> signs) {
                 lines.stream()
                         .map(line -> line.split(" ", -1))
                         .filter(words -> !words[1].equals(lock))
-                        .map(words -> new Sign(
+                        .map(words -> new Heartbeat(
                                 time(words[0]),
                                 words[3],
                                 time(words[2]),
-                                Answer.valueOf(words[1].toUpperCase(Locale.ROOT))))
-                        .sorted(Comparator.comparing(Sign::at))
+                                PollResult.valueOf(words[1].toUpperCase(Locale.ROOT))))
+                        .sorted(Comparator.comparing(Heartbeat::at))
                         .toList());
     }
 
@@ -57,18 +57,18 @@ record Timeline(WorkLog work, List<Sign> signs) {
                 new WorkLog(work.since(from).steps().stream()
                         .filter(step -> !step.at().isAfter(to))
                         .toList()),
-                signs);
+                heartbeats);
     }
 
-    List<Sign> signsOf(String pod) {
-        return signs.stream().filter(sign -> sign.pod.equals(pod)).toList();
+    List<Heartbeat> heartbeatsOf(String pod) {
+        return heartbeats.stream().filter(heartbeat -> heartbeat.pod.equals(pod)).toList();
     }
 
     /** The sum of all pauses, and at least the longest time between two steps. */
-    Duration withoutWork() {
+    Duration totalDowntime() {
         Duration sum = gaps().map(gap ->
                         Duration.between(gap.getFirst().at(), gap.getLast().at()))
-                .filter(length -> length.compareTo(PAUSE) > 0)
+                .filter(length -> length.compareTo(MIN_GAP) > 0)
                 .reduce(Duration.ZERO, Duration::plus);
         return Stream.of(sum, work.longestGap()).max(naturalOrder()).orElseThrow();
     }
@@ -85,13 +85,13 @@ record Timeline(WorkLog work, List<Sign> signs) {
 
     private Duration beyondTheEvent(Step before, Step after) {
         Duration whole = Duration.between(before.at(), after.at());
-        if (whole.compareTo(PAUSE) <= 0) {
+        if (whole.compareTo(MIN_GAP) <= 0) {
             return whole;
         }
         Instant from = Stream.of(before.at(), endOfProcess(before), startOfProcess(after))
                 // A process that works gives a sign just before each step, which is not its end.
                 .filter(time -> !time.isAfter(after.at()))
-                .filter(time -> !time.equals(signBefore(after).at))
+                .filter(time -> !time.equals(heartbeatBefore(after).at))
                 .max(naturalOrder())
                 .orElseThrow();
         return Duration.between(from, after.at());
@@ -100,39 +100,39 @@ record Timeline(WorkLog work, List<Sign> signs) {
     /** The last sign of the process that did this step. */
     Instant endOfProcess(Step step) {
         Instant started = startOfProcess(step);
-        return signsOf(step.by().pod()).stream()
-                .filter(sign -> sign.started.equals(started))
+        return heartbeatsOf(step.leader().pod()).stream()
+                .filter(heartbeat -> heartbeat.started.equals(started))
                 .toList()
                 .getLast()
                 .at;
     }
 
     private Instant startOfProcess(Step step) {
-        return signBefore(step).started;
+        return heartbeatBefore(step).started;
     }
 
-    private Sign signBefore(Step step) {
-        return signsOf(step.by().pod()).stream()
-                .filter(sign -> !sign.at.isAfter(step.at()))
+    private Heartbeat heartbeatBefore(Step step) {
+        return heartbeatsOf(step.leader().pod()).stream()
+                .filter(heartbeat -> !heartbeat.at.isAfter(step.at()))
                 .toList()
                 .getLast();
     }
 
     /** The longest time between two answers to one process of a pod, if it asked in vain between them. */
-    Duration longestWithoutAnswers(String pod, Instant from, Instant to) {
+    Duration longestSidecarOutage(String pod, Instant from, Instant to) {
         Duration longest = Duration.ZERO;
-        Optional<Sign> answered = Optional.empty();
+        Optional<Heartbeat> answered = Optional.empty();
         boolean hasAskedInVain = false;
-        for (Sign sign : signsOf(pod)) {
-            hasAskedInVain |= sign.answer == Answer.UNANSWERED;
-            Optional<Sign> last = answered.filter(it -> it.started.equals(sign.started));
-            if (hasAskedInVain && last.isPresent() && sign.at.isAfter(from) && !sign.at.isAfter(to)) {
-                longest = Stream.of(longest, Duration.between(last.get().at, sign.at))
+        for (Heartbeat heartbeat : heartbeatsOf(pod)) {
+            hasAskedInVain |= heartbeat.answer == PollResult.UNANSWERED;
+            Optional<Heartbeat> last = answered.filter(it -> it.started.equals(heartbeat.started));
+            if (hasAskedInVain && last.isPresent() && heartbeat.at.isAfter(from) && !heartbeat.at.isAfter(to)) {
+                longest = Stream.of(longest, Duration.between(last.get().at, heartbeat.at))
                         .max(naturalOrder())
                         .orElseThrow();
             }
-            if (sign.answer != Answer.UNANSWERED) {
-                answered = Optional.of(sign);
+            if (heartbeat.answer != PollResult.UNANSWERED) {
+                answered = Optional.of(heartbeat);
                 hasAskedInVain = false;
             }
         }
@@ -145,6 +145,6 @@ record Timeline(WorkLog work, List<Sign> signs) {
 
     @Override
     public String toString() {
-        return work + (signs.isEmpty() ? ", no sign of life" : ", last " + signs.getLast());
+        return work + (heartbeats.isEmpty() ? ", no sign of life" : ", last " + heartbeats.getLast());
     }
 }

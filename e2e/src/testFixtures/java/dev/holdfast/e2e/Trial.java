@@ -1,6 +1,6 @@
 package dev.holdfast.e2e;
 
-import static dev.holdfast.e2e.Site.soon;
+import static dev.holdfast.e2e.Site.eventually;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 final class Trial implements AutoCloseable {
 
     /** Each look at the log starts processes on all machines, which takes cores from what is measured. */
-    private static final Duration LOOK = Duration.ofSeconds(2);
+    private static final Duration LOG_POLL_INTERVAL = Duration.ofSeconds(2);
 
     private final Site site;
     private final Kube kube;
@@ -36,14 +36,14 @@ final class Trial implements AutoCloseable {
     private final Optional<ServiceHistory> service;
     private Optional<ServiceCaller> caller = Optional.empty();
     private Optional<CallLog> calls = Optional.empty();
-    private @Nullable Leader first;
+    private @Nullable Leader initialHolder;
     private Instant began = Instant.MAX;
     private Instant ended = Instant.MAX;
 
     /** @param victim the machine of the first holder, if that matters */
     Trial(Site site, Competitor competitor, Set<Trait> traits, Optional<String> victim) {
         this.site = site;
-        this.kube = traits.contains(Trait.WHOLE_QUARANTINE) ? site.secondNamespace() : site.kube();
+        this.kube = traits.contains(Trait.FULL_QUARANTINE) ? site.secondNamespace() : site.kube();
         this.competitor = competitor;
         this.app = competitor.app("work-" + UUID.randomUUID().toString().substring(0, 8), traits);
         this.victim = victim;
@@ -74,7 +74,7 @@ final class Trial implements AutoCloseable {
     void start() {
         kube.apply(app.prerequisites());
         if (competitor.hasSidecar()) {
-            soon("the lock " + name())
+            eventually("the lock " + name())
                     .until(() -> kube.resource("holdfast.dev/v1alpha1", "DistributedLock", name())
                             .at("/status/conditions")
                             .findValuesAsText("reason")
@@ -84,7 +84,7 @@ final class Trial implements AutoCloseable {
             kube.apply(app.deployment(Revision.FIRST, 1, victim));
             awaitLog("the first holder", log -> log.work().goesOnAfter(Instant.EPOCH), Duration.ZERO);
         }
-        release(Revision.FIRST);
+        rollOut(Revision.FIRST);
         findHolder();
     }
 
@@ -92,42 +92,42 @@ final class Trial implements AutoCloseable {
     void findHolder() {
         awaitCandidates(app.replicas());
         Instant now = Instant.now();
-        first = awaitLog("work", log -> log.work().goesOnAfter(now), Duration.ZERO)
+        initialHolder = awaitLog("work", log -> log.work().goesOnAfter(now), Duration.ZERO)
                 .work()
                 .steps()
                 .getLast()
-                .by();
+                .leader();
     }
 
-    void release(Revision revision) {
+    void rollOut(Revision revision) {
         kube.apply(app.deployment(revision, app.replicas(), victim));
     }
 
     /** As {@code kubectl delete -f} and {@code kubectl apply -f} do. */
-    void applyAgain() {
+    void recreate() {
         delete();
         kube.apply(app.prerequisites());
-        release(Revision.NEXT);
+        rollOut(Revision.NEXT);
     }
 
     /** Begins a rollout that gets stuck, and replaces the pods that wait. So the new pod has waited longest. */
-    void releaseBadly(Revision revision) {
-        release(revision);
+    void startStuckRollout(Revision revision) {
+        rollOut(revision);
         awaitCandidates(app.replicas() + 1);
         pods(Revision.FIRST).stream()
                 .map(pod -> pod.getMetadata().getName())
-                .filter(pod -> !pod.equals(first().pod()))
+                .filter(pod -> !pod.equals(initialHolder().pod()))
                 .forEach(kube::deleteWithGrace);
         awaitCandidates(app.replicas() + 1);
     }
 
     /** Waits until there are this many pods, all take part, and the applications that can start have asked. */
     void awaitCandidates(int count) {
-        soon(count + " candidates for " + name())
+        eventually(count + " candidates for " + name())
                 .until(
                         this::pods,
                         pods -> pods.size() == count
-                                && pods.stream().allMatch(this::takesPart)
+                                && pods.stream().allMatch(this::isCandidate)
                                 && (!competitor.hasSidecar() || pods.stream().anyMatch(this::holds)));
         if (!app.traits().contains(Trait.WHEN_HELD)) {
             List<String> good = pods().stream()
@@ -136,7 +136,7 @@ final class Trial implements AutoCloseable {
                     .toList();
             awaitLog(
                     "signs of " + good,
-                    log -> good.stream().noneMatch(pod -> log.signsOf(pod).isEmpty()),
+                    log -> good.stream().noneMatch(pod -> log.heartbeatsOf(pod).isEmpty()),
                     Duration.ZERO);
         }
     }
@@ -145,7 +145,7 @@ final class Trial implements AutoCloseable {
         return Payments.condition(pod, "holdfast.dev/" + name()).equals("True");
     }
 
-    private boolean takesPart(Pod pod) {
+    private boolean isCandidate(Pod pod) {
         if (pod.getMetadata().getDeletionTimestamp() != null) {
             return false;
         }
@@ -170,30 +170,30 @@ final class Trial implements AutoCloseable {
     }
 
     /** The holder before the event. */
-    Leader first() {
-        return requireNonNull(first);
+    Leader initialHolder() {
+        return requireNonNull(initialHolder);
     }
 
-    Pod firstPod() {
+    Pod initialHolderPod() {
         return kube.client()
                 .pods()
                 .inNamespace(kube.namespace())
-                .withName(first().pod())
+                .withName(initialHolder().pod())
                 .require();
     }
 
     /** Starts the measurement. */
-    void begin() {
-        soon("the Service of " + name() + " before the event").until(() -> isBehindService(first().pod()));
-        victim.ifPresent(machine -> assertThat(Site.machineOf(firstPod())).isEqualTo(machine));
-        if (app.traits().contains(Trait.SERVES)) {
+    void startMeasurement() {
+        eventually("the Service of " + name() + " before the event").until(() -> isBehindService(initialHolder().pod()));
+        victim.ifPresent(machine -> assertThat(Site.machineOf(initialHolderPod())).isEqualTo(machine));
+        if (app.traits().contains(Trait.SERVES_TRAFFIC)) {
             caller = Optional.of(ServiceCaller.of(kube, name()));
         }
         began = Instant.now();
     }
 
     private boolean isBehindService(String pod) {
-        return service.map(history -> history.names(pod)).orElse(true);
+        return service.map(history -> history.listsPod(pod)).orElse(true);
     }
 
     Instant began() {
@@ -204,46 +204,46 @@ final class Trial implements AutoCloseable {
     void awaitNextHolder() {
         awaitLog(
                 "the next holder",
-                log -> log.work().steps().stream().anyMatch(step -> step.by().token() > first().token()));
+                log -> log.work().steps().stream().anyMatch(step -> step.leader().token() > initialHolder().token()));
     }
 
     /** Waits until the first holder's application has started again, and work goes on. */
     void awaitRestart() {
         awaitLog(
                 "work after a restart",
-                log -> log.signsOf(first().pod()).stream()
-                        .anyMatch(sign ->
-                                sign.started().isAfter(began) && log.work().goesOnAfter(sign.at())));
+                log -> log.heartbeatsOf(initialHolder().pod()).stream()
+                        .anyMatch(heartbeat ->
+                                heartbeat.started().isAfter(began) && log.work().goesOnAfter(heartbeat.at())));
     }
 
     /** Lets time pass, in which something could go wrong, and waits for work after it. */
-    void watch(Duration time) {
+    void observeFor(Duration time) {
         Instant until = Instant.now().plus(time);
         awaitLog("work after " + time, log -> log.work().goesOnAfter(until), time.plusMillis(300));
     }
 
     Timeline awaitLog(String what, Predicate<Timeline> isReached) {
-        return awaitLog(what, isReached, LOOK);
+        return awaitLog(what, isReached, LOG_POLL_INTERVAL);
     }
 
-    private Timeline awaitLog(String what, Predicate<Timeline> isReached, Duration firstLook) {
-        return soon(what + " of " + name())
+    private Timeline awaitLog(String what, Predicate<Timeline> isReached, Duration initialDelay) {
+        return eventually(what + " of " + name())
                 .atMost(Duration.ofMinutes(3)) // Two quarantines can follow each other.
                 .ignoreExceptionsInstanceOf(IllegalStateException.class) // A shell restarts after its machine.
-                .pollDelay(firstLook)
-                .pollInterval(firstLook.isZero() ? Duration.ofMillis(500) : LOOK)
+                .pollDelay(initialDelay)
+                .pollInterval(initialDelay.isZero() ? Duration.ofMillis(500) : LOG_POLL_INTERVAL)
                 .until(() -> Timeline.parse(app.lines(site), name()), isReached);
     }
 
     /** Ends the measurement, when work goes on and the Service leads to it. */
-    void end() {
+    void endMeasurement() {
         calls = caller.map(ServiceCaller::awaitLeader);
         Instant now = Instant.now();
         ended = awaitLog(
                         "the Service after the event",
                         log -> log.work().goesOnAfter(now)
                                 && isBehindService(
-                                        log.work().steps().getLast().by().pod()),
+                                        log.work().steps().getLast().leader().pod()),
                         Duration.ofMillis(500))
                 .work()
                 .steps()
@@ -256,7 +256,7 @@ final class Trial implements AutoCloseable {
         Timeline all = awaitLog("the log", _ -> true, Duration.ZERO);
         if (competitor.hasSidecar()) {
             assertThat(all.work().leaders().violations())
-                    .as("%s of %s", Leaders.BROKEN, name())
+                    .as("%s of %s", Leaders.VIOLATION_LABEL, name())
                     .isEmpty();
         }
         return all.during(began, ended);
@@ -267,18 +267,18 @@ final class Trial implements AutoCloseable {
             return Map.of(Figure.GAP, calls.get().longestGap());
         }
         if (app instanceof ElectorApp) {
-            return Map.of(Figure.GAP, timeline.work().longestGap(), Figure.TOTAL, timeline.withoutWork());
+            return Map.of(Figure.GAP, timeline.work().longestGap(), Figure.TOTAL, timeline.totalDowntime());
         }
-        Leader last = timeline.work().steps().getLast().by();
+        Leader last = timeline.work().steps().getLast().leader();
         Step since = timeline.work().steps().stream()
-                .filter(step -> step.by().equals(last))
+                .filter(step -> step.leader().equals(last))
                 .findFirst()
                 .orElseThrow();
         return Map.of(
                 Figure.GAP, timeline.work().longestGap(),
                 Figure.BEYOND, timeline.longestGapBeyondTheEvent(),
-                Figure.TOTAL, timeline.withoutWork(),
-                Figure.UNANSWERED, timeline.longestWithoutAnswers(first().pod(), began, ended),
+                Figure.TOTAL, timeline.totalDowntime(),
+                Figure.UNANSWERED, timeline.longestSidecarOutage(initialHolder().pod(), began, ended),
                 Figure.SERVICE, service.orElseThrow().timeWithout(last.pod(), since.at(), ended));
     }
 

@@ -16,7 +16,7 @@ sealed interface TrialApp permits ScriptApp, ElectorApp {
     /** How an application differs from one that ends on SIGTERM and has no limits. */
     enum Trait {
         /** Ignores SIGTERM. */
-        DEAF,
+        IGNORES_SIGTERM,
         /** Has a preStop hook that takes longer than the grace period. */
         SLOW_PRE_STOP,
         /** Has a grace period of 3 s instead of 12 s. */
@@ -28,18 +28,18 @@ sealed interface TrialApp permits ScriptApp, ElectorApp {
         /** Its lock checks its health once a second. */
         HEALTH_CHECK,
         /** Has limits for memory and disk, which protect this computer. */
-        LIMITS,
+        RESOURCE_LIMITS,
         WHEN_HELD,
         /** Has a readiness probe, and serves a caller through its lock's Service. Its gap is that of the responses. */
-        SERVES,
+        SERVES_TRAFFIC,
         /** Requests 850m, and has {@link BusyLoops}. */
         BUSY,
         /** Its sidecar requests 10m, as in an installation that began with an early version. */
-        SMALL_REQUEST,
+        SMALL_SIDECAR_CPU_REQUEST,
         /** Its Mutex lock has no {@code maxLeaseDuration}, so its namespace keeps the whole quarantine. */
-        WHOLE_QUARANTINE,
+        FULL_QUARANTINE,
         /** Its lock has a {@code lockDelay} that the bounds do not allow for, so they must catch its slow failover. */
-        PLANTED_DELAY
+        INJECTED_LOCK_DELAY
     }
 
     enum Revision {
@@ -62,7 +62,7 @@ sealed interface TrialApp permits ScriptApp, ElectorApp {
     int replicas();
 
     default String lockDelay() {
-        return (traits().contains(Trait.PLANTED_DELAY) ? Workers.LEASE.toSeconds() : 0) + "s";
+        return (traits().contains(Trait.INJECTED_LOCK_DELAY) ? Workers.LEASE.toSeconds() : 0) + "s";
     }
 
     /** The manifests of its locks, or of its rights for a Lease. */

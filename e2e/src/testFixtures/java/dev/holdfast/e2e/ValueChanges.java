@@ -12,9 +12,9 @@ import java.util.stream.Stream;
 final class ValueChanges {
 
     private static final String DIGEST = "sha256:" + "1".repeat(64);
-    private static final String POOL = "{" + RunningChart.NODE_LABEL + ": all}";
-    private static final String CONTAINER = "/spec/containers/0";
-    private static final String SIDECAR = "/spec/initContainers/0";
+    private static final String NODE_SELECTOR = "{" + RunningChart.NODE_LABEL + ": all}";
+    private static final String CONTAINER_POINTER = "/spec/containers/0";
+    private static final String SIDECAR_POINTER = "/spec/initContainers/0";
     private static final String OPERATOR = "holdfast-operator";
     private static final String MISSING = "NotFound";
 
@@ -25,11 +25,11 @@ final class ValueChanges {
                 new Batch(
                         "most values",
                         Result.KEPT,
-                        Stream.of(general(), operator(), sidecar(), policies(), monitoring(), olderNames())
+                        Stream.of(general(), operator(), sidecar(), policies(), monitoring(), legacyValueNames())
                                 .flatMap(List::stream)
                                 .toList()),
                 new Batch("the cluster's Redis, and values that override others", Result.KEPT, overriding()),
-                new Batch("older names of what the cluster's Redis cannot take", Result.REVERTED, olderRefused()),
+                new Batch("older names of what the cluster's Redis cannot take", Result.REVERTED, rejectedLegacyValues()),
                 new Batch("an own certificate, on the host's network", Result.REVERTED, network()),
                 new Batch(
                         "no Redis for the cluster",
@@ -48,7 +48,7 @@ final class ValueChanges {
                 row("viewRole.enabled", "false", RunningChart::viewerListsLocks, "Forbidden"),
                 row(
                         "watchNamespaces",
-                        RunningChart.WATCHED.toString(),
+                        RunningChart.WATCHED_NAMESPACES.toString(),
                         RunningChart::droppedNamespace,
                         "refused, and check names watchNamespaces"),
                 row("clusterName", "ams", RunningChart::sharedSet, "this cluster's name ams is not in"),
@@ -64,13 +64,13 @@ final class ValueChanges {
         var affinity = operatorPods("/spec/affinity");
         var networkPolicy = object("networkpolicy", OPERATOR);
         return List.of(
-                row("operator.image.pullPolicy", "Never", operatorPods(CONTAINER + "/imagePullPolicy"), "Never"),
+                row("operator.image.pullPolicy", "Never", operatorPods(CONTAINER_POINTER + "/imagePullPolicy"), "Never"),
                 row("operator.logLevel", "WARN", RunningChart::operatorLogLevels, "no INFO"),
-                row("operator.resources.requests", "{cpu: 51m}", operatorPods(CONTAINER + "/resources"), "51m"),
-                row("operator.resources.limits", "{memory: 400Mi}", operatorPods(CONTAINER + "/resources"), "400Mi"),
+                row("operator.resources.requests", "{cpu: 51m}", operatorPods(CONTAINER_POINTER + "/resources"), "51m"),
+                row("operator.resources.limits", "{memory: 400Mi}", operatorPods(CONTAINER_POINTER + "/resources"), "400Mi"),
                 row("operator.podDisruptionBudget", "false", object("pdb", OPERATOR), MISSING),
                 row("operator.priorityClassName", RunningChart.PRIORITY_CLASS, operatorPods("/spec/priority"), "1234"),
-                row("operator.nodeSelector", POOL, operatorPods("/spec/nodeSelector"), RunningChart.NODE_LABEL),
+                row("operator.nodeSelector", NODE_SELECTOR, operatorPods("/spec/nodeSelector"), RunningChart.NODE_LABEL),
                 row("operator.tolerations", toleration("own"), operatorPods("/spec/tolerations"), "\"own\""),
                 row("operator.affinity.nodeAffinity", preferred.formatted(71, nodes), affinity, "71"),
                 row(
@@ -97,16 +97,16 @@ final class ValueChanges {
     }
 
     private static List<ValueChange> sidecar() {
-        var image = newPod(SIDECAR + "/image");
+        var image = newPod(SIDECAR_POINTER + "/image");
         return List.of(
                 row("sidecar.image.repository", "registry.invalid/sidecar", image, "registry.invalid/sidecar:"),
                 row("sidecar.image.tag", "other", image, ":other"),
-                row("sidecar.image.pullPolicy", "Never", newPod(SIDECAR + "/imagePullPolicy"), "Never"),
+                row("sidecar.image.pullPolicy", "Never", newPod(SIDECAR_POINTER + "/imagePullPolicy"), "Never"),
                 row("sidecar.imagePullSecrets", "[for-sidecar]", newPod("/spec/imagePullSecrets"), "for-sidecar"),
-                row("sidecar.logLevel", "ERROR", newPod(SIDECAR + "/env"), "ERROR"),
-                row("sidecar.resume", "false", without("HOLDFAST_SHARED_MEMORY", newPod(SIDECAR)), "lacks"),
-                row("sidecar.resources.requests", "{cpu: 33m}", newPod(SIDECAR + "/resources"), "33m"),
-                row("sidecar.resources.limits", "{memory: 170Mi}", newPod(SIDECAR + "/resources"), "170Mi"));
+                row("sidecar.logLevel", "ERROR", newPod(SIDECAR_POINTER + "/env"), "ERROR"),
+                row("sidecar.resume", "false", without("HOLDFAST_SHARED_MEMORY", newPod(SIDECAR_POINTER)), "lacks"),
+                row("sidecar.resources.requests", "{cpu: 33m}", newPod(SIDECAR_POINTER + "/resources"), "33m"),
+                row("sidecar.resources.limits", "{memory: 170Mi}", newPod(SIDECAR_POINTER + "/resources"), "170Mi"));
     }
 
     private static List<ValueChange> policies() {
@@ -140,13 +140,13 @@ final class ValueChanges {
                         "lacks"),
                 row("monitoring.prometheusRule.runbooks", "https://wiki.example/a", rule, "https://wiki.example/a#"),
                 row("monitoring.dashboard.enabled", "true", dashboard, "holdfast-dashboard"),
-                row("monitoring.dashboard.namespace", RunningChart.SHOP, dashboard, RunningChart.SHOP),
+                row("monitoring.dashboard.namespace", RunningChart.SHOP_NAMESPACE, dashboard, RunningChart.SHOP_NAMESPACE),
                 row("monitoring.dashboard.labels", "{boards: all}", dashboard, "\"boards\":\"all\""),
                 row("monitoring.dashboard.annotations", "{folder: locks}", dashboard, "\"folder\":\"locks\""));
     }
 
     /** These rows read the node set, to save a replacement of the Redis pods. Today's names follow it to the pods. */
-    private static List<ValueChange> olderNames() {
+    private static List<ValueChange> legacyValueNames() {
         var set = object("redisnodeset", "cluster");
         return List.of(
                 row(
@@ -163,11 +163,11 @@ final class ValueChanges {
     }
 
     private static List<ValueChange> overriding() {
-        var resources = redisPods(CONTAINER + "/resources");
+        var resources = redisPods(CONTAINER_POINTER + "/resources");
         return List.of(
                 row("operator.replicas", "1", RunningChart::operatorReplicas, "1 ready"),
                 row("operator.secretPropagationTimeout", "2s", RunningChart::passwordChange, "complete"),
-                row("sidecar.image.digest", DIGEST, newPod(SIDECAR + "/image"), "sidecar@" + DIGEST),
+                row("sidecar.image.digest", DIGEST, newPod(SIDECAR_POINTER + "/image"), "sidecar@" + DIGEST),
                 // With auto, the other tag of the sidecar has removed this container.
                 row("sidecar.waitContainer", "true", newPod("/spec/initContainers"), "holdfast-wait"),
                 row("webhook.failurePolicy", "Fail", webhooks("/failurePolicy"), "Fail"),
@@ -178,7 +178,7 @@ final class ValueChanges {
                 row("clusterNodeSet.imagePullSecrets", "[for-redis]", redisPods("/spec/imagePullSecrets"), "for-redis"),
                 row("clusterNodeSet.resources.requests", "{cpu: 22m}", resources, "22m"),
                 row("clusterNodeSet.resources.limits", "{ephemeral-storage: 102Mi}", resources, "102Mi"),
-                row("clusterNodeSet.scheduling.nodeSelector", POOL, redisPods("/spec"), RunningChart.NODE_LABEL),
+                row("clusterNodeSet.scheduling.nodeSelector", NODE_SELECTOR, redisPods("/spec"), RunningChart.NODE_LABEL),
                 row("clusterNodeSet.scheduling.tolerations", toleration("taint"), redisPods("/spec"), "\"taint\""),
                 row(
                         "clusterNodeSet.scheduling.priorityClassName",
@@ -190,7 +190,7 @@ final class ValueChanges {
                 row("clusterNodeSet.podDisruptionBudget", "false", RunningChart::redisBudgets, "none"));
     }
 
-    private static List<ValueChange> olderRefused() {
+    private static List<ValueChange> rejectedLegacyValues() {
         return List.of(
                 fault("defaultNodeSet.nodes", "5", "clusterNodeSet.nodes"),
                 fault("defaultNodeSet.maxLeaseDuration", "20s", "clusterNodeSet.maxLeaseDuration"),
@@ -204,8 +204,8 @@ final class ValueChanges {
         Function<RunningChart, List<String>> certificate = RunningChart::webhookCertificate;
         return List.of(
                 row("webhook.certificate.source", "Secret", certificate, "own CA, trusted"),
-                row("webhook.certificate.secret.name", RunningChart.CERTIFICATE, certificate, "own CA, trusted"),
-                row("webhook.certificate.secret.caBundle", RunningChart.AUTHORITY, certificate, "own CA, trusted"),
+                row("webhook.certificate.secret.name", RunningChart.CERTIFICATE_SECRET, certificate, "own CA, trusted"),
+                row("webhook.certificate.secret.caBundle", RunningChart.CA_PLACEHOLDER, certificate, "own CA, trusted"),
                 row("webhook.port", "19443", RunningChart::webhookEndpoints, "19443"),
                 row("operator.healthPort", "18080", chart -> chart.operatorMetrics(18_080), "jvm_"),
                 row("operator.hostNetwork", "true", RunningChart::operatorAddresses, "address of the host"),
@@ -254,7 +254,7 @@ final class ValueChanges {
 
     /** A change after which {@code kubectl holdfast check} fails with this text. */
     private static ValueChange fault(String name, String yaml, String text) {
-        return row(name, yaml, chart -> List.of(String.join("\n", chart.faults())), text);
+        return row(name, yaml, chart -> List.of(String.join("\n", chart.checkProblems())), text);
     }
 
     private static String toleration(String key) {
@@ -262,27 +262,27 @@ final class ValueChanges {
     }
 
     private static Function<RunningChart, List<String>> operatorPods(String pointer) {
-        return chart -> RunningChart.at(chart.operatorPods(), pointer);
+        return chart -> RunningChart.valuesAt(chart.operatorPods(), pointer);
     }
 
     private static Function<RunningChart, List<String>> operatorVariable(String name) {
         return chart -> chart.operatorPods().stream()
-                .flatMap(pod -> pod.at(CONTAINER + "/env").valueStream())
+                .flatMap(pod -> pod.at(CONTAINER_POINTER + "/env").valueStream())
                 .filter(variable -> variable.path("name").asText().equals(name))
                 .map(variable -> variable.path("value").asText())
                 .toList();
     }
 
     private static Function<RunningChart, List<String>> redisPods(String pointer) {
-        return chart -> RunningChart.at(chart.redisPods(), pointer);
+        return chart -> RunningChart.valuesAt(chart.redisPods(), pointer);
     }
 
     private static Function<RunningChart, List<String>> newPod(String pointer) {
-        return chart -> RunningChart.at(chart.newPod(), pointer);
+        return chart -> RunningChart.valuesAt(chart.newPod(), pointer);
     }
 
     private static Function<RunningChart, List<String>> webhooks(String pointer) {
-        return chart -> RunningChart.at(chart.webhooks(), pointer);
+        return chart -> RunningChart.valuesAt(chart.webhooks(), pointer);
     }
 
     private static Function<RunningChart, List<String>> object(String kind, String name) {

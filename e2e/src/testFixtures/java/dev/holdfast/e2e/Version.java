@@ -25,13 +25,13 @@ record Version(Path chart, ImageTar operator, ImageTar sidecar) {
         return new Version(
                 built.resolve("chart"),
                 new ImageTar(built.resolve("operator.tar"))
-                        .tagged(commit, Files.createDirectory(scratch.resolve("operator"))),
+                        .copyWithTag(commit, Files.createDirectory(scratch.resolve("operator"))),
                 new ImageTar(built.resolve("sidecar.tar"))
-                        .tagged(commit, Files.createDirectory(scratch.resolve("sidecar"))));
+                        .copyWithTag(commit, Files.createDirectory(scratch.resolve("sidecar"))));
     }
 
     /** Returns the chart's values that select these images, as for {@code --set-string}. */
-    String images() {
+    String imageValues() {
         return "operator.image.tag=" + operator.tag() + ",sidecar.image.tag=" + sidecar.tag();
     }
 

@@ -15,7 +15,7 @@ import java.util.stream.Stream;
  */
 record WorkLog(List<Step> steps) {
 
-    record Step(Instant at, Leader by) {}
+    record Step(Instant at, Leader leader) {}
 
     /** Reads the lines of worker.sh, in any order. Ignores those of other locks. */
     static WorkLog parse(Stream<String> lines, String lock) {
@@ -40,7 +40,7 @@ record WorkLog(List<Step> steps) {
     }
 
     Leaders leaders() {
-        return Leaders.of(steps.stream().map(Step::by).toList());
+        return Leaders.of(steps.stream().map(Step::leader).toList());
     }
 
     /** Returns the longest time between two steps. */

@@ -32,8 +32,8 @@ final class Workers {
     /** The default of a lock. */
     static final Duration LEASE = Duration.ofSeconds(10);
 
-    private static final Duration PATIENCE = Duration.ofMinutes(2);
-    private static final Duration POLL = Duration.ofMillis(500);
+    private static final Duration AWAIT_TIMEOUT = Duration.ofMinutes(2);
+    private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
 
     private final String folder = NodeShell.FOLDER + "/steps-" + UUID.randomUUID();
     private final Set<String> unreachable = new HashSet<>();
@@ -74,11 +74,11 @@ final class Workers {
 
     /** Creates or scales the Deployment. Its locks must exist. */
     void apply(int replicas) {
-        kube.putFile("worker", Project.RESOURCES.resolve("worker.sh"));
+        kube.applyConfigMap("worker", Project.RESOURCES.resolve("worker.sh"));
         String keys = mutexes.stream().map(lock -> ", " + lock + "/key").collect(Collectors.joining());
         String named = Stream.concat(locks().stream(), sharded.map(ShardedLock::name).stream())
                 .collect(Collectors.joining(","));
-        sharded.ifPresent(_ -> kube.putFile("shard-worker", Project.RESOURCES.resolve("shard-worker.sh")));
+        sharded.ifPresent(_ -> kube.applyConfigMap("shard-worker", Project.RESOURCES.resolve("shard-worker.sh")));
         String shardWorker =
                 sharded.map(lock -> """
                 - {name: shards, image: "%s", imagePullPolicy: IfNotPresent, command: [bash, /app/shard-worker.sh, %s], \
@@ -135,8 +135,8 @@ final class Workers {
     /** Waits until the sidecars of this many pods answer, and all see the same holder. */
     void awaitCandidates(int count) {
         await(count + " candidates for " + name)
-                .atMost(PATIENCE)
-                .pollInterval(POLL)
+                .atMost(AWAIT_TIMEOUT)
+                .pollInterval(POLL_INTERVAL)
                 .ignoreExceptions()
                 .untilAsserted(() -> {
                     List<String> seen = pods().stream()
@@ -173,13 +173,13 @@ final class Workers {
     private List<WorkLog> awaitWork(List<String> locks) {
         Instant now = Instant.now();
         List<WorkLog> logs = await("work under " + locks)
-                .atMost(PATIENCE)
-                .pollInterval(POLL)
+                .atMost(AWAIT_TIMEOUT)
+                .pollInterval(POLL_INTERVAL)
                 .ignoreExceptionsInstanceOf(IllegalStateException.class) // A shell restarts after its machine.
                 .until(() -> read(locks), found -> found.stream().allMatch(log -> log.goesOnAfter(now)));
         for (int i = 0; i < locks.size(); i++) {
             assertThat(logs.get(i).leaders().violations())
-                    .as("%s of %s", Leaders.BROKEN, locks.get(i))
+                    .as("%s of %s", Leaders.VIOLATION_LABEL, locks.get(i))
                     .isEmpty();
         }
         return logs;
@@ -200,21 +200,21 @@ final class Workers {
 
     /** Returns the pod that does the next step. */
     Leader holder() {
-        return awaitWork(name).steps().getLast().by();
+        return awaitWork(name).steps().getLast().leader();
     }
 
     /** Returns the pods that do the next steps on the shards, in the order of the shards. */
     List<Leader> owners() {
         return awaitWorkOnShards().stream()
-                .map(log -> log.steps().getLast().by())
+                .map(log -> log.steps().getLast().leader())
                 .toList();
     }
 
     /** Waits until the shards are spread evenly over all pods. After that, none has a reason to move. */
-    void awaitSpread() {
+    void awaitBalanced() {
         sharded.ifPresent(lock -> await("an even spread of " + lock.name())
-                .atMost(PATIENCE)
-                .pollInterval(POLL)
+                .atMost(AWAIT_TIMEOUT)
+                .pollInterval(POLL_INTERVAL)
                 .untilAsserted(() -> {
                     List<String> owners = owners().stream().map(Leader::pod).toList();
                     IntSummaryStatistics shares = pods().stream()
@@ -229,10 +229,10 @@ final class Workers {
     }
 
     /** Waits until the lock's status names the pod and the token under which each shard is worked on. */
-    void awaitOwnersShown() {
+    void awaitOwnersInStatus() {
         sharded.ifPresent(lock -> await("Kubernetes shows the owners of " + lock.name())
-                .atMost(PATIENCE)
-                .pollInterval(POLL)
+                .atMost(AWAIT_TIMEOUT)
+                .pollInterval(POLL_INTERVAL)
                 .untilAsserted(() -> {
                     Map<Integer, Leader> shown = new TreeMap<>();
                     for (JsonNode owner :
@@ -250,7 +250,7 @@ final class Workers {
     /** Lets holders resign until a wanted pod holds the lock. */
     Leader handOverTo(Predicate<Pod> isWanted) {
         Set<Leader> resigned = new HashSet<>();
-        return await("a wanted holder of " + name).atMost(PATIENCE).until(this::holder, holder -> {
+        return await("a wanted holder of " + name).atMost(AWAIT_TIMEOUT).until(this::holder, holder -> {
             if (isWanted.test(pod(holder))) {
                 return true;
             }
@@ -262,8 +262,8 @@ final class Workers {
     }
 
     /** Waits until the lock's status and Service name this holder, and no other pod claims the lock. */
-    void awaitShown(Leader holder) {
-        await("Kubernetes shows " + holder).atMost(PATIENCE).pollInterval(POLL).untilAsserted(() -> {
+    void awaitHolderPublished(Leader holder) {
+        await("Kubernetes shows " + holder).atMost(AWAIT_TIMEOUT).pollInterval(POLL_INTERVAL).untilAsserted(() -> {
             Workload shown = new Workload(kube, name, Map.of());
             JsonNode status = shown.lock().at("/status/holder");
             assertThat(new Leader(
@@ -272,7 +272,7 @@ final class Workers {
                     .isEqualTo(holder);
             assertThat(shown.holders()).containsExactly(holder.pod());
             assertThat(shown.endpoints()).containsExactly(holder.pod());
-            assertThat(shown.ready()).contains(holder.pod());
+            assertThat(shown.readyPods()).contains(holder.pod());
         });
     }
 

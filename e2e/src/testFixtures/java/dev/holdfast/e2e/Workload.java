@@ -28,7 +28,7 @@ record Workload(Kube kube, String name, Map<String, Object> values) {
     static final Duration LEASE = Duration.ofSeconds(3);
 
     private static final Path CHART = Project.ROOT.resolve("e2e/src/test/resources/workload");
-    private static final Duration PATIENCE = Duration.ofMinutes(3);
+    private static final Duration AWAIT_TIMEOUT = Duration.ofMinutes(3);
 
     /** Creates a workload whose pods are all Ready. The lock's Service reaches only the holder. */
     static Workload withService(Kube kube, String name) {
@@ -98,9 +98,9 @@ record Workload(Kube kube, String name, Map<String, Object> values) {
      * Returns the workload with another value of the chart. The cluster has it after {@link #apply} or
      * {@link #upgrade}.
      */
-    Workload with(String value, Object now) {
+    Workload with(String value, Object newValue) {
         Map<String, Object> changed = new HashMap<>(values);
-        changed.put(value, now);
+        changed.put(value, newValue);
         return new Workload(kube, name, Map.copyOf(changed));
     }
 
@@ -140,23 +140,23 @@ record Workload(Kube kube, String name, Map<String, Object> values) {
     }
 
     /** Returns the names of the pods for which this condition is True. */
-    List<String> podsThat(String condition) {
+    List<String> podsWithCondition(String condition) {
         return pods().stream()
                 .filter(pod -> Payments.condition(pod, condition).equals("True"))
                 .map(pod -> pod.getMetadata().getName())
                 .toList();
     }
 
-    List<String> ready() {
-        return podsThat("Ready");
+    List<String> readyPods() {
+        return podsWithCondition("Ready");
     }
 
     /** Returns the pods whose condition says that they hold the lock. */
     List<String> holders() {
-        return podsThat("holdfast.dev/" + name);
+        return podsWithCondition("holdfast.dev/" + name);
     }
 
-    List<String> labelled() {
+    List<String> podsWithHolderLabel() {
         return kube.pods("holder.holdfast.dev/" + name, "true").stream()
                 .map(pod -> pod.getMetadata().getName())
                 .toList();
@@ -183,12 +183,12 @@ record Workload(Kube kube, String name, Map<String, Object> values) {
      * Waits until there are exactly this many pods, all of this revision and with ready containers, and one of them
      * holds the lock.
      */
-    void awaitRolled(int replicas, int revision) {
+    void awaitRollout(int replicas, int revision) {
         await(replicas + " pods of revision " + revision + ", one of which holds")
-                .atMost(PATIENCE)
+                .atMost(AWAIT_TIMEOUT)
                 .until(() -> pods().size() == replicas
                         && ofRevision(revision).size() == replicas
-                        && podsThat("ContainersReady").size() == replicas
+                        && podsWithCondition("ContainersReady").size() == replicas
                         && holders().size() == 1);
     }
 

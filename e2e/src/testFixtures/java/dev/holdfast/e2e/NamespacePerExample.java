@@ -8,15 +8,15 @@ import org.junit.jupiter.api.TestInstance.Lifecycle;
 
 /** Base class for tests that run each example in its own namespace. */
 @TestInstance(Lifecycle.PER_CLASS)
-abstract class EachInItsNamespace {
+abstract class NamespacePerExample {
 
-    final Measurements measured = new Measurements();
+    final Measurements measurements = new Measurements();
     final Installation installation;
 
     /** The namespace of the current example. */
     Kube kube;
 
-    EachInItsNamespace(Installation installation) {
+    NamespacePerExample(Installation installation) {
         this.installation = installation;
         kube = installation.namespace("examples");
     }
@@ -27,7 +27,7 @@ abstract class EachInItsNamespace {
     }
 
     /** Creates the namespace for an example. */
-    void in(String name) {
+    void createNamespace(String name) {
         kube.close();
         kube = installation.namespace(name);
     }
@@ -39,7 +39,7 @@ abstract class EachInItsNamespace {
 
     @AfterAll
     void printResults() {
-        System.out.println(measured);
+        System.out.println(measurements);
         kube.close();
     }
 }

@@ -7,11 +7,11 @@ import java.nio.file.Path;
 /**
  * A cluster that already exists, and that the tests do not stop.
  *
- * @param loader a command that takes the path of an image's tar
+ * @param loadCommand a command that takes the path of an image's tar
  */
-record GivenCluster(Path kubeconfig, String loader) implements Cluster {
+record ExistingCluster(Path kubeconfig, String loadCommand) implements Cluster {
 
-    private static final int LOAD_TRIES = 3;
+    private static final int MAX_LOAD_ATTEMPTS = 3;
 
     /**
      * Retries, because a load can fail when a tag moves from one image to another. Then containerd's garbage collector
@@ -20,13 +20,13 @@ record GivenCluster(Path kubeconfig, String loader) implements Cluster {
      */
     @Override
     public void load(Path imageTar) {
-        CommandResult last = CommandLine.of(loader, imageTar.toString()).run();
-        for (int tries = 1; tries < LOAD_TRIES && !last.succeeded(); tries++) {
-            last = CommandLine.of(loader, imageTar.toString()).run();
+        CommandResult last = CommandLine.of(loadCommand, imageTar.toString()).run();
+        for (int tries = 1; tries < MAX_LOAD_ATTEMPTS && !last.succeeded(); tries++) {
+            last = CommandLine.of(loadCommand, imageTar.toString()).run();
         }
         if (!last.succeeded()) {
             throw new IllegalStateException(
-                    loader + " " + imageTar + " failed " + LOAD_TRIES + " times: " + last.output());
+                    loadCommand + " " + imageTar + " failed " + MAX_LOAD_ATTEMPTS + " times: " + last.output());
         }
     }
 

@@ -15,19 +15,19 @@ import java.util.Locale;
  * Runs disruptive actions on a workload while a client keeps calling the leader's Service, and records the availability
  * that the client observed.
  */
-final class Cases {
+final class AvailabilityCases {
 
     private record Row(String what, Duration took, CallLog log, int refused) {}
 
     private final String suite;
     private final List<Row> rows = new ArrayList<>();
 
-    Cases(String suite) {
+    AvailabilityCases(String suite) {
         this.suite = suite;
     }
 
     /** Runs an action, and checks the calls and writes during it. Returns the calls. */
-    CallLog during(String what, Workload workload, Runnable action) {
+    CallLog runAndCheck(String what, Workload workload, Runnable action) {
         try (ServiceCaller caller = ServiceCaller.of(workload.kube(), workload.name())) {
             int refused = workload.writes().refused().size();
             long began = System.nanoTime();
@@ -48,15 +48,15 @@ final class Cases {
     void add(String what, Duration took, CallLog log, Workload workload, int refused) {
         FencedStore.Writes writes = workload.awaitWriteOf(log);
         rows.add(new Row(what, took, log, writes.refused().size() - refused));
-        keep(log.toString().replace("Call[", "\n"));
-        assertThat(log.violations()).as("%s: %s", Leaders.BROKEN, what).isEmpty();
-        assertThat(writes.taken().violations())
-                .as("%s in writes: %s", Leaders.BROKEN, what)
+        saveCalls(log.toString().replace("Call[", "\n"));
+        assertThat(log.violations()).as("%s: %s", Leaders.VIOLATION_LABEL, what).isEmpty();
+        assertThat(writes.accepted().violations())
+                .as("%s in writes: %s", Leaders.VIOLATION_LABEL, what)
                 .isEmpty();
     }
 
     /** Keeps the calls in a file, which shows the cause of a gap. */
-    private void keep(String calls) {
+    private void saveCalls(String calls) {
         try {
             Path folder = Files.createDirectories(Project.ROOT.resolve("e2e/target/calls"));
             Files.writeString(folder.resolve(suite + "-" + rows.size() + ".log"), calls);
@@ -85,7 +85,7 @@ final class Cases {
                     row.log.longestGap().toMillis(),
                     row.log.handovers(),
                     row.took.toMillis(),
-                    row.log.answers(),
+                    row.log.successCount(),
                     row.refused));
         }
         return table.toString();

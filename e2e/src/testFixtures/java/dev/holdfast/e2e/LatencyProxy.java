@@ -17,27 +17,27 @@ import java.util.concurrent.LinkedBlockingQueue;
  * other Kubernetes nodes in both directions, in user space because the kernel may lack netem. If the target does not
  * respond, callers get no response and no error.
  */
-final class Distance implements AutoCloseable {
+final class LatencyProxy implements AutoCloseable {
 
     /** This computer at the switch of {@code e2e/cluster}. */
     static final String HOST = "10.251.0.254";
 
-    private static final int CONNECT_MILLIS = 5000;
+    private static final int CONNECT_TIMEOUT_MILLIS = 5000;
 
     private final ServerSocket listener;
     private final InetSocketAddress target;
-    private final Duration oneWay;
-    private final Set<Socket> open = ConcurrentHashMap.newKeySet();
+    private final Duration oneWayDelay;
+    private final Set<Socket> openSockets = ConcurrentHashMap.newKeySet();
 
     /** No bytes are the end. */
     @SuppressWarnings("ArrayRecordComponent") // Pieces are never compared.
-    private record Piece(long due, byte[] bytes) {}
+    private record DelayedChunk(long due, byte[] bytes) {}
 
     /** Listens on the port of the target. */
-    Distance(InetSocketAddress target, Duration oneWay) throws IOException {
+    LatencyProxy(InetSocketAddress target, Duration oneWayDelay) throws IOException {
         this.listener = new ServerSocket(target.getPort(), 200, InetAddress.ofLiteral(HOST));
         this.target = target;
-        this.oneWay = oneWay;
+        this.oneWayDelay = oneWayDelay;
         Thread.startVirtualThread(this::accept);
     }
 
@@ -53,28 +53,28 @@ final class Distance implements AutoCloseable {
     }
 
     private void serve(Socket caller) {
-        open.add(caller);
+        openSockets.add(caller);
         try (caller;
                 Socket server = new Socket()) {
-            server.connect(target, CONNECT_MILLIS);
+            server.connect(target, CONNECT_TIMEOUT_MILLIS);
             server.setTcpNoDelay(true);
             caller.setTcpNoDelay(true);
-            long delay = caller.getInetAddress().equals(target.getAddress()) ? 0 : oneWay.toNanos();
-            Thread.startVirtualThread(() -> carry(server, caller, delay));
-            carry(caller, server, delay);
+            long delay = caller.getInetAddress().equals(target.getAddress()) ? 0 : oneWayDelay.toNanos();
+            Thread.startVirtualThread(() -> forwardWithDelay(server, caller, delay));
+            forwardWithDelay(caller, server, delay);
         } catch (IOException _) {
             // The caller sees its connection end.
         } finally {
-            open.remove(caller);
+            openSockets.remove(caller);
         }
     }
 
     /** Reads ahead, so that the delays of several pieces do not add up. */
-    private static void carry(Socket from, Socket to, long delay) {
-        BlockingQueue<Piece> underWay = new LinkedBlockingQueue<>();
-        Thread.startVirtualThread(() -> read(from, underWay, delay));
+    private static void forwardWithDelay(Socket from, Socket to, long delay) {
+        BlockingQueue<DelayedChunk> inFlight = new LinkedBlockingQueue<>();
+        Thread.startVirtualThread(() -> read(from, inFlight, delay));
         try (to) {
-            for (Piece next = underWay.take(); next.bytes.length > 0; next = underWay.take()) {
+            for (DelayedChunk next = inFlight.take(); next.bytes.length > 0; next = inFlight.take()) {
                 Thread.sleep(Duration.ofNanos(next.due - System.nanoTime()));
                 to.getOutputStream().write(next.bytes);
             }
@@ -83,23 +83,23 @@ final class Distance implements AutoCloseable {
         }
     }
 
-    private static void read(Socket from, BlockingQueue<Piece> underWay, long delay) {
+    private static void read(Socket from, BlockingQueue<DelayedChunk> inFlight, long delay) {
         byte[] buffer = new byte[16 << 10];
         try {
             for (int count; (count = from.getInputStream().read(buffer)) > 0; ) {
-                underWay.add(new Piece(System.nanoTime() + delay, Arrays.copyOf(buffer, count)));
+                inFlight.add(new DelayedChunk(System.nanoTime() + delay, Arrays.copyOf(buffer, count)));
             }
         } catch (IOException _) {
             // As at the end of the stream.
         } finally {
-            underWay.add(new Piece(0, new byte[0]));
+            inFlight.add(new DelayedChunk(0, new byte[0]));
         }
     }
 
     @Override
     public void close() throws IOException {
         listener.close();
-        for (Socket socket : open) {
+        for (Socket socket : openSockets) {
             socket.close();
         }
     }

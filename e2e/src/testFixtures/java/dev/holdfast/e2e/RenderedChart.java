@@ -9,17 +9,17 @@ import java.util.List;
 import java.util.Map;
 
 /** The manifests that the chart renders for some values. */
-record Rendered(List<JsonNode> manifests) {
+record RenderedChart(List<JsonNode> manifests) {
 
     /** The oldest Kubernetes version that the chart supports. */
-    private static final String KUBERNETES = "1.30.0";
+    private static final String MIN_KUBERNETES_VERSION = "1.30.0";
 
     /**
      * Renders the chart.
      *
      * @param values names and values, alternately
      */
-    static Rendered chart(String... values) {
+    static RenderedChart chart(String... values) {
         Map<String, String> pairs = new LinkedHashMap<>();
         for (int i = 0; i < values.length; i += 2) {
             pairs.put(values[i], values[i + 1]);
@@ -27,15 +27,15 @@ record Rendered(List<JsonNode> manifests) {
         return chart(pairs);
     }
 
-    static Rendered chart(Map<String, String> values) {
+    static RenderedChart chart(Map<String, String> values) {
         var template = new Helm(Project.CHART).template();
         values.forEach(template::set);
-        return new Rendered(Manifests.read(text(template)));
+        return new RenderedChart(Manifests.read(text(template)));
     }
 
     /** Renders the chart with a values file. */
-    static Rendered chart(Path values) {
-        return new Rendered(Manifests.read(text(values)));
+    static RenderedChart chart(Path values) {
+        return new RenderedChart(Manifests.read(text(values)));
     }
 
     /** Returns the output of Helm for a values file. */
@@ -47,7 +47,7 @@ record Rendered(List<JsonNode> manifests) {
     static String text(TemplateCommand chart) {
         return chart.withName("holdfast")
                 .withNamespace("holdfast-system")
-                .withKubeVersion(KUBERNETES)
+                .withKubeVersion(MIN_KUBERNETES_VERSION)
                 .call();
     }
 
@@ -63,7 +63,7 @@ record Rendered(List<JsonNode> manifests) {
                 .toList();
     }
 
-    JsonNode the(String kind, String name) {
+    JsonNode manifest(String kind, String name) {
         return ofKind(kind).stream()
                 .filter(manifest -> manifest.at("/metadata/name").asText().equals(name))
                 .findFirst()

@@ -13,7 +13,7 @@ import java.util.Map;
  * Runs an image's entry point in a minimal root file system, on an emulated processor without AVX. It leaves out the
  * layers of the tests' base image, which has far more libraries than the production one.
  */
-final class BareRoot implements AutoCloseable {
+final class MinimalImageRoot implements AutoCloseable {
 
     static final String EMULATOR = "/usr/bin/qemu-x86_64-static";
 
@@ -29,14 +29,14 @@ final class BareRoot implements AutoCloseable {
             "libgcc_s.so.1");
 
     /** Where eclipse-temurin has its Java. */
-    private static final String JAVA_OF_THE_BASE = "/opt/java/openjdk";
+    private static final String BASE_IMAGE_JAVA_HOME = "/opt/java/openjdk";
 
     private final ImageTar image;
     private final Path root;
     private final Path log;
     private final List<Process> started = new ArrayList<>();
 
-    BareRoot(String module, Path folder) {
+    MinimalImageRoot(String module, Path folder) {
         image = new ImageTar(Project.imageTar(module));
         root = image.unpack(folder, "app/", "opt/holdfast/");
         log = folder.resolve("log");
@@ -64,8 +64,8 @@ final class BareRoot implements AutoCloseable {
                 .map(JsonNode::asText)
                 .toList());
         if (entrypoint.getFirst().equals("java")) {
-            command.addAll(List.of("--ro-bind", System.getProperty("java.home"), JAVA_OF_THE_BASE));
-            entrypoint.set(0, JAVA_OF_THE_BASE + "/bin/java");
+            command.addAll(List.of("--ro-bind", System.getProperty("java.home"), BASE_IMAGE_JAVA_HOME));
+            entrypoint.set(0, BASE_IMAGE_JAVA_HOME + "/bin/java");
         }
         command.addAll(
                 List.of("--chdir", "/" + image.config().path("WorkingDir").asText()));
