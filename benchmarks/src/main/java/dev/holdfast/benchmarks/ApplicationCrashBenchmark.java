@@ -106,7 +106,7 @@ record ApplicationCrashBenchmark(Contestants allContestants) implements Row {
                             Jdk.classPath(),
                             StreamHolderMain.class.getName(),
                             uri.toString())
-                    .errors(ProcessBuilder.Redirect.INHERIT)
+                    .redirectErrors(ProcessBuilder.Redirect.INHERIT)
                     .start();
             testbed.killAtEnd(process);
             var reader = process.inputReader(UTF_8);

@@ -121,7 +121,7 @@ record CpuLimitBenchmark(Contestants allContestants, Path home) implements Row {
                 new ArrayList<>(List.of(program.toString(), "-step=24h", "-log=" + pair.log, "-pod=" + sidecar.port()));
         IntStream.range(0, pair.elections).mapToObj(SidecarInPod::electionName).forEach(command::add);
         return CommandLine.of(command)
-                .errors(ProcessBuilder.Redirect.DISCARD)
+                .redirectErrors(ProcessBuilder.Redirect.DISCARD)
                 .env("HOLDFAST_URL", "http://127.0.0.1:" + sidecar.port())
                 .start();
     }

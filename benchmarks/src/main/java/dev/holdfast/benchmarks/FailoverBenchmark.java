@@ -123,7 +123,7 @@ record FailoverBenchmark(Contestants allContestants) implements Row {
                             testbed.serialize(),
                             Long.toString(lease.toMillis()),
                             key)
-                    .errors(ProcessBuilder.Redirect.INHERIT)
+                    .redirectErrors(ProcessBuilder.Redirect.INHERIT)
                     .start();
             testbed.killAtEnd(process);
             var reader = process.inputReader(UTF_8);

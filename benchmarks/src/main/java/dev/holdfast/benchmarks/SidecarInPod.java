@@ -65,7 +65,7 @@ record SidecarInPod(SidecarImage image, Path folder, NodeSet set, FakeApiServer 
         var command = image.command(hasMutex ? "keys" : hasMany ? "many-elections" : "elections").stream()
                 .filter(word -> without.stream().noneMatch(word::startsWith))
                 .toList();
-        var builder = CommandLine.of(command).unset(".*").env(environment(port));
+        var builder = CommandLine.of(command).unsetEnvMatching(".*").env(environment(port));
         var began = System.nanoTime();
         var process = builder.start(folder.resolve("log"));
         testbed.killAtEnd(process);

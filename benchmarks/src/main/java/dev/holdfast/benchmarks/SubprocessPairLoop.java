@@ -19,7 +19,7 @@ record SubprocessPairLoop(Process process, Writer requests, BufferedReader respo
     /** Appends the ports of the Redis nodes to the command. */
     static PairLoop start(Testbed testbed, CommandLine command) throws IOException {
         testbed.redisPorts().forEach(port -> command.with(port.toString()));
-        var process = command.errors(ProcessBuilder.Redirect.INHERIT).start();
+        var process = command.redirectErrors(ProcessBuilder.Redirect.INHERIT).start();
         testbed.killAtEnd(process);
         return new SubprocessPairLoop(process, process.outputWriter(UTF_8), process.inputReader(UTF_8));
     }

@@ -29,7 +29,7 @@ record PrometheusPod(Kube kube) implements AutoCloseable {
     static PrometheusPod start(Kube kube) {
         String program = CommandLine.of(
                         Project.ROOT.resolve("e2e/cluster/prometheus").toString())
-                .errors(Redirect.INHERIT)
+                .redirectErrors(Redirect.INHERIT)
                 .timeout(Duration.ofMinutes(10))
                 .output()
                 .strip();

@@ -121,7 +121,7 @@ class LauncherTest {
                 .collect(Collectors.joining(","));
 
         var listeners = CommandLine.of("lsof", "-nP", "-a", "-iTCP", "-sTCP:LISTEN", "-Fn", "-p", processes)
-                .errors(ProcessBuilder.Redirect.DISCARD)
+                .redirectErrors(ProcessBuilder.Redirect.DISCARD)
                 .run()
                 .output()
                 .lines()

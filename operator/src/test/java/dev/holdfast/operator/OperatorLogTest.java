@@ -57,7 +57,7 @@ class OperatorLogTest {
     private Process start(Map<String, String> settings, String server) throws IOException {
         Process started = CommandLine.java("-XX:-UsePerfData", "--enable-native-access=ALL-UNNAMED")
                 .with("-cp", Jdk.classPath(), OperatorMain.class.getName())
-                .unset("(HOLDFAST_|KUBE).*")
+                .unsetEnvMatching("(HOLDFAST_|KUBE).*")
                 .env(settings)
                 .env("KUBERNETES_MASTER", server) // Not the developer's own cluster.
                 .env("KUBECONFIG", directory.resolve("nowhere").toString())

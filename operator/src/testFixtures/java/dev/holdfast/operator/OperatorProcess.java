@@ -54,7 +54,7 @@ final class OperatorProcess implements AutoCloseable {
         this.process = CommandLine.java(OPTIONS.toArray(String[]::new))
                 .with("-Xmx" + heapMib + "m", "-ea:dev.holdfast...", "-cp", Jdk.classPath(), main.getName())
                 .with(arguments.toArray(String[]::new))
-                .unset("(HOLDFAST_|KUBE).*")
+                .unsetEnvMatching("(HOLDFAST_|KUBE).*")
                 .env(Map.of(
                         "KUBECONFIG",
                         kubeconfig(server, directory.resolve(pod + ".kubeconfig"))

@@ -66,7 +66,7 @@ class DotnetExampleTest {
 
     private void startWorker() throws IOException {
         Process process = CommandLine.of("dotnet", folder + "/out/Example.dll")
-                .errors(ProcessBuilder.Redirect.DISCARD)
+                .redirectErrors(ProcessBuilder.Redirect.DISCARD)
                 .env("TMPDIR", folder.toString())
                 .env("HOLDFAST_URL", sidecar.base().toString())
                 .start();

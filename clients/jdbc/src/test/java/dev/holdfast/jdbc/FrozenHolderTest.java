@@ -106,7 +106,7 @@ class FrozenHolderTest {
                         Integer.toString(isolation),
                         Boolean.toString(isFenced))
                 .env("HOLDFAST_URL", a.base())
-                .errors(ProcessBuilder.Redirect.INHERIT)
+                .redirectErrors(ProcessBuilder.Redirect.INHERIT)
                 .start();
     }
 

@@ -67,7 +67,7 @@ class HoldfastLeaderInitiatorTest {
             Process started = CommandLine.java(
                             "-XX:-UsePerfData", "-cp", Jdk.classPath(), CandidateMain.class.getName())
                     .env("HOLDFAST_URL", sidecar.base())
-                    .errors(ProcessBuilder.Redirect.DISCARD)
+                    .redirectErrors(ProcessBuilder.Redirect.DISCARD)
                     .start();
             Thread.ofVirtual().start(() -> read(started));
             return started;

@@ -50,7 +50,7 @@ public final class CommandLine {
     public static CommandLine bash(Path directory, String script) {
         return of("bash", "-euo", "pipefail", "-c", script)
                 .in(directory)
-                .errors(Redirect.INHERIT)
+                .redirectErrors(Redirect.INHERIT)
                 .timeout(NO_TIMEOUT);
     }
 
@@ -75,13 +75,13 @@ public final class CommandLine {
     }
 
     /** Removes the variables whose names match a regular expression. */
-    public CommandLine unset(String names) {
+    public CommandLine unsetEnvMatching(String names) {
         builder.environment().keySet().removeIf(name -> name.matches(names));
         return this;
     }
 
     /** Keeps standard error out of the output. */
-    public CommandLine errors(Redirect target) {
+    public CommandLine redirectErrors(Redirect target) {
         builder.redirectErrorStream(false).redirectError(target);
         return this;
     }

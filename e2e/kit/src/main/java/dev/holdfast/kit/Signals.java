@@ -6,7 +6,7 @@ import java.util.List;
 
 /** Sends signals by name, such as STOP or CONT. A signal that is lost would let a test pass without its fault. */
 public final class Signals {
-    private static final String KILL = "code=1; for pid; do kill -$0 $pid && code=0; done; exit $code";
+    private static final String KILL_SCRIPT = "code=1; for pid; do kill -$0 $pid && code=0; done; exit $code";
 
     private Signals() {}
 
@@ -36,7 +36,7 @@ public final class Signals {
     }
 
     private static boolean kill(String name, List<Long> pids) throws IOException, InterruptedException {
-        List<String> command = new ArrayList<>(List.of("sh", "-c", KILL, name));
+        List<String> command = new ArrayList<>(List.of("sh", "-c", KILL_SCRIPT, name));
         pids.forEach(pid -> command.add(pid.toString()));
         return new ProcessBuilder(command).start().waitFor() == 0;
     }

@@ -11,7 +11,7 @@ public final class TemporaryFolders {
     private TemporaryFolders() {}
 
     /** Creates a folder that is deleted when this process ends. */
-    public static Path untilExit(String prefix) throws IOException {
+    public static Path createDeletedOnExit(String prefix) throws IOException {
         Path folder = Files.createTempDirectory(prefix);
         Runtime.getRuntime().addShutdownHook(new Thread(() -> {
             try {

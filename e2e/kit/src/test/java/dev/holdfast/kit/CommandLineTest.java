@@ -35,9 +35,9 @@ class CommandLineTest {
                 .in(folder)
                 .env("KEPT", "kept")
                 .env("REMOVED", "removed")
-                .unset("REM.*")
+                .unsetEnvMatching("REM.*")
                 .input("input")
-                .errors(Redirect.DISCARD);
+                .redirectErrors(Redirect.DISCARD);
 
         assertThat(command.output()).isEqualTo(folder.toRealPath() + "\nkept\ninput");
     }

@@ -32,7 +32,7 @@ public record OpensslAuthority(String certificate, String key) {
         Path errors = scratch.resolve("errors");
         CommandResult result = CommandLine.of(("openssl " + arguments).strip().split(" ", -1))
                 .in(scratch)
-                .errors(ProcessBuilder.Redirect.to(errors.toFile()))
+                .redirectErrors(ProcessBuilder.Redirect.to(errors.toFile()))
                 .run();
         assertThat(result.code()).as(Files.readString(errors)).isZero();
         return result.output();

@@ -69,7 +69,7 @@ class KilledHolderTest {
                 directory.toString(),
                 set.uid());
         set.nodes().forEach(node -> command.with(node.toString()));
-        return command.errors(ProcessBuilder.Redirect.INHERIT).start();
+        return command.redirectErrors(ProcessBuilder.Redirect.INHERIT).start();
     }
 
     @Test

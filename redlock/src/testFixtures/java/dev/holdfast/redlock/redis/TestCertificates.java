@@ -16,7 +16,7 @@ import java.util.Base64;
 public record TestCertificates(Path certificate, Path key) {
 
     public static TestCertificates make() throws IOException, InterruptedException, GeneralSecurityException {
-        Path folder = TemporaryFolders.untilExit("holdfast-tls");
+        Path folder = TemporaryFolders.createDeletedOnExit("holdfast-tls");
         Path store = folder.resolve("store.p12");
         CommandLine.of(Jdk.program("keytool"), "-genkeypair", "-alias", "node", "-keyalg", "EC")
                 .with("-dname", "CN=holdfast test", "-ext", "SAN=ip:127.0.0.1,ip:::1")

@@ -81,7 +81,7 @@ class HttpApiPageTest {
     /** Runs a command, and returns the status. Ends a stream after a second. */
     private static String run(String line) {
         return CommandLine.of("sh", "-c", line + " -m 1 -o /dev/null -w '%{http_code}'")
-                .errors(ProcessBuilder.Redirect.DISCARD)
+                .redirectErrors(ProcessBuilder.Redirect.DISCARD)
                 .run()
                 .output();
     }

@@ -99,7 +99,7 @@ public final class SidecarProcess implements AutoCloseable {
                 .with("-cp", Jdk.classPath())
                 .with(options.toArray(String[]::new)) // They may name another class path.
                 .with(SidecarMain.class.getName())
-                .unset("HOLDFAST_LOG_LEVEL") // Tests read its whole log.
+                .unsetEnvMatching("HOLDFAST_LOG_LEVEL") // Tests read its whole log.
                 .env("HOLDFAST_CONFIG", directory.toString())
                 .env("HOLDFAST_POD", pod)
                 .env("HOLDFAST_PORT", Integer.toString(port))

@@ -44,7 +44,7 @@ public final class TestPod {
 
     public TestPod(TestApiServer server) throws IOException {
         this.server = server;
-        this.directory = TemporaryFolders.untilExit("holdfast-pod");
+        this.directory = TemporaryFolders.createDeletedOnExit("holdfast-pod");
         KubernetesClient client = server.client();
         client.resource(new NamespaceBuilder()
                         .withNewMetadata()
