@@ -11,7 +11,7 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetSpec;
-import dev.holdfast.local.LocalFailure.Usage;
+import dev.holdfast.local.LauncherException.UsageException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -26,12 +26,12 @@ import org.jspecify.annotations.Nullable;
 
 /** The locks and node sets declared in the user's resource files, plus the default node set if a lock uses it. */
 record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> locks) {
-    private static final List<String> KINDS = List.of(DistributedLock.KIND, RedisNodeSet.KIND);
+    private static final List<String> SUPPORTED_KINDS = List.of(DistributedLock.KIND, RedisNodeSet.KIND);
 
     /**
      * The kinds of list resources: {@code List} as kubectl writes it, and the typed lists that the API server returns.
      */
-    private static final List<String> LISTS =
+    private static final List<String> LIST_KINDS =
             List.of("List", DistributedLock.KIND + "List", RedisNodeSet.KIND + "List");
 
     record DeclaredNodeSet(String name, RedisNodeSetSpec spec) {}
@@ -83,41 +83,41 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
      * Reads the files, and stops at the first error. Skips resources of other APIs, such as a Deployment beside its
      * lock.
      */
-    static DeclaredResources read(List<Path> files) throws Usage {
+    static DeclaredResources read(List<Path> files) throws UsageException {
         var nodeSets = new LinkedHashMap<String, DeclaredNodeSet>();
         var documentsOfLocks = new LinkedHashMap<Metadata, YamlDocument>();
         var names = new HashMap<String, Metadata>();
         for (var file : files) {
-            for (var document : withoutLists(YamlDocument.readAll(file))) {
-                if (isOfAnotherApi(document)) {
+            for (var document : flattenLists(YamlDocument.readAll(file))) {
+                if (belongsToOtherApiGroup(document)) {
                     continue;
                 }
-                var metadata = metadata(document);
-                var kind = document.text("kind");
-                var namesake = names.put(kind + " " + metadata.name(), metadata);
-                if (namesake != null) {
-                    var advice = namesake.namespace().equals(metadata.namespace())
+                var metadata = parseMetadata(document);
+                var kind = document.textAt("kind");
+                var duplicate = names.put(kind + " " + metadata.name(), metadata);
+                if (duplicate != null) {
+                    var advice = duplicate.namespace().equals(metadata.namespace())
                             ? "; remove or rename one of them"
-                            : " in the namespace " + namesake.namespace() + "; give the resources of one namespace";
-                    throw document.wrong(
+                            : " in the namespace " + duplicate.namespace() + "; give the resources of one namespace";
+                    throw document.invalidFieldError(
                             "metadata.name", "is \"" + metadata.name() + "\", like that of another " + kind + advice);
                 }
                 if (kind.equals(DistributedLock.KIND)) {
                     documentsOfLocks.put(metadata, document);
                 } else {
-                    nodeSets.put(metadata.name(), new DeclaredNodeSet(metadata.name(), nodeSet(document)));
+                    nodeSets.put(metadata.name(), new DeclaredNodeSet(metadata.name(), parseNodeSetSpec(document)));
                 }
             }
         }
         if (documentsOfLocks.isEmpty()) {
             var place = files.size() == 1 ? files.getFirst() + ": declares" : "the files given declare";
-            throw new Usage(place + " no DistributedLock; add one");
+            throw new UsageException(place + " no DistributedLock; add one");
         }
-        addStandIns(documentsOfLocks.values(), nodeSets);
+        addSubstituteNodeSets(documentsOfLocks.values(), nodeSets);
         var locks = new ArrayList<DeclaredLock>();
         for (var entry : documentsOfLocks.entrySet()) {
-            var spec = lock(entry.getValue());
-            var nodeSet = nodeSetOf(spec, nodeSets, entry.getValue());
+            var spec = parseLockSpec(entry.getValue());
+            var nodeSet = resolveNodeSet(spec, nodeSets, entry.getValue());
             locks.add(new DeclaredLock(entry.getKey().name(), entry.getKey().namespace(), spec, nodeSet));
         }
         return new DeclaredResources(List.copyOf(nodeSets.values()), locks);
@@ -128,32 +128,32 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
      * again. Each node set's {@code maxLeaseDuration} becomes the longest lease of its locks.
      */
     DeclaredResources withShortQuarantine() {
-        var quick = new LinkedHashMap<DeclaredNodeSet, DeclaredNodeSet>();
+        var shortenedSets = new LinkedHashMap<DeclaredNodeSet, DeclaredNodeSet>();
         for (var set : nodeSets) {
-            var longest = locks.stream()
+            var maxLease = locks.stream()
                     .filter(lock -> lock.nodeSet().equals(set))
                     .map(lock -> lock.spec().leaseDuration())
                     .max(Comparator.naturalOrder())
                     .orElse(set.spec().maxLeaseDuration());
-            quick.put(
+            shortenedSets.put(
                     set,
                     new DeclaredNodeSet(
-                            set.name(), RedisNodeSetSpec.ofNodes(set.spec().nodes(), longest)));
+                            set.name(), RedisNodeSetSpec.ofNodes(set.spec().nodes(), maxLease)));
         }
         return new DeclaredResources(
-                List.copyOf(quick.values()),
+                List.copyOf(shortenedSets.values()),
                 locks.stream()
                         .map(lock -> new DeclaredLock(
-                                lock.name(), lock.namespace(), lock.spec(), requireNonNull(quick.get(lock.nodeSet()))))
+                                lock.name(), lock.namespace(), lock.spec(), requireNonNull(shortenedSets.get(lock.nodeSet()))))
                         .toList());
     }
 
-    private static List<YamlDocument> withoutLists(List<YamlDocument> documents) throws Usage {
+    private static List<YamlDocument> flattenLists(List<YamlDocument> documents) throws UsageException {
         var single = new ArrayList<YamlDocument>();
         for (var document : documents) {
             single.addAll(
-                    LISTS.contains(document.text("kind"))
-                            ? withoutLists(document.entries("items"))
+                    LIST_KINDS.contains(document.textAt("kind"))
+                            ? flattenLists(document.listEntries("items"))
                             : List.of(document));
         }
         return single;
@@ -163,141 +163,141 @@ record DeclaredResources(List<DeclaredNodeSet> nodeSets, List<DeclaredLock> lock
      * Whether the resource was exported from a cluster, as its UID shows. Such a resource was not written for this
      * command, so settings that work only in a cluster are replaced instead of rejected.
      */
-    private static boolean isExported(YamlDocument document) {
-        return !document.text("metadata.uid").isEmpty();
+    private static boolean isExportedFromCluster(YamlDocument document) {
+        return !document.textAt("metadata.uid").isEmpty();
     }
 
     /**
      * Adds a substitute node set for exported locks whose own set is not in the files. Its {@code maxLeaseDuration}
      * covers the longest of their leases.
      */
-    private static void addStandIns(Collection<YamlDocument> locks, Map<String, DeclaredNodeSet> nodeSets)
-            throws Usage {
-        var longest = new LinkedHashMap<String, Duration>();
+    private static void addSubstituteNodeSets(Collection<YamlDocument> locks, Map<String, DeclaredNodeSet> nodeSets)
+            throws UsageException {
+        var maxLease = new LinkedHashMap<String, Duration>();
         for (var document : locks) {
-            if (isExported(document)) {
-                var spec = lock(document);
+            if (isExportedFromCluster(document)) {
+                var spec = parseLockSpec(document);
                 var name = requireNonNullElse(spec.nodeSet(), PodContract.CLUSTER_NODE_SET);
-                var known = longest.getOrDefault(name, RedisNodeSetSpec.DEFAULT_MAX_LEASE);
-                longest.put(name, spec.leaseDuration().compareTo(known) > 0 ? spec.leaseDuration() : known);
+                var known = maxLease.getOrDefault(name, RedisNodeSetSpec.DEFAULT_MAX_LEASE);
+                maxLease.put(name, spec.leaseDuration().compareTo(known) > 0 ? spec.leaseDuration() : known);
             }
         }
-        longest.forEach((name, lease) -> nodeSets.putIfAbsent(
+        maxLease.forEach((name, lease) -> nodeSets.putIfAbsent(
                 name, new DeclaredNodeSet(name, RedisNodeSetSpec.ofNodes(RedisNodeSetSpec.NODES, lease))));
     }
 
-    private static boolean isOfAnotherApi(YamlDocument document) {
-        return !document.text("apiVersion").isEmpty()
-                && !document.text("apiVersion").toLowerCase(Locale.ROOT).startsWith(DistributedLock.GROUP)
-                && !KINDS.contains(document.text("kind"));
+    private static boolean belongsToOtherApiGroup(YamlDocument document) {
+        return !document.textAt("apiVersion").isEmpty()
+                && !document.textAt("apiVersion").toLowerCase(Locale.ROOT).startsWith(DistributedLock.GROUP)
+                && !SUPPORTED_KINDS.contains(document.textAt("kind"));
     }
 
-    private static Metadata metadata(YamlDocument document) throws Usage {
+    private static Metadata parseMetadata(YamlDocument document) throws UsageException {
         var metadata = document.read("", Document.class).metadata();
         requireOneOf(List.of(DistributedLock.API_VERSION), document, "apiVersion");
-        requireOneOf(KINDS, document, "kind");
+        requireOneOf(SUPPORTED_KINDS, document, "kind");
         if (metadata == null || metadata.name().isEmpty()) {
-            throw document.wrong("metadata.name", "is missing; give the resource a name");
+            throw document.invalidFieldError("metadata.name", "is missing; give the resource a name");
         }
-        requireName(document, "metadata.name", metadata.name());
-        requireName(document, "metadata.namespace", metadata.namespace());
+        requireDnsLabel(document, "metadata.name", metadata.name());
+        requireDnsLabel(document, "metadata.namespace", metadata.namespace());
         return metadata;
     }
 
-    private static void requireOneOf(List<String> known, YamlDocument document, String path) throws Usage {
-        var text = document.text(path);
+    private static void requireOneOf(List<String> known, YamlDocument document, String path) throws UsageException {
+        var text = document.textAt(path);
         if (!known.contains(text)) {
             var found = text.isEmpty() ? "missing" : "\"" + text + "\"";
-            throw document.wrong(path, "is " + found + "; write " + String.join(" or ", known));
+            throw document.invalidFieldError(path, "is " + found + "; write " + String.join(" or ", known));
         }
     }
 
-    private static void requireName(YamlDocument document, String path, String name) throws Usage {
+    private static void requireDnsLabel(YamlDocument document, String path, String name) throws UsageException {
         if (!name.matches("[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?")) {
-            throw document.wrong(path, "is \"" + name + "\"; use at most 63 lower-case letters, digits and \"-\"");
+            throw document.invalidFieldError(path, "is \"" + name + "\"; use at most 63 lower-case letters, digits and \"-\"");
         }
     }
 
-    private static DistributedLockSpec lock(YamlDocument document) throws Usage {
+    private static DistributedLockSpec parseLockSpec(YamlDocument document) throws UsageException {
         var spec = document.read("spec", DistributedLockSpec.class);
-        requireDuration(document, "spec.leaseDuration", spec.leaseDuration(), DistributedLockSpec.SHORTEST_LEASE);
-        requireDuration(document, "spec.lockDelay", spec.lockDelay(), Duration.ZERO);
+        requireDurationInRange(document, "spec.leaseDuration", spec.leaseDuration(), DistributedLockSpec.SHORTEST_LEASE);
+        requireDurationInRange(document, "spec.lockDelay", spec.lockDelay(), Duration.ZERO);
         var maxHold = spec.maxHold();
         if (maxHold != null && maxHold.compareTo(DistributedLockSpec.SHORTEST_LEASE) < 0) {
-            throw document.wrong(
+            throw document.invalidFieldError(
                     "spec.maxHold",
                     "is " + DurationText.format(maxHold) + "; write at least 1s, or leave it out for no limit");
         }
         var startup = spec.appHealth() == null ? null : spec.appHealth().startupTimeout();
         if (startup != null && startup.toSeconds() < 1) {
-            throw document.wrong(
+            throw document.invalidFieldError(
                     "spec.appHealth.startupTimeout",
                     "is " + DurationText.format(startup) + "; write at least 1s, or leave it out for 1m");
         }
         requireHandOverTimeout(document, "spec.handOverTimeout", spec.handOverTimeout());
         requireHandOverTimeout(document, "spec.shardHandOverTimeout", spec.shardHandOverTimeout());
-        ModeRules.require(document, spec);
-        var longest = spec.maxLeaseDuration();
-        if (longest != null) {
-            requireDuration(document, "spec.maxLeaseDuration", longest, spec.leaseDuration());
+        ModeRules.validate(document, spec);
+        var maxLease = spec.maxLeaseDuration();
+        if (maxLease != null) {
+            requireDurationInRange(document, "spec.maxLeaseDuration", maxLease, spec.leaseDuration());
         }
         return spec;
     }
 
     private static void requireHandOverTimeout(YamlDocument document, String field, @Nullable Duration timeout)
-            throws Usage {
+            throws UsageException {
         if (timeout != null && (timeout.toSeconds() < 10 || timeout.compareTo(Duration.ofHours(24)) > 0)) {
-            throw document.wrong(
+            throw document.invalidFieldError(
                     field, "is " + DurationText.format(timeout) + "; write 10s to 24h, or leave it out for 30s");
         }
     }
 
-    private static RedisNodeSetSpec nodeSet(YamlDocument document) throws Usage {
+    private static RedisNodeSetSpec parseNodeSetSpec(YamlDocument document) throws UsageException {
         var spec = document.read("spec", RedisNodeSetSpec.class);
         // Check the raw value, because the record replaces an explicit 0 with its default.
-        var nodes = document.text("spec.nodes");
+        var nodes = document.textAt("spec.nodes");
         if (!nodes.isEmpty() && !RedisNodeSetSpec.NODE_COUNTS.contains(Integer.valueOf(nodes))) {
-            throw document.wrong("spec.nodes", "is " + nodes + "; write 1, 3, 5, 7 or 9");
+            throw document.invalidFieldError("spec.nodes", "is " + nodes + "; write 1, 3, 5, 7 or 9");
         }
-        requireDuration(document, "spec.maxLeaseDuration", spec.maxLeaseDuration(), DistributedLockSpec.SHORTEST_LEASE);
-        if (spec.external() != null && isExported(document)) {
+        requireDurationInRange(document, "spec.maxLeaseDuration", spec.maxLeaseDuration(), DistributedLockSpec.SHORTEST_LEASE);
+        if (spec.external() != null && isExportedFromCluster(document)) {
             return RedisNodeSetSpec.ofNodes(spec.nodes(), spec.maxLeaseDuration());
         }
         if (spec.external() != null) {
-            throw document.wrong(
+            throw document.invalidFieldError(
                     "spec.external", "names existing Redis nodes, which this command cannot use; remove external");
         }
         return spec;
     }
 
-    private static void requireDuration(YamlDocument document, String path, Duration value, Duration least)
-            throws Usage {
-        if (value.compareTo(least) < 0 || value.compareTo(DistributedLockSpec.LONGEST_LEASE) > 0) {
-            throw document.wrong(
+    private static void requireDurationInRange(YamlDocument document, String path, Duration value, Duration min)
+            throws UsageException {
+        if (value.compareTo(min) < 0 || value.compareTo(DistributedLockSpec.LONGEST_LEASE) > 0) {
+            throw document.invalidFieldError(
                     path,
-                    "is " + DurationText.format(value) + "; write a duration from " + DurationText.format(least)
+                    "is " + DurationText.format(value) + "; write a duration from " + DurationText.format(min)
                             + " to " + DurationText.format(DistributedLockSpec.LONGEST_LEASE));
         }
     }
 
-    private static DeclaredNodeSet nodeSetOf(
-            DistributedLockSpec lock, Map<String, DeclaredNodeSet> nodeSets, YamlDocument document) throws Usage {
+    private static DeclaredNodeSet resolveNodeSet(
+            DistributedLockSpec lock, Map<String, DeclaredNodeSet> nodeSets, YamlDocument document) throws UsageException {
         var name = requireNonNullElse(lock.nodeSet(), PodContract.CLUSTER_NODE_SET);
         if (lock.nodeSet() == null) {
             nodeSets.putIfAbsent(name, new DeclaredNodeSet(name, RedisNodeSetSpec.ofNodes(RedisNodeSetSpec.NODES)));
         }
         var nodeSet = nodeSets.get(name);
         if (nodeSet == null) {
-            throw document.wrong(
+            throw document.invalidFieldError(
                     "spec.nodeSet",
                     "is \"" + name + "\", but no file given declares that RedisNodeSet; add it, or leave nodeSet out");
         }
-        var longest = nodeSet.spec().maxLeaseDuration();
-        if (lock.leaseDuration().compareTo(longest) > 0) {
-            throw document.wrong(
+        var maxLease = nodeSet.spec().maxLeaseDuration();
+        if (lock.leaseDuration().compareTo(maxLease) > 0) {
+            throw document.invalidFieldError(
                     "spec.leaseDuration",
                     "is " + DurationText.format(lock.leaseDuration())
-                            + ", above maxLeaseDuration " + DurationText.format(longest) + " of RedisNodeSet \""
+                            + ", above maxLeaseDuration " + DurationText.format(maxLease) + " of RedisNodeSet \""
                             + name + "\"; shorten leaseDuration or lengthen maxLeaseDuration");
         }
         return nodeSet;

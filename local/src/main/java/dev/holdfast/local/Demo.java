@@ -1,7 +1,7 @@
 package dev.holdfast.local;
 
 import dev.holdfast.contract.DurationText;
-import dev.holdfast.local.HolderWatch.Sample;
+import dev.holdfast.local.MutualExclusionMonitor.Sample;
 import dev.holdfast.local.LocalCluster.Pod;
 import java.io.IOException;
 import java.time.Duration;
@@ -18,77 +18,77 @@ final class Demo {
      * How much longer than {@code leaseDuration} a failover may take on a busy laptop. A fifth of this is usually
      * enough.
      */
-    private static final Duration TAKE_OVER_SLACK = Duration.ofMillis(500);
+    private static final Duration FAILOVER_TOLERANCE = Duration.ofMillis(500);
 
-    private static final Duration HANDOVER_LIMIT = Duration.ofMillis(500);
-    private static final int RESIGNATIONS = 3;
+    private static final Duration MAX_HAND_OVER_TIME = Duration.ofMillis(500);
+    private static final int RESIGNATION_COUNT = 3;
     /**
      * The wait after each resignation. A pod does not campaign for one second after it resigns, and the next step needs
      * all pods to campaign.
      */
-    private static final Duration STAND_DOWN = Duration.ofMillis(1200);
+    private static final Duration POST_RESIGN_DELAY = Duration.ofMillis(1200);
 
-    private static final Duration REPLY = Duration.ofSeconds(5);
+    private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(5);
 
-    private final Screen screen;
+    private final ConsoleOutput consoleOutput;
     private final LocalCluster cluster;
     private final DeclaredResources.DeclaredLock lock;
-    private final Duration lease;
-    private final HolderWatch watch = new HolderWatch();
-    private final Ledger ledger = new Ledger();
+    private final Duration leaseDuration;
+    private final MutualExclusionMonitor monitor = new MutualExclusionMonitor();
+    private final FencedResource fencedResource = new FencedResource();
 
     /** A minimal fenced resource. It remembers the highest fencing token that it has seen, and rejects lower ones. */
-    static final class Ledger {
-        private long greatest;
+    static final class FencedResource {
+        private long highestToken;
 
-        synchronized boolean accepts(long token) {
-            greatest = Math.max(greatest, token);
-            return token == greatest;
+        synchronized boolean tryWrite(long token) {
+            highestToken = Math.max(highestToken, token);
+            return token == highestToken;
         }
     }
 
-    Demo(Screen screen, LocalCluster cluster) {
-        this.screen = screen;
+    Demo(ConsoleOutput consoleOutput, LocalCluster cluster) {
+        this.consoleOutput = consoleOutput;
         this.cluster = cluster;
         this.lock = cluster.resources().locks().getFirst();
-        this.lease = lock.spec().leaseDuration();
+        this.leaseDuration = lock.spec().leaseDuration();
     }
 
-    void run() throws LocalFailure {
+    void run() throws LauncherException {
         var startedAt = System.nanoTime();
-        try (watch) {
-            watch.start(lock.name(), cluster.pods());
-            var first = elect();
+        try (monitor) {
+            monitor.start(lock.name(), cluster.pods());
+            var first = awaitFirstHolder();
             var second = killHolder(first);
-            var third = resign(second);
+            var third = measureHandOver(second);
             var fourth = freezeHolder(third);
-            loseNode(fourth);
-        } catch (LocalFailure e) {
+            killAndRestartRedisNode(fourth);
+        } catch (LauncherException e) {
             var broken = new ArrayList<>(List.of(String.valueOf(e.getMessage())));
-            broken.addAll(watch.violations());
-            throw new LocalFailure(String.join("; ", broken));
+            broken.addAll(monitor.violations());
+            throw new LauncherException(String.join("; ", broken));
         }
-        screen.step("never two holders");
-        var violations = watch.violations();
+        consoleOutput.printStep("never two holders");
+        var violations = monitor.violations();
         require(violations.isEmpty(), String.join("; ", violations));
-        screen.done("%,d answers in %s, compared from outside"
-                .formatted(watch.count(), Screen.seconds(since(startedAt, System.nanoTime()))));
-        screen.line("");
-        screen.line("  " + screen.green("Everything held.") + " Try it yourself: ./holdfast local");
+        consoleOutput.printSuccess("%,d answers in %s, compared from outside"
+                .formatted(monitor.sampleCount(), ConsoleOutput.formatSeconds(durationBetween(startedAt, System.nanoTime()))));
+        consoleOutput.printLine("");
+        consoleOutput.printLine("  " + consoleOutput.green("Everything held.") + " Try it yourself: ./holdfast local");
     }
 
-    private Sample elect() throws LocalFailure {
-        screen.step("elect, leaseDuration " + DurationText.format(lease));
-        var holder = watch.await("a first holder", 0, Duration.ofSeconds(10), Sample::held);
-        requireToken(holder);
-        screen.done(holder.pod() + " holds, token " + holder.token());
+    private Sample awaitFirstHolder() throws LauncherException {
+        consoleOutput.printStep("elect, leaseDuration " + DurationText.format(leaseDuration));
+        var holder = monitor.awaitSample("a first holder", 0, Duration.ofSeconds(10), Sample::held);
+        requireAcceptedToken(holder);
+        consoleOutput.printSuccess(holder.pod() + " holds, token " + holder.token());
         return holder;
     }
 
-    private Sample killHolder(Sample holder) throws LocalFailure {
-        screen.step("kill -9 " + holder.pod());
+    private Sample killHolder(Sample holder) throws LauncherException {
+        consoleOutput.printStep("kill -9 " + holder.pod());
         var pod = cluster.pod(holder.pod());
-        var next = silence(holder, pod.program()::kill);
+        var next = injectFaultAndAwaitFailover(holder, pod.program()::kill);
         pod.start();
         return next;
     }
@@ -97,100 +97,100 @@ final class Demo {
      * Makes the holder resign several times, and checks the median hand-over time. A single measurement would be
      * skewed, because the first hand-over in a new JVM also loads classes.
      */
-    private Sample resign(Sample holder) throws LocalFailure {
-        screen.step("resign, median of " + RESIGNATIONS);
+    private Sample measureHandOver(Sample holder) throws LauncherException {
+        consoleOutput.printStep("resign, median of " + RESIGNATION_COUNT);
         warmUp(holder);
-        watch.sampleOften(true);
+        monitor.setFastPolling(true);
         var times = new ArrayList<Duration>();
         var last = holder;
-        for (int i = 0; i < RESIGNATIONS; i++) {
-            int seen = watch.count();
+        for (int i = 0; i < RESIGNATION_COUNT; i++) {
+            int firstSampleIndex = monitor.sampleCount();
             var resignedAt = System.nanoTime();
             try {
-                cluster.pod(last.pod()).api().resign(lock.name(), last.token(), REPLY);
+                cluster.pod(last.pod()).api().resign(lock.name(), last.token(), RESPONSE_TIMEOUT);
             } catch (IOException e) {
-                throw new LocalFailure("resigning failed: " + e.getMessage());
+                throw new LauncherException("resigning failed: " + e.getMessage());
             }
-            var next = watch.await("a hand-over", seen, REPLY, successorOf(last));
+            var next = monitor.awaitSample("a hand-over", firstSampleIndex, RESPONSE_TIMEOUT, successorOf(last));
             requireSuccessor(last, next);
-            times.add(since(resignedAt, next.receivedAt()));
+            times.add(durationBetween(resignedAt, next.receivedAtNanos()));
             last = next;
-            Program.pause(STAND_DOWN);
+            RestartableProcess.sleep(POST_RESIGN_DELAY);
         }
-        watch.sampleOften(false);
+        monitor.setFastPolling(false);
         times.sort(null);
-        holds(last, times.get(RESIGNATIONS / 2), HANDOVER_LIMIT);
+        reportTakeoverWithinLimit(last, times.get(RESIGNATION_COUNT / 2), MAX_HAND_OVER_TIME);
         return last;
     }
 
-    private Sample freezeHolder(Sample holder) throws LocalFailure {
-        screen.step("freeze " + holder.pod());
+    private Sample freezeHolder(Sample holder) throws LauncherException {
+        consoleOutput.printStep("freeze " + holder.pod());
         var pod = cluster.pod(holder.pod());
         var frozenAt = System.nanoTime();
-        var next = silence(holder, pod.program()::freeze);
-        thaw(pod, frozenAt);
-        screen.step("write with old token");
-        require(!ledger.accepts(holder.token()), "the resource accepted a stale write");
-        screen.done("refused: " + holder.token() + " is below " + next.token());
+        var next = injectFaultAndAwaitFailover(holder, pod.program()::freeze);
+        thawAndVerifyNotHolding(pod, frozenAt);
+        consoleOutput.printStep("write with old token");
+        require(!fencedResource.tryWrite(holder.token()), "the resource accepted a stale write");
+        consoleOutput.printSuccess("refused: " + holder.token() + " is below " + next.token());
         return next;
     }
 
-    private void thaw(Pod pod, long frozenAt) throws LocalFailure {
-        screen.step("thaw " + pod.name());
+    private void thawAndVerifyNotHolding(Pod pod, long frozenAt) throws LauncherException {
+        consoleOutput.printStep("thaw " + pod.name());
         // Another pod has taken over, so the lease has expired already. The pause adds a margin.
-        Program.pause(Duration.ofMillis(300));
-        watch.sampleOften(true);
-        int seen = watch.count();
+        RestartableProcess.sleep(Duration.ofMillis(300));
+        monitor.setFastPolling(true);
+        int firstSampleIndex = monitor.sampleCount();
         pod.program().thaw();
         // A request sent while the pod was frozen blocks, so its response is the first one after the thaw.
-        Predicate<Sample> answer = sample -> sample.pod().equals(pod.name()) && sample.sentAt() - frozenAt > 0;
-        watch.await("an answer of the thawed " + pod.name(), seen, REPLY, answer);
-        Program.pause(Duration.ofMillis(500));
-        watch.sampleOften(false);
-        var answers = watch.after(seen, answer);
-        require(answers.stream().noneMatch(Sample::held), pod.name() + " said after the thaw that it holds");
-        screen.done("it never says that it holds, in " + answers.size() + " answers");
+        Predicate<Sample> isAfterFreeze = sample -> sample.pod().equals(pod.name()) && sample.sentAtNanos() - frozenAt > 0;
+        monitor.awaitSample("an answer of the thawed " + pod.name(), firstSampleIndex, RESPONSE_TIMEOUT, isAfterFreeze);
+        RestartableProcess.sleep(Duration.ofMillis(500));
+        monitor.setFastPolling(false);
+        var samples = monitor.samplesFrom(firstSampleIndex, isAfterFreeze);
+        require(samples.stream().noneMatch(Sample::held), pod.name() + " said after the thaw that it holds");
+        consoleOutput.printSuccess("it never says that it holds, in " + samples.size() + " answers");
     }
 
-    private void loseNode(Sample holder) throws LocalFailure {
-        var node = cluster.nodes().getFirst();
-        screen.step("kill -9 " + node.program().name());
-        int seen = watch.count();
+    private void killAndRestartRedisNode(Sample holder) throws LauncherException {
+        var node = cluster.redisNodes().getFirst();
+        consoleOutput.printStep("kill -9 " + node.program().name());
+        int firstSampleIndex = monitor.sampleCount();
         node.program().kill();
-        var calm = lease.plusSeconds(1);
-        Program.pause(calm);
-        requireUnmoved(holder, seen);
-        screen.done(holder.pod() + " still holds after " + Screen.seconds(calm) + ", on the other Redis nodes");
-        screen.step("start it again, empty");
+        var observationTime = leaseDuration.plusSeconds(1);
+        RestartableProcess.sleep(observationTime);
+        requireSameHolder(holder, firstSampleIndex);
+        consoleOutput.printSuccess(holder.pod() + " still holds after " + ConsoleOutput.formatSeconds(observationTime) + ", on the other Redis nodes");
+        consoleOutput.printStep("start it again, empty");
         var startedAt = System.nanoTime();
         node.start();
-        awaitAllNodes(holder);
-        requireUnmoved(holder, seen);
-        screen.done("it votes again after " + Screen.seconds(since(startedAt, System.nanoTime())) + " of quarantine");
+        awaitAllNodesVoting(holder);
+        requireSameHolder(holder, firstSampleIndex);
+        consoleOutput.printSuccess("it votes again after " + ConsoleOutput.formatSeconds(durationBetween(startedAt, System.nanoTime())) + " of quarantine");
     }
 
-    private void requireUnmoved(Sample holder, int seen) throws LocalFailure {
-        var answers = watch.after(seen, sample -> sample.pod().equals(holder.pod()));
+    private void requireSameHolder(Sample holder, int firstSampleIndex) throws LauncherException {
+        var samples = monitor.samplesFrom(firstSampleIndex, sample -> sample.pod().equals(holder.pod()));
         require(
-                !answers.isEmpty() && answers.stream().allMatch(sample -> sample.token() == holder.token()),
+                !samples.isEmpty() && samples.stream().allMatch(sample -> sample.token() == holder.token()),
                 holder.pod() + " lost the lock with one Redis node");
     }
 
-    private void awaitAllNodes(Sample holder) throws LocalFailure {
+    private void awaitAllNodesVoting(Sample holder) throws LauncherException {
         var api = cluster.pod(holder.pod()).api();
         var quarantine = lock.nodeSet().spec().maxLeaseDuration();
-        var patience = quarantine.multipliedBy(2).plusSeconds(5);
+        var timeout = quarantine.multipliedBy(2).plusSeconds(5);
         var startedAt = System.nanoTime();
         try {
-            while (api.lock(lock.name(), REPLY).nodesReachable()
-                    < cluster.nodes().size()) {
+            while (api.pollLock(lock.name(), RESPONSE_TIMEOUT).nodesReachable()
+                    < cluster.redisNodes().size()) {
                 require(
-                        since(startedAt, System.nanoTime()).compareTo(patience) < 0,
+                        durationBetween(startedAt, System.nanoTime()).compareTo(timeout) < 0,
                         "the restarted Redis node does not vote again");
-                Program.pause(Duration.ofMillis(50));
+                RestartableProcess.sleep(Duration.ofMillis(50));
             }
         } catch (IOException e) {
-            throw new LocalFailure("no answer from " + api.url() + ": " + e.getMessage());
+            throw new LauncherException("no answer from " + api.url() + ": " + e.getMessage());
         }
     }
 
@@ -202,7 +202,7 @@ final class Demo {
         for (var pod : cluster.pods()) {
             if (!pod.name().equals(holder.pod())) {
                 try {
-                    pod.api().resign(lock.name(), REPLY);
+                    pod.api().resign(lock.name(), RESPONSE_TIMEOUT);
                 } catch (IOException _) {
                     // The follower responds with 409, as expected.
                 }
@@ -212,56 +212,56 @@ final class Demo {
 
     @FunctionalInterface
     private interface Fault {
-        void strike() throws LocalFailure;
+        void inject() throws LauncherException;
     }
 
     /**
      * Kills or freezes the holder, checks that another pod takes over once the lease has expired, and returns the new
      * holder.
      */
-    private Sample silence(Sample holder, Fault fault) throws LocalFailure {
-        watch.sampleOften(true);
-        int seen = watch.count();
-        var silencedAt = System.nanoTime();
-        watch.silenced(holder.pod(), silencedAt);
-        fault.strike();
-        var limit = lease.plus(TAKE_OVER_SLACK);
-        var next = watch.await("a take-over", seen, limit, successorOf(holder));
-        watch.sampleOften(false);
+    private Sample injectFaultAndAwaitFailover(Sample holder, Fault fault) throws LauncherException {
+        monitor.setFastPolling(true);
+        int firstSampleIndex = monitor.sampleCount();
+        var faultAtNanos = System.nanoTime();
+        monitor.recordFault(holder.pod(), faultAtNanos);
+        fault.inject();
+        var limit = leaseDuration.plus(FAILOVER_TOLERANCE);
+        var next = monitor.awaitSample("a take-over", firstSampleIndex, limit, successorOf(holder));
+        monitor.setFastPolling(false);
         requireSuccessor(holder, next);
-        holds(next, since(silencedAt, next.receivedAt()), limit);
+        reportTakeoverWithinLimit(next, durationBetween(faultAtNanos, next.receivedAtNanos()), limit);
         return next;
     }
 
-    private void holds(Sample holder, Duration after, Duration limit) throws LocalFailure {
-        var took = Screen.millis(after);
+    private void reportTakeoverWithinLimit(Sample holder, Duration after, Duration limit) throws LauncherException {
+        var took = ConsoleOutput.formatMillis(after);
         require(
                 after.compareTo(limit) <= 0,
-                holder.pod() + " holds only after " + took + ", later than " + Screen.millis(limit));
-        screen.done(holder.pod() + " holds after " + took + ", token " + holder.token());
+                holder.pod() + " holds only after " + took + ", later than " + ConsoleOutput.formatMillis(limit));
+        consoleOutput.printSuccess(holder.pod() + " holds after " + took + ", token " + holder.token());
     }
 
     private static Predicate<Sample> successorOf(Sample holder) {
         return sample -> sample.held() && !sample.pod().equals(holder.pod());
     }
 
-    private void requireSuccessor(Sample before, Sample next) throws LocalFailure {
-        requireToken(next);
+    private void requireSuccessor(Sample before, Sample next) throws LauncherException {
+        requireAcceptedToken(next);
         require(next.token() > before.token(), "token " + next.token() + " is not above " + before.token());
     }
 
-    private void requireToken(Sample holder) throws LocalFailure {
+    private void requireAcceptedToken(Sample holder) throws LauncherException {
         require(holder.token() > 0, holder.pod() + " holds without a token");
-        require(ledger.accepts(holder.token()), "the holder's own write was refused");
+        require(fencedResource.tryWrite(holder.token()), "the holder's own write was refused");
     }
 
-    private static Duration since(long start, long end) {
+    private static Duration durationBetween(long start, long end) {
         return Duration.ofNanos(end - start);
     }
 
-    private static void require(boolean holds, String otherwise) throws LocalFailure {
-        if (!holds) {
-            throw new LocalFailure(otherwise);
+    private static void require(boolean condition, String errorMessage) throws LauncherException {
+        if (!condition) {
+            throw new LauncherException(errorMessage);
         }
     }
 }

@@ -1,7 +1,7 @@
 package dev.holdfast.local;
 
-import dev.holdfast.local.SidecarApi.ListedShard;
-import dev.holdfast.local.SidecarApi.LockAnswer;
+import dev.holdfast.local.SidecarApiClient.OwnedShard;
+import dev.holdfast.local.SidecarApiClient.LockStateResponse;
 import java.time.LocalTime;
 import java.time.ZoneId;
 import java.time.temporal.ChronoUnit;
@@ -18,54 +18,54 @@ import org.jspecify.annotations.Nullable;
 final class LiveTable {
     private static final List<String> HEADER = List.of("pod", "lock", "state", "holder", "fencing token");
 
-    private final Screen screen;
-    private final Map<String, String> latestChange = new HashMap<>();
-    private List<String> drawn = List.of();
+    private final ConsoleOutput consoleOutput;
+    private final Map<String, String> lastLineByPodAndLock = new HashMap<>();
+    private List<String> drawnLines = List.of();
 
-    LiveTable(Screen screen) {
-        this.screen = screen;
+    LiveTable(ConsoleOutput consoleOutput) {
+        this.consoleOutput = consoleOutput;
     }
 
     /**
      * One pod's view of one lock.
      *
-     * @param state the state that the pod's sidecar reported, or null if it did not respond
+     * @param response the state that the pod's sidecar reported, or null if it did not respond
      */
-    record TableRow(String pod, String lock, @Nullable LockAnswer state) {
+    record PodLockState(String pod, String lock, @Nullable LockStateResponse response) {
         private List<String> cells() {
-            if (state == null) {
+            if (response == null) {
                 return List.of(pod, lock, "no answer", "-", "-");
             }
-            if (state.of() > 0) {
-                var count = state.shards().size() + " of " + state.of();
+            if (response.shardCount() > 0) {
+                var count = response.shards().size() + " of " + response.shardCount();
                 return List.of(
                         pod,
                         lock,
-                        state.state(),
-                        state.shards().isEmpty() ? "no shards" : count + ": " + shards(state),
+                        response.state(),
+                        response.shards().isEmpty() ? "no shards" : count + ": " + formatShards(response),
                         "-");
             }
             return List.of(
                     pod,
                     lock,
-                    state.state(),
-                    state.holder() == null ? "-" : state.holder(),
-                    state.fencingToken() == null ? "-" : state.fencingToken().toString());
+                    response.state(),
+                    response.holder() == null ? "-" : response.holder(),
+                    response.fencingToken() == null ? "-" : response.fencingToken().toString());
         }
 
-        private static String shards(LockAnswer answer) {
-            var numbers = answer.shards().stream().map(ListedShard::shard).toList();
-            return numbers.isEmpty() ? "-" : ShardOwners.ranges(numbers);
+        private static String formatShards(LockStateResponse response) {
+            var numbers = response.shards().stream().map(OwnedShard::shard).toList();
+            return numbers.isEmpty() ? "-" : ShardOwners.formatRanges(numbers);
         }
 
-        private boolean holdsAnything() {
-            return state != null && (state.held() || !state.shards().isEmpty());
+        private boolean holdsLockOrShard() {
+            return response != null && (response.held() || !response.shards().isEmpty());
         }
 
-        private String asLine() {
-            if (state != null && state.of() > 0) {
+        private String toLogLine() {
+            if (response != null && response.shardCount() > 0) {
                 return "%s  lock=%s  state=%s  shards=%s  of=%d"
-                        .formatted(pod, lock, state.state(), shards(state), state.of());
+                        .formatted(pod, lock, response.state(), formatShards(response), response.shardCount());
             }
             var cells = cells();
             return "%s  lock=%s  state=%s  holder=%s  token=%s"
@@ -73,30 +73,30 @@ final class LiveTable {
         }
     }
 
-    synchronized void show(List<TableRow> rows) {
-        if (screen.terminal()) {
-            redraw("", table(rows));
+    synchronized void show(List<PodLockState> rows) {
+        if (consoleOutput.isTerminal()) {
+            redraw("", renderTable(rows));
             return;
         }
         for (var row : rows) {
-            var line = row.asLine();
-            if (!line.equals(latestChange.put(row.pod() + " " + row.lock(), line))) {
-                say(line);
+            var line = row.toLogLine();
+            if (!line.equals(lastLineByPodAndLock.put(row.pod() + " " + row.lock(), line))) {
+                printEvent(line);
             }
         }
     }
 
     /** Prints a timestamped event above the table, where redraws do not erase it. */
-    synchronized void say(String event) {
+    synchronized void printEvent(String event) {
         var line = LocalTime.now(ZoneId.systemDefault()).truncatedTo(ChronoUnit.SECONDS) + "  " + event;
-        if (screen.terminal()) {
-            redraw(line + "\n", drawn);
+        if (consoleOutput.isTerminal()) {
+            redraw(line + "\n", drawnLines);
         } else {
-            screen.line(line);
+            consoleOutput.printLine(line);
         }
     }
 
-    private List<String> table(List<TableRow> rows) {
+    private List<String> renderTable(List<PodLockState> rows) {
         var cells = new ArrayList<>(List.of(HEADER));
         rows.forEach(row -> cells.add(row.cells()));
         var lines = new ArrayList<String>();
@@ -112,22 +112,22 @@ final class LiveTable {
                         .append(" ".repeat(width + 2 - line.get(i).length()));
             }
             // Truncate the line, because a wrapped line would break the cursor movement of the next redraw.
-            var cut = text.substring(0, Math.min(text.length(), screen.columns() - 1))
+            var cut = text.substring(0, Math.min(text.length(), consoleOutput.columns() - 1))
                     .stripTrailing();
-            boolean holds = !lines.isEmpty() && rows.get(lines.size() - 1).holdsAnything();
-            lines.add(lines.isEmpty() ? screen.bold(cut) : holds ? screen.green(cut) : cut);
+            boolean holds = !lines.isEmpty() && rows.get(lines.size() - 1).holdsLockOrShard();
+            lines.add(lines.isEmpty() ? consoleOutput.bold(cut) : holds ? consoleOutput.green(cut) : cut);
         }
         return lines;
     }
 
     private void redraw(String above, List<String> lines) {
         var text = new StringBuilder();
-        if (!drawn.isEmpty()) {
-            text.append("\u001b[").append(drawn.size()).append("A");
+        if (!drawnLines.isEmpty()) {
+            text.append("\u001b[").append(drawnLines.size()).append("A");
         }
         text.append("\r\u001b[J").append(above);
         lines.forEach(line -> text.append(line).append('\n'));
-        screen.print(text.toString());
-        drawn = List.copyOf(lines);
+        consoleOutput.print(text.toString());
+        drawnLines = List.copyOf(lines);
     }
 }

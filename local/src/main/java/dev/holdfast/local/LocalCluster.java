@@ -32,34 +32,34 @@ final class LocalCluster implements AutoCloseable {
      * How long a sidecar may take to start responding. It can be generous, because a sidecar that fails to start exits,
      * which is detected immediately.
      */
-    private static final Duration START_PATIENCE = Duration.ofSeconds(60);
+    private static final Duration SIDECAR_START_TIMEOUT = Duration.ofSeconds(60);
 
-    private static final Duration STOP_PATIENCE = Duration.ofMillis(1500);
+    private static final Duration STOP_TIMEOUT = Duration.ofMillis(1500);
 
-    private final Processes processes;
-    private final RedisServer.Binary redis;
+    private final ProcessSupervisor processSupervisor;
+    private final RedisServer.RedisBinary redisBinary;
     private final DeclaredResources resources;
     private final Options options;
     private final Ports ports = new Ports();
-    private final List<RedisServer> nodes = new CopyOnWriteArrayList<>();
+    private final List<RedisServer> redisNodes = new CopyOnWriteArrayList<>();
     private final List<Pod> pods = new CopyOnWriteArrayList<>();
-    private final Map<DeclaredNodeSet, LockFile.Nodes> voters = new HashMap<>();
-    private final Map<DeclaredNodeSet, NodeSet> admitted = new HashMap<>();
+    private final Map<DeclaredNodeSet, LockFile.Nodes> lockFileNodesBySet = new HashMap<>();
+    private final Map<DeclaredNodeSet, NodeSet> initializedNodeSets = new HashMap<>();
     private volatile boolean closed;
 
     /** A simulated pod: one sidecar process, with its API client and its separate port for probes and metrics. */
-    record Pod(String name, int healthPort, Program program, SidecarApi api) {
+    record Pod(String name, int healthPort, RestartableProcess program, SidecarApiClient api) {
         /** Starts the sidecar, and waits until its API responds. */
-        void start() throws LocalFailure {
+        void start() throws LauncherException {
             program.start();
-            awaitAnswer();
+            awaitResponsive();
         }
 
-        private void awaitAnswer() throws LocalFailure {
-            program.awaitAnswer(api.port(), this::answers, START_PATIENCE);
+        private void awaitResponsive() throws LauncherException {
+            program.awaitResponsive(api.port(), this::isResponsive, SIDECAR_START_TIMEOUT);
         }
 
-        private boolean answers() {
+        private boolean isResponsive() {
             try {
                 api.ping(Duration.ofSeconds(1));
                 return true;
@@ -69,15 +69,15 @@ final class LocalCluster implements AutoCloseable {
         }
     }
 
-    LocalCluster(Processes processes, RedisServer.Binary redis, DeclaredResources resources, Options options) {
-        this.processes = processes;
-        this.redis = redis;
+    LocalCluster(ProcessSupervisor processSupervisor, RedisServer.RedisBinary redisBinary, DeclaredResources resources, Options options) {
+        this.processSupervisor = processSupervisor;
+        this.redisBinary = redisBinary;
         this.resources = resources;
         this.options = options;
     }
 
-    List<RedisServer> nodes() {
-        return List.copyOf(nodes);
+    List<RedisServer> redisNodes() {
+        return List.copyOf(redisNodes);
     }
 
     List<Pod> pods() {
@@ -92,46 +92,46 @@ final class LocalCluster implements AutoCloseable {
         return resources;
     }
 
-    InetAddress listen() {
-        return options.listen();
+    InetAddress listenAddress() {
+        return options.listenAddress();
     }
 
-    int sizeOf(DeclaredNodeSet set) {
-        return options.nodes().orElse(set.spec().nodes());
+    int nodeCountOf(DeclaredNodeSet set) {
+        return options.nodeCount().orElse(set.spec().nodes());
     }
 
     /** Queries the status of each Redis node of a set: voting, quarantined or unreachable. */
-    List<NodeStatus> inspect(DeclaredNodeSet set) {
-        return NodeSetAdmin.inspect(requireNonNull(admitted.get(set)));
+    List<NodeStatus> inspectNodes(DeclaredNodeSet set) {
+        return NodeSetAdmin.inspect(requireNonNull(initializedNodeSets.get(set)));
     }
 
-    Stream<Program> programs() {
+    Stream<RestartableProcess> programs() {
         return Stream.concat(
-                nodes.stream().map(RedisServer::program), pods.stream().map(Pod::program));
+                redisNodes.stream().map(RedisServer::program), pods.stream().map(Pod::program));
     }
 
-    Path logs() {
-        return processes.directory();
+    Path logDirectory() {
+        return processSupervisor.directory();
     }
 
     boolean isClosed() {
         return closed;
     }
 
-    void startNodes() throws LocalFailure {
+    void startRedisNodes() throws LauncherException {
         for (var set : resources.nodeSets()) {
             var prefix = resources.nodeSets().size() == 1 ? "redis-" : "redis-" + set.name() + "-";
             var servers = new ArrayList<RedisServer>();
-            for (int slot = 0; slot < sizeOf(set); slot++) {
-                var server = RedisServer.of(processes, redis, prefix + slot, ports.free());
+            for (int nodeIndex = 0; nodeIndex < nodeCountOf(set); nodeIndex++) {
+                var server = RedisServer.of(processSupervisor, redisBinary, prefix + nodeIndex, ports.allocate());
                 server.program().start();
                 servers.add(server);
             }
-            nodes.addAll(servers);
+            redisNodes.addAll(servers);
             for (var server : servers) {
-                server.awaitAnswer();
+                server.awaitResponsive();
             }
-            voters.put(set, admit(set, servers));
+            lockFileNodesBySet.put(set, initializeNodeSet(set, servers));
         }
     }
 
@@ -139,43 +139,43 @@ final class LocalCluster implements AutoCloseable {
      * Initializes the Redis nodes as a node set that can vote immediately, using the same code as the operator.
      * Skipping the quarantine is safe, because the nodes are new and no sidecar knows them yet.
      */
-    private LockFile.Nodes admit(DeclaredNodeSet set, List<RedisServer> servers) throws LocalFailure {
+    private LockFile.Nodes initializeNodeSet(DeclaredNodeSet set, List<RedisServer> servers) throws LauncherException {
         var uid = UUID.randomUUID().toString();
-        var longest = set.spec().maxLeaseDuration();
+        var maxLeaseDuration = set.spec().maxLeaseDuration();
         var endpoints = servers.stream()
                 .map(server -> new Endpoint("127.0.0.1", server.port()))
                 .toList();
-        var nodeSet = NodeSet.managed(set.name(), uid, endpoints, longest, false, Security.none());
+        var nodeSet = NodeSet.managed(set.name(), uid, endpoints, maxLeaseDuration, false, Security.none());
         try {
             NodeSetAdmin.create(nodeSet);
-            admitted.put(set, nodeSet);
+            initializedNodeSets.put(set, nodeSet);
         } catch (UnusableNodeException e) {
-            throw new LocalFailure("the Redis nodes cannot form a set: " + e.getMessage());
+            throw new LauncherException("the Redis nodes cannot form a set: " + e.getMessage());
         }
         var addresses = servers.stream().map(RedisServer::address).toList();
-        return new LockFile.Nodes(set.name(), uid, longest, false, false, false, addresses, false, Optional.empty());
+        return new LockFile.Nodes(set.name(), uid, maxLeaseDuration, false, false, false, addresses, false, Optional.empty());
     }
 
-    void startPods() throws LocalFailure {
-        var config = processes.directory().resolve("config");
+    void startPods() throws LauncherException {
+        var config = processSupervisor.directory().resolve("config");
         writeLockFiles(config.resolve("locks"));
         // Limit concurrent starts. Each needs seconds of CPU time, so if too many shared a core, all would time out.
-        int atOnce = 2 * Runtime.getRuntime().availableProcessors();
-        for (int i = 0; i < options.pods(); i++) {
-            if (i >= atOnce) {
-                pods.get(i - atOnce).awaitAnswer();
+        int maxConcurrentStarts = 2 * Runtime.getRuntime().availableProcessors();
+        for (int i = 0; i < options.podCount(); i++) {
+            if (i >= maxConcurrentStarts) {
+                pods.get(i - maxConcurrentStarts).awaitResponsive();
             }
             var pod = pod(i, config);
             pod.program().start();
             pods.add(pod);
         }
         for (var pod : pods) {
-            pod.awaitAnswer();
+            pod.awaitResponsive();
         }
     }
 
     /** Writes the files that the operator would mount into a pod. */
-    private void writeLockFiles(Path folder) throws LocalFailure {
+    private void writeLockFiles(Path folder) throws LauncherException {
         var json = new ObjectMapper();
         try {
             Files.createDirectories(folder);
@@ -183,21 +183,21 @@ final class LocalCluster implements AutoCloseable {
                 json.writeValue(
                         folder.resolve(LockFile.name(lock.name())).toFile(),
                         lock.spec()
-                                .file(lock.name(), lock.namespace(), requireNonNull(voters.get(lock.nodeSet())))
+                                .file(lock.name(), lock.namespace(), requireNonNull(lockFileNodesBySet.get(lock.nodeSet())))
                                 // These pods have no Service or readiness gate, so only a request from the application
                                 // shows that a pod is in use.
                                 .withIdleUntil(lock.spec().idleUntil().map(_ -> LockFile.IdleUntil.Asked))
                                 .toJson());
             }
         } catch (IOException e) {
-            throw new LocalFailure("cannot write the sidecars' configuration: " + e.getMessage());
+            throw new LauncherException("cannot write the sidecars' configuration: " + e.getMessage());
         }
     }
 
-    private Pod pod(int i, Path config) throws LocalFailure {
+    private Pod pod(int i, Path config) throws LauncherException {
         var name = "pod-" + i;
-        int port = options.port().isPresent() ? options.portOf(i) : ports.free();
-        int healthPort = options.port().isPresent() ? port + 1 : ports.free();
+        int port = options.basePort().isPresent() ? options.apiPortOf(i) : ports.allocate();
+        int healthPort = options.basePort().isPresent() ? port + 1 : ports.allocate();
         var environment = Map.of(
                 SidecarVariables.CONFIG,
                 config.toString(),
@@ -212,19 +212,19 @@ final class LocalCluster implements AutoCloseable {
                 SidecarVariables.PORT,
                 Integer.toString(port),
                 SidecarVariables.LOCAL_ADDRESS,
-                options.listen().getHostAddress(),
+                options.listenAddress().getHostAddress(),
                 SidecarVariables.HEALTH_ADDRESS,
                 "127.0.0.1",
                 SidecarVariables.HEALTH_PORT,
                 Integer.toString(healthPort));
-        return new Pod(name, healthPort, new Program(processes, name, sidecar(), environment), new SidecarApi(port));
+        return new Pod(name, healthPort, new RestartableProcess(processSupervisor, name, sidecarCommand(), environment), new SidecarApiClient(port));
     }
 
     /**
      * Returns the command line of a sidecar, which uses this process's Java runtime and class path. The JVM options
      * minimize memory use and startup time.
      */
-    private static List<String> sidecar() {
+    private static List<String> sidecarCommand() {
         return List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "--enable-native-access=ALL-UNNAMED",
@@ -250,8 +250,8 @@ final class LocalCluster implements AutoCloseable {
         }
         closed = true;
         // Stops the sidecars first, so that they can release their locks. A frozen sidecar cannot, and is killed.
-        Program.stop(pods.stream().map(Pod::program).toList(), STOP_PATIENCE);
-        Program.stop(nodes.stream().map(RedisServer::program).toList(), STOP_PATIENCE);
-        processes.close();
+        RestartableProcess.stopAll(pods.stream().map(Pod::program).toList(), STOP_TIMEOUT);
+        RestartableProcess.stopAll(redisNodes.stream().map(RedisServer::program).toList(), STOP_TIMEOUT);
+        processSupervisor.close();
     }
 }

@@ -1,6 +1,6 @@
 package dev.holdfast.local;
 
-import dev.holdfast.local.LocalFailure.Usage;
+import dev.holdfast.local.LauncherException.UsageException;
 import dev.holdfast.local.Options.Command;
 import java.net.ProxySelector;
 import java.nio.file.Path;
@@ -9,10 +9,10 @@ import java.util.List;
 
 /** Runs the commands of the launcher script {@code ./holdfast}. */
 public final class LocalMain {
-    private static final int FAILED = 1;
-    private static final int WRONG_USE = 2;
+    private static final int EXIT_FAILURE = 1;
+    private static final int EXIT_USAGE_ERROR = 2;
 
-    private final Screen screen = Screen.ofProcess();
+    private final ConsoleOutput consoleOutput = ConsoleOutput.forStandardOutput();
 
     private LocalMain() {}
 
@@ -25,35 +25,35 @@ public final class LocalMain {
         try {
             run(Options.parse(arguments, System.getenv("HOLDFAST_REDIS_SERVER")));
             return 0;
-        } catch (LocalFailure e) {
+        } catch (LauncherException e) {
             System.err.println("holdfast: " + e.getMessage());
-            return e instanceof Usage ? WRONG_USE : FAILED;
+            return e instanceof UsageException ? EXIT_USAGE_ERROR : EXIT_FAILURE;
         }
     }
 
-    private void run(Options options) throws LocalFailure {
+    private void run(Options options) throws LauncherException {
         var example = Path.of(System.getProperty("holdfast.home", "."), "examples", "leader-election", "lock.yaml");
         var declared = DeclaredResources.read(options.files().isEmpty() ? List.of(example) : options.files());
         var resources = options.command() == Command.DEMO ? declared.withShortQuarantine() : declared;
         if (options.command() == Command.LOCAL) {
-            Local.requireFreePorts(options);
+            LocalCommand.requireFreePorts(options);
         }
-        try (var processes = new Processes()) {
-            var redis = RedisServer.Binary.find(options.redisServer(), processes.directory());
-            var cluster = new LocalCluster(processes, redis, resources, options);
-            Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(cluster), "shutdown"));
+        try (var processSupervisor = new ProcessSupervisor()) {
+            var redis = RedisServer.RedisBinary.find(options.redisServerPath(), processSupervisor.directory());
+            var cluster = new LocalCluster(processSupervisor, redis, resources, options);
+            Runtime.getRuntime().addShutdownHook(new Thread(() -> closeOnShutdown(cluster), "shutdown"));
             try {
-                start(cluster, redis.version());
+                startCluster(cluster, redis.version());
                 switch (options.command()) {
-                    case DEMO -> new Demo(screen, cluster).run();
-                    case LOCAL -> new Local(screen, cluster).run(options.portOfPage());
+                    case DEMO -> new Demo(consoleOutput, cluster).run();
+                    case LOCAL -> new LocalCommand(consoleOutput, cluster).run(options.webUiPort());
                 }
-            } catch (LocalFailure e) {
+            } catch (LauncherException e) {
                 // Once a signal has closed the cluster, every step fails. Those failures are not worth reporting.
                 if (!cluster.isClosed()) {
-                    screen.failed(String.valueOf(e.getMessage()));
-                    processes.keepLogs();
-                    throw new LocalFailure(e.getMessage() + " (logs: " + processes.directory() + ")");
+                    consoleOutput.printFailure(String.valueOf(e.getMessage()));
+                    processSupervisor.keepLogs();
+                    throw new LauncherException(e.getMessage() + " (logs: " + processSupervisor.directory() + ")");
                 }
             } finally {
                 cluster.close();
@@ -61,28 +61,28 @@ public final class LocalMain {
         }
     }
 
-    private void start(LocalCluster cluster, String redisVersion) throws LocalFailure {
-        var startedAt = System.nanoTime();
-        screen.step("start Redis nodes");
-        cluster.startNodes();
-        screen.done(cluster.nodes().size() + " of version " + redisVersion + ", after " + since(startedAt));
-        screen.step("start sidecars");
+    private void startCluster(LocalCluster cluster, String redisVersion) throws LauncherException {
+        var startedAtNanos = System.nanoTime();
+        consoleOutput.printStep("start Redis nodes");
+        cluster.startRedisNodes();
+        consoleOutput.printSuccess(cluster.redisNodes().size() + " of version " + redisVersion + ", after " + formatElapsed(startedAtNanos));
+        consoleOutput.printStep("start sidecars");
         cluster.startPods();
-        screen.done(cluster.pods().size() + ", one for each pod, after " + since(startedAt));
+        consoleOutput.printSuccess(cluster.pods().size() + ", one for each pod, after " + formatElapsed(startedAtNanos));
     }
 
-    private static String since(long startedAt) {
-        return Screen.seconds(Duration.ofNanos(System.nanoTime() - startedAt));
+    private static String formatElapsed(long startedAtNanos) {
+        return ConsoleOutput.formatSeconds(Duration.ofNanos(System.nanoTime() - startedAtNanos));
     }
 
     /**
      * The shutdown hook, which closes the cluster after a signal. A command that exits normally has already closed it.
      */
-    private void stop(LocalCluster cluster) {
+    private void closeOnShutdown(LocalCluster cluster) {
         if (!cluster.isClosed()) {
-            screen.line("");
+            consoleOutput.printLine("");
             cluster.close();
-            screen.line("  everything is stopped");
+            consoleOutput.printLine("  everything is stopped");
         }
     }
 }

@@ -1,10 +1,10 @@
 package dev.holdfast.local;
 
-import static dev.holdfast.local.ShownLock.PodState.CANNOT;
-import static dev.holdfast.local.ShownLock.PodState.ENDED;
-import static dev.holdfast.local.ShownLock.PodState.HOLDS;
-import static dev.holdfast.local.ShownLock.PodState.PAUSED;
-import static dev.holdfast.local.ShownLock.PodState.READY;
+import static dev.holdfast.local.WebUiLock.PodState.CANNOT;
+import static dev.holdfast.local.WebUiLock.PodState.ENDED;
+import static dev.holdfast.local.WebUiLock.PodState.HOLDS;
+import static dev.holdfast.local.WebUiLock.PodState.PAUSED;
+import static dev.holdfast.local.WebUiLock.PodState.READY;
 import static java.util.stream.Collectors.counting;
 import static java.util.stream.Collectors.groupingBy;
 
@@ -14,14 +14,14 @@ import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockSpec.Mode;
 import dev.holdfast.local.DeclaredResources.DeclaredLock;
-import dev.holdfast.local.ShownLock.Group;
-import dev.holdfast.local.ShownLock.LockVerdict;
-import dev.holdfast.local.ShownLock.PodState;
-import dev.holdfast.local.ShownLock.PodVerdict;
-import dev.holdfast.local.ShownLock.ShownNode;
-import dev.holdfast.local.ShownLock.ShownRedis;
-import dev.holdfast.local.ShownLock.ShownShards;
-import dev.holdfast.local.SidecarApi.LockAnswer;
+import dev.holdfast.local.WebUiLock.Group;
+import dev.holdfast.local.WebUiLock.LockVerdict;
+import dev.holdfast.local.WebUiLock.PodState;
+import dev.holdfast.local.WebUiLock.PodVerdict;
+import dev.holdfast.local.WebUiLock.WebUiRedisNode;
+import dev.holdfast.local.WebUiLock.WebUiNodeSet;
+import dev.holdfast.local.WebUiLock.WebUiShards;
+import dev.holdfast.local.SidecarApiClient.LockStateResponse;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collections;
@@ -42,134 +42,134 @@ final class LockDiagnosis {
      * How much longer than {@code leaseDuration} plus {@code lockDelay} a failover may take before it is reported as a
      * problem.
      */
-    private static final Duration GRACE = Duration.ofSeconds(10);
+    private static final Duration FAILOVER_GRACE_PERIOD = Duration.ofSeconds(10);
 
     private final DeclaredLock lock;
     private final DistributedLockSpec spec;
-    private final LockTurns turns;
-    private final List<LockAnswer> answers;
-    private final Instant started;
+    private final LockTermHistory termHistory;
+    private final List<LockStateResponse> responses;
+    private final Instant clusterStartedAt;
     private final Instant now;
     private final Instant freeSince;
-    private final int nodes;
-    private final ShardOwners owners;
-    private final List<PodVerdict> pods;
+    private final int redisNodeCount;
+    private final ShardOwners shardOwners;
+    private final List<PodVerdict> podVerdicts;
 
     /**
      * The observed state of one pod.
      *
-     * @param runs whether its sidecar process is alive
-     * @param answer the lock state that its sidecar reported, or null if it did not respond
+     * @param isRunning whether its sidecar process is alive
+     * @param response the lock state that its sidecar reported, or null if it did not respond
      */
-    record SeenPod(
+    record ObservedPod(
             String name,
-            SidecarApi api,
-            boolean runs,
-            @Nullable LockAnswer answer) {}
+            SidecarApiClient api,
+            boolean isRunning,
+            @Nullable LockStateResponse response) {}
 
     /**
      * Diagnoses a lock from the latest poll of its pods.
      *
-     * @param nodes the number of Redis nodes in the lock's node set
-     * @param started when the local cluster was started
+     * @param redisNodeCount the number of Redis nodes in the lock's node set
+     * @param clusterStartedAt when the local cluster was started
      */
-    LockDiagnosis(DeclaredLock lock, int nodes, LockTurns turns, List<SeenPod> seen, Instant started, Instant now) {
+    LockDiagnosis(DeclaredLock lock, int redisNodeCount, LockTermHistory termHistory, List<ObservedPod> seen, Instant clusterStartedAt, Instant now) {
         this.lock = lock;
-        this.nodes = nodes;
-        this.turns = turns;
-        this.started = started;
+        this.redisNodeCount = redisNodeCount;
+        this.termHistory = termHistory;
+        this.clusterStartedAt = clusterStartedAt;
         this.now = now;
         spec = lock.spec();
-        answers = seen.stream().map(SeenPod::answer).filter(Objects::nonNull).toList();
-        freeSince = turns.lastRelease().orElse(started);
-        owners = new ShardOwners(Objects.requireNonNullElse(spec.shards(), 0), turns.holders());
-        pods = seen.stream()
-                .map(this::judge)
+        responses = seen.stream().map(ObservedPod::response).filter(Objects::nonNull).toList();
+        freeSince = termHistory.lastTermEnd().orElse(clusterStartedAt);
+        shardOwners = new ShardOwners(Objects.requireNonNullElse(spec.shards(), 0), termHistory.currentTerms());
+        podVerdicts = seen.stream()
+                .map(this::diagnosePod)
                 .sorted(Comparator.comparing(PodVerdict::state).thenComparing(PodVerdict::pod))
                 .toList();
     }
 
-    ShownLock shown(List<ShownNode> inspected) {
+    WebUiLock toSnapshot(List<WebUiRedisNode> inspected) {
         var set = lock.nodeSet().name();
-        var restless = owners.restless(turns.turns(), now);
-        return new ShownLock(
+        var flapping = shardOwners.findFlappingShards(termHistory.terms(), now);
+        return new WebUiLock(
                 lock.namespace(),
                 lock.name(),
-                started,
+                clusterStartedAt,
                 spec.mode().name(),
                 spec.holders(),
                 DurationText.format(spec.leaseDuration()),
                 DurationText.format(spec.lockDelay()),
                 spec.suspends(),
-                assess(restless),
-                in(READY).size(),
-                pods,
+                diagnoseLock(flapping),
+                podsInState(READY).size(),
+                podVerdicts,
                 spec.preferred().isEmpty() ? null : "the operator has not said whether the best pod holds it",
-                turns.holders(),
+                termHistory.currentTerms(),
                 freeSince,
-                spec.suspends() ? started : null,
-                turns.withGaps(),
-                turns.transitions(),
-                isShards() ? new ShownShards(owners.of(), owners.withoutOwner(), restless.shards()) : null,
-                new ShownRedis(
-                        set.equals(PodContract.CLUSTER_NODE_SET) ? null : set, votes(), nodes / 2 + 1, inspected));
+                spec.suspends() ? clusterStartedAt : null,
+                termHistory.termsWithGaps(),
+                termHistory.termCount(),
+                isShardsMode() ? new WebUiShards(shardOwners.shardCount(), shardOwners.unownedShards(), flapping.shards()) : null,
+                new WebUiNodeSet(
+                        set.equals(PodContract.CLUSTER_NODE_SET) ? null : set, describeVotingNodes(), redisNodeCount / 2 + 1, inspected));
     }
 
-    private PodVerdict judge(SeenPod pod) {
-        var answer = pod.answer();
-        if (isShards() && !owners.shardsOf(pod.name()).isEmpty()) {
-            return verdict(pod, HOLDS, ShardOwners.named(owners.shardsOf(pod.name())));
+    private PodVerdict diagnosePod(ObservedPod pod) {
+        var response = pod.response();
+        if (isShardsMode() && !shardOwners.shardsOf(pod.name()).isEmpty()) {
+            return podVerdict(pod, HOLDS, ShardOwners.describeShards(shardOwners.shardsOf(pod.name())));
         }
-        if (!pod.runs()) {
-            return verdict(pod, CANNOT, "its sidecar has not started");
+        if (!pod.isRunning()) {
+            return podVerdict(pod, CANNOT, "its sidecar has not started");
         }
         if (spec.mode() == Mode.Mutex) {
-            return verdict(pod, READY, "acquires keys on demand");
+            return podVerdict(pod, READY, "acquires keys on demand");
         }
-        if (answer == null) {
-            return verdict(pod, CANNOT, "its sidecar does not answer");
+        if (response == null) {
+            return podVerdict(pod, CANNOT, "its sidecar does not answer");
         }
-        if (answer.fencingToken() == null) {
-            return whyNotHeld(pod, answer);
+        if (response.fencingToken() == null) {
+            return diagnoseNonHolder(pod, response);
         }
-        return turns.holders().stream()
-                .filter(turn -> turn.pod().equals(pod.name()))
+        return termHistory.currentTerms().stream()
+                .filter(term -> term.pod().equals(pod.name()))
                 .findAny()
-                .map(turn -> verdict(pod, HOLDS, "for " + span(turn.since())))
+                .map(term -> podVerdict(pod, HOLDS, "for " + formatTimeSpan(term.since())))
                 .orElseGet(() ->
-                        verdict(pod, CANNOT, "another pod has taken the lock, and its sidecar has not reported since"));
+                        podVerdict(pod, CANNOT, "another pod has taken the lock, and its sidecar has not reported since"));
     }
 
-    private PodVerdict whyNotHeld(SeenPod pod, LockAnswer answer) {
-        if (answer.isStopping()) {
-            return verdict(pod, ENDED, "its sidecar stops");
+    private PodVerdict diagnoseNonHolder(ObservedPod pod, LockStateResponse response) {
+        if (response.isStopping()) {
+            return podVerdict(pod, ENDED, "its sidecar stops");
         }
-        if (!answer.isStandingBy()) {
-            var report = CandidateReport.noQuorum(answer.nodesReachable(), nodes, nodes / 2 + 1);
-            return verdict(pod, CANNOT, report.message());
+        if (!response.isStandingBy()) {
+            var report = CandidateReport.noQuorum(response.nodesReachable(), redisNodeCount, redisNodeCount / 2 + 1);
+            return podVerdict(pod, CANNOT, report.message());
         }
         if (spec.suspends()) {
             // The lock has been suspended since the sidecars started, so none of them has campaigned.
-            return verdict(pod, PAUSED, "the lock is paused");
+            return podVerdict(pod, PAUSED, "the lock is paused");
         }
-        if (isShards()) {
+        if (isShardsMode()) {
             // The API does not report whether a pod has asked for shards. One that has gets some within seconds, unless
             // there are none to spare.
-            return owners.hasNoneToSpare()
-                    ? verdict(pod, READY, "takes part, and has no shard")
-                    : verdict(pod, CANNOT, "its application does not ask for shards with GET /v1/locks/" + lock.name());
+            return shardOwners.hasDistinctOwnerPerShard()
+                    ? podVerdict(pod, READY, "takes part, and has no shard")
+                    : podVerdict(pod, CANNOT, "its application does not ask for shards with GET /v1/locks/" + lock.name());
         }
         // The API does not report whether a sidecar is campaigning. But here all sidecars check the health of the same
         // application, so if a lock with a quorum stays free, that check must be failing.
         var health = spec.appHealth();
-        if (health != null && turns.holders().isEmpty() && isFreeFor(Duration.ZERO)) {
+        if (health != null && termHistory.currentTerms().isEmpty() && hasBeenAvailableFor(Duration.ZERO)) {
             var check = health.httpGet();
-            return verdict(pod, CANNOT, "its application does not answer GET :" + check.port() + check.path());
+            return podVerdict(pod, CANNOT, "its application does not answer GET :" + check.port() + check.path());
         }
-        return verdict(pod, READY, "can take over");
+        return podVerdict(pod, READY, "can take over");
     }
 
-    private PodVerdict verdict(SeenPod pod, PodState state, String why) {
+    private PodVerdict podVerdict(ObservedPod pod, PodState state, String why) {
         var api = pod.api();
         return new PodVerdict(
                 pod.name(),
@@ -179,95 +179,95 @@ final class LockDiagnosis {
                 "127.0.0.1:" + api.port(),
                 // These pods have no labels.
                 spec.preferred().isEmpty() ? null : spec.preferred().size() + " (no entry matches)",
-                state == HOLDS && !isShards()
+                state == HOLDS && !isShardsMode()
                         ? "curl -X POST " + api.url() + "/v1/locks/" + lock.name() + "/resign"
                         : null);
     }
 
-    private LockVerdict assess(ShardOwners.RestlessShards restless) {
+    private LockVerdict diagnoseLock(ShardOwners.FlappingShards flapping) {
         if (spec.suspends()) {
-            return idle("paused for " + span(started));
+            return idleVerdict("paused for " + formatTimeSpan(clusterStartedAt));
         }
-        if (voting() <= nodes / 2) {
-            return needsYou(votes());
+        if (votingNodeCount() <= redisNodeCount / 2) {
+            return needsAttentionVerdict(describeVotingNodes());
         }
-        if (!restless.shards().isEmpty()) {
-            return needsYou(have(restless.shards()) + " lost an owner " + restless.times()
+        if (!flapping.shards().isEmpty()) {
+            return needsAttentionVerdict(describeShardsWithVerb(flapping.shards()) + " lost an owner " + flapping.ownerLossCount()
                     + " times in 10 min, which points to a poison message");
         }
-        if (isShards()) {
-            return owners.withoutOwner().isEmpty() ? allOwned() : unowned(owners.withoutOwner());
+        if (isShardsMode()) {
+            return shardOwners.unownedShards().isEmpty() ? diagnoseFullyOwnedShards() : diagnoseUnownedShards(shardOwners.unownedShards());
         }
-        if (!turns.holders().isEmpty()) {
-            return held();
+        if (!termHistory.currentTerms().isEmpty()) {
+            return diagnoseHeldLock();
         }
-        if (in(READY).isEmpty()) {
-            return withoutCandidate("");
+        if (podsInState(READY).isEmpty()) {
+            return diagnoseWithoutCandidates("");
         }
         if (spec.mode() == Mode.Mutex) {
-            return fine(null);
+            return healthyVerdict(null);
         }
-        if (isFreeFor(GRACE)) {
-            return needsYou("pods campaign, but none acquires it");
+        if (hasBeenAvailableFor(FAILOVER_GRACE_PERIOD)) {
+            return needsAttentionVerdict("pods campaign, but none acquires it");
         }
-        return spec.lockDelay().isZero() || turns.turns().isEmpty()
-                ? idle("a pod is about to acquire it")
-                : idle("a pod is about to acquire it, but may have to wait for the lockDelay of "
-                        + span(spec.lockDelay()));
+        return spec.lockDelay().isZero() || termHistory.terms().isEmpty()
+                ? idleVerdict("a pod is about to acquire it")
+                : idleVerdict("a pod is about to acquire it, but may have to wait for the lockDelay of "
+                        + formatTimeSpan(spec.lockDelay()));
     }
 
-    private LockVerdict held() {
-        if (in(CANNOT).isEmpty() || !in(READY).isEmpty()) {
-            return fine(null);
+    private LockVerdict diagnoseHeldLock() {
+        if (podsInState(CANNOT).isEmpty() || !podsInState(READY).isEmpty()) {
+            return healthyVerdict(null);
         }
-        int empty = spec.holders() - in(HOLDS).size();
+        int empty = spec.holders() - podsInState(HOLDS).size();
         return spec.holders() > 1 && empty > 0
-                ? needsYou(empty + (empty == 1 ? " slot" : " slots") + " without a holder; " + commonestFault())
-                : fine("no other pod can take over: " + in(CANNOT).getFirst().why());
+                ? needsAttentionVerdict(empty + (empty == 1 ? " slot" : " slots") + " without a holder; " + describeMostCommonProblem())
+                : healthyVerdict("no other pod can take over: " + podsInState(CANNOT).getFirst().why());
     }
 
-    private LockVerdict allOwned() {
-        if (!in(CANNOT).isEmpty()) {
-            return fine("all shards have an owner; " + commonestFault());
+    private LockVerdict diagnoseFullyOwnedShards() {
+        if (!podsInState(CANNOT).isEmpty()) {
+            return healthyVerdict("all shards have an owner; " + describeMostCommonProblem());
         }
-        int asking = in(HOLDS).size() + in(READY).size();
-        return fine(
-                asking > owners.of()
-                        ? asking + " pods share " + owners.of() + " shards, so more pods add no speed"
+        int asking = podsInState(HOLDS).size() + podsInState(READY).size();
+        return healthyVerdict(
+                asking > shardOwners.shardCount()
+                        ? asking + " pods share " + shardOwners.shardCount() + " shards, so more pods add no speed"
                         : null);
     }
 
-    private LockVerdict unowned(List<Integer> vacant) {
-        var lack = vacant.size() == owners.of() ? "no shard has an owner; " : have(vacant) + " no owner; ";
-        if (in(HOLDS).isEmpty()) {
-            return withoutCandidate(lack);
+    private LockVerdict diagnoseUnownedShards(List<Integer> vacant) {
+        var messagePrefix = vacant.size() == shardOwners.shardCount() ? "no shard has an owner; " : describeShardsWithVerb(vacant) + " no owner; ";
+        if (podsInState(HOLDS).isEmpty()) {
+            return diagnoseWithoutCandidates(messagePrefix);
         }
-        if (!isFreeFor(GRACE)) {
-            return fine("pods are about to acquire " + ShardOwners.named(vacant));
+        if (!hasBeenAvailableFor(FAILOVER_GRACE_PERIOD)) {
+            return healthyVerdict("pods are about to acquire " + ShardOwners.describeShards(vacant));
         }
-        return needsYou(lack
-                + (in(CANNOT).isEmpty()
+        return needsAttentionVerdict(messagePrefix
+                + (podsInState(CANNOT).isEmpty()
                         ? "the pods that ask send more=false, or their sidecars lack CPU; add pods, or raise the CPU limit"
-                        : commonestFault() + "; the others send more=false, or their sidecars lack CPU"));
+                        : describeMostCommonProblem() + "; the others send more=false, or their sidecars lack CPU"));
     }
 
-    private LockVerdict withoutCandidate(String lack) {
-        return in(CANNOT).isEmpty() ? idle("no pod uses it now") : needsYou(lack + commonestFault());
+    private LockVerdict diagnoseWithoutCandidates(String messagePrefix) {
+        return podsInState(CANNOT).isEmpty() ? idleVerdict("no pod uses it now") : needsAttentionVerdict(messagePrefix + describeMostCommonProblem());
     }
 
     /** Describes the most common reason why pods cannot hold the lock. In a tie, the first reason wins. */
-    private String commonestFault() {
-        var counts = in(CANNOT).stream().collect(groupingBy(PodVerdict::why, LinkedHashMap::new, counting()));
-        var most = Collections.max(counts.entrySet(), Map.Entry.comparingByValue());
-        int living = pods.size() - in(ENDED).size();
-        return living == 1 ? most.getKey() : most.getValue() + " of " + living + " pods: " + most.getKey();
+    private String describeMostCommonProblem() {
+        var counts = podsInState(CANNOT).stream().collect(groupingBy(PodVerdict::why, LinkedHashMap::new, counting()));
+        var mostCommon = Collections.max(counts.entrySet(), Map.Entry.comparingByValue());
+        int living = podVerdicts.size() - podsInState(ENDED).size();
+        return living == 1 ? mostCommon.getKey() : mostCommon.getValue() + " of " + living + " pods: " + mostCommon.getKey();
     }
 
-    private List<PodVerdict> in(PodState state) {
-        return pods.stream().filter(pod -> pod.state() == state).toList();
+    private List<PodVerdict> podsInState(PodState state) {
+        return podVerdicts.stream().filter(pod -> pod.state() == state).toList();
     }
 
-    private boolean isShards() {
+    private boolean isShardsMode() {
         return spec.mode() == Mode.Shards;
     }
 
@@ -275,25 +275,25 @@ final class LockDiagnosis {
      * Whether the lock has been available for at least the given time. The count starts once {@code leaseDuration} and
      * {@code lockDelay} have passed, because the lease of a vanished holder must expire first.
      */
-    private boolean isFreeFor(Duration time) {
+    private boolean hasBeenAvailableFor(Duration time) {
         return !now.isBefore(
                 freeSince.plus(spec.leaseDuration()).plus(spec.lockDelay()).plus(time));
     }
 
-    private int voting() {
-        return answers.stream().mapToInt(LockAnswer::nodesReachable).max().orElse(0);
+    private int votingNodeCount() {
+        return responses.stream().mapToInt(LockStateResponse::nodesReachable).max().orElse(0);
     }
 
-    private String votes() {
-        return answers.isEmpty() ? "no sidecar answers" : voting() + " of " + nodes + " Redis nodes vote";
+    private String describeVotingNodes() {
+        return responses.isEmpty() ? "no sidecar answers" : votingNodeCount() + " of " + redisNodeCount + " Redis nodes vote";
     }
 
-    private String span(Instant since) {
-        return span(Duration.between(since, now));
+    private String formatTimeSpan(Instant since) {
+        return formatTimeSpan(Duration.between(since, now));
     }
 
     /** Formats a duration with a single unit, rounded down, such as {@code 45 s} or {@code 3 min}. */
-    static String span(Duration span) {
+    static String formatTimeSpan(Duration span) {
         if (span.toSeconds() < 100) {
             return Math.max(0, span.toSeconds()) + " s";
         }
@@ -303,19 +303,19 @@ final class LockDiagnosis {
         return span.toHours() < 48 ? span.toHours() + " h" : span.toDays() + " days";
     }
 
-    private static String have(List<Integer> shards) {
-        return ShardOwners.named(shards) + (shards.size() == 1 ? " has" : " have");
+    private static String describeShardsWithVerb(List<Integer> shards) {
+        return ShardOwners.describeShards(shards) + (shards.size() == 1 ? " has" : " have");
     }
 
-    private static LockVerdict needsYou(String why) {
+    private static LockVerdict needsAttentionVerdict(String why) {
         return new LockVerdict(Group.NEEDS_YOU, why);
     }
 
-    private static LockVerdict fine(@Nullable String why) {
+    private static LockVerdict healthyVerdict(@Nullable String why) {
         return new LockVerdict(Group.FINE, why);
     }
 
-    private static LockVerdict idle(String why) {
+    private static LockVerdict idleVerdict(String why) {
         return new LockVerdict(Group.IDLE, why);
     }
 }

@@ -17,19 +17,19 @@ final class Ports {
      */
     static final InetAddress LOOPBACK = InetAddress.ofLiteral("127.0.0.1");
 
-    private static final int FIRST = 20_000;
-    private static final int LAST = 31_999;
+    private static final int MIN_PORT = 20_000;
+    private static final int MAX_PORT = 31_999;
 
-    private int next = ThreadLocalRandom.current().nextInt(FIRST, LAST);
+    private int lastTriedPort = ThreadLocalRandom.current().nextInt(MIN_PORT, MAX_PORT);
 
-    synchronized int free() throws LocalFailure {
-        for (int tries = FIRST; tries <= LAST; tries++) {
-            next = next == LAST ? FIRST : next + 1;
-            if (isFree(next)) {
-                return next;
+    synchronized int allocate() throws LauncherException {
+        for (int tries = MIN_PORT; tries <= MAX_PORT; tries++) {
+            lastTriedPort = lastTriedPort == MAX_PORT ? MIN_PORT : lastTriedPort + 1;
+            if (isFree(lastTriedPort)) {
+                return lastTriedPort;
             }
         }
-        throw new LocalFailure("no free TCP port from " + FIRST + " to " + LAST);
+        throw new LauncherException("no free TCP port from " + MIN_PORT + " to " + MAX_PORT);
     }
 
     /** Whether a process can listen on this port, both on loopback and on all addresses. */

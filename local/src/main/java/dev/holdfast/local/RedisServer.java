@@ -1,6 +1,6 @@
 package dev.holdfast.local;
 
-import dev.holdfast.local.LocalFailure.Usage;
+import dev.holdfast.local.LauncherException.UsageException;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.Socket;
@@ -16,12 +16,12 @@ import org.jspecify.annotations.Nullable;
 import redis.embedded.core.ExecutableProvider;
 
 /** One Redis node, which runs as a child process on the given port. */
-record RedisServer(Program program, int port) {
-    private static final Duration PATIENCE = Duration.ofSeconds(10);
+record RedisServer(RestartableProcess program, int port) {
+    private static final Duration START_TIMEOUT = Duration.ofSeconds(10);
 
-    static RedisServer of(Processes processes, Binary binary, String name, int port) throws LocalFailure {
+    static RedisServer of(ProcessSupervisor processSupervisor, RedisBinary binary, String name, int port) throws LauncherException {
         try {
-            var config = processes.directory().resolve(name + ".conf");
+            var config = processSupervisor.directory().resolve(name + ".conf");
             // Eviction is disabled, because an evicted key would be a lost lock.
             Files.writeString(config, """
                     port %d
@@ -32,9 +32,9 @@ record RedisServer(Program program, int port) {
                     maxmemory-policy noeviction
                     """.formatted(port));
             var command = List.of(binary.path(), config.toString());
-            return new RedisServer(new Program(processes, name, command, Map.of()), port);
+            return new RedisServer(new RestartableProcess(processSupervisor, name, command, Map.of()), port);
         } catch (IOException e) {
-            throw new LocalFailure("cannot write the configuration of " + name + ": " + e.getMessage());
+            throw new LauncherException("cannot write the configuration of " + name + ": " + e.getMessage());
         }
     }
 
@@ -43,16 +43,16 @@ record RedisServer(Program program, int port) {
     }
 
     /** Starts the Redis node, and waits until it responds to PING. */
-    void start() throws LocalFailure {
+    void start() throws LauncherException {
         program.start();
-        awaitAnswer();
+        awaitResponsive();
     }
 
-    void awaitAnswer() throws LocalFailure {
-        program.awaitAnswer(port, this::answers, PATIENCE);
+    void awaitResponsive() throws LauncherException {
+        program.awaitResponsive(port, this::respondsToPing, START_TIMEOUT);
     }
 
-    private boolean answers() {
+    private boolean respondsToPing() {
         try (var socket = new Socket()) {
             socket.connect(new InetSocketAddress(Ports.LOOPBACK, port), 500);
             socket.setSoTimeout(500);
@@ -67,29 +67,29 @@ record RedisServer(Program program, int port) {
      * A Redis or Valkey executable that works on this machine. Unless the user chooses one, an installed server is
      * preferred to the bundled one.
      */
-    record Binary(String path, String version) {
+    record RedisBinary(String path, String version) {
         /**
          * Matches version 6.2 or later in the output of {@code --version}. Older servers lack commands that Holdfast
          * uses.
          */
-        private static final Pattern VERSION = Pattern.compile("v=((?:6\\.[2-9]|[7-9]|\\d\\d)[\\d.]*)");
+        private static final Pattern SUPPORTED_VERSION = Pattern.compile("v=((?:6\\.[2-9]|[7-9]|\\d\\d)[\\d.]*)");
 
         /**
          * Finds a usable server executable.
          *
-         * @param wanted the executable that the user chose, or null. If given, no other server is tried.
+         * @param chosenPath the executable that the user chose, or null. If given, no other server is tried.
          */
-        static Binary find(@Nullable String wanted, Path directory) throws LocalFailure {
-            if (wanted != null) {
-                return probe(wanted)
-                        .orElseThrow(() -> new Usage(wanted
+        static RedisBinary find(@Nullable String chosenPath, Path directory) throws LauncherException {
+            if (chosenPath != null) {
+                return probe(chosenPath)
+                        .orElseThrow(() -> new UsageException(chosenPath
                                 + " is not a Redis server of version 6.2 or later that runs here; name another one with"
                                 + " --redis-server"));
             }
             return probe("redis-server")
                     .or(() -> probe("valkey-server"))
-                    .or(() -> bundled(directory).flatMap(Binary::probe))
-                    .orElseThrow(() -> new LocalFailure(
+                    .or(() -> extractBundledBinary(directory).flatMap(RedisBinary::probe))
+                    .orElseThrow(() -> new LauncherException(
                             "no Redis server of version 6.2 or later runs on this machine; install redis or name"
                                     + " one with --redis-server PATH. On Apple silicon, the bundled one needs"
                                     + " \"brew install openssl@3\""));
@@ -98,7 +98,7 @@ record RedisServer(Program program, int port) {
         /**
          * Extracts the bundled server and returns its path, or empty on a platform for which the library has no binary.
          */
-        private static Optional<String> bundled(Path directory) {
+        private static Optional<String> extractBundledBinary(Path directory) {
             try {
                 var provider = ExecutableProvider.newJarResourceProvider(directory.toFile());
                 return Optional.of(provider.get().getPath());
@@ -107,15 +107,15 @@ record RedisServer(Program program, int port) {
             }
         }
 
-        private static Optional<Binary> probe(String path) {
+        private static Optional<RedisBinary> probe(String path) {
             try {
                 var process = new ProcessBuilder(path, "--version")
                         .redirectErrorStream(true)
                         .start();
                 var output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-                var version = VERSION.matcher(output);
+                var version = SUPPORTED_VERSION.matcher(output);
                 return process.onExit().join().exitValue() == 0 && version.find()
-                        ? Optional.of(new Binary(path, version.group(1)))
+                        ? Optional.of(new RedisBinary(path, version.group(1)))
                         : Optional.empty();
             } catch (IOException _) {
                 return Optional.empty();

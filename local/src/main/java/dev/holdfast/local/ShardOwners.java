@@ -2,7 +2,7 @@ package dev.holdfast.local;
 
 import static java.util.Objects.requireNonNull;
 
-import dev.holdfast.local.TurnLog.SeenTurn;
+import dev.holdfast.local.TermLog.ObservedTerm;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -13,38 +13,38 @@ import java.util.stream.IntStream;
 /**
  * The current owners of a lock's shards.
  *
- * @param of the total number of shards
+ * @param shardCount the total number of shards
  * @param holders the current term of each shard that has an owner, with the shard number as its slot
  */
-record ShardOwners(int of, List<SeenTurn> holders) {
+record ShardOwners(int shardCount, List<ObservedTerm> holders) {
     // The thresholds for flapping shards. They must match those of the kubectl plugin.
-    private static final Duration RESTLESS_WINDOW = Duration.ofMinutes(10);
-    private static final int MOST_CHANGES = 5;
-    private static final int MOST_CRASHES = 2;
+    private static final Duration FLAPPING_WINDOW = Duration.ofMinutes(10);
+    private static final int MAX_OWNER_CHANGES_IN_WINDOW = 5;
+    private static final int MAX_OWNER_CRASHES_IN_WINDOW = 2;
 
     /**
      * The shards that change owners suspiciously often, as when a poison message crashes each owner, and how many times
      * each of them has lost its owner.
      */
-    record RestlessShards(List<Integer> shards, int times) {}
+    record FlappingShards(List<Integer> shards, int ownerLossCount) {}
 
-    List<Integer> withoutOwner() {
-        var owned = holders.stream().map(SeenTurn::slot).toList();
-        return IntStream.range(0, of)
+    List<Integer> unownedShards() {
+        var owned = holders.stream().map(ObservedTerm::slot).toList();
+        return IntStream.range(0, shardCount)
                 .boxed()
                 .filter(shard -> !owned.contains(shard))
                 .toList();
     }
 
     /** Whether every shard is owned by a different pod, so that an additional pod would get none. */
-    boolean hasNoneToSpare() {
-        return holders.stream().map(SeenTurn::pod).distinct().count() >= of;
+    boolean hasDistinctOwnerPerShard() {
+        return holders.stream().map(ObservedTerm::pod).distinct().count() >= shardCount;
     }
 
     List<Integer> shardsOf(String pod) {
         return holders.stream()
-                .filter(turn -> turn.pod().equals(pod))
-                .map(turn -> requireNonNull(turn.slot()))
+                .filter(term -> term.pod().equals(pod))
+                .map(term -> requireNonNull(term.slot()))
                 .toList();
     }
 
@@ -52,35 +52,35 @@ record ShardOwners(int of, List<SeenTurn> holders) {
      * Returns the flapping shards: of those above a threshold in the recent window, the ones that lost their owner most
      * often.
      */
-    RestlessShards restless(List<SeenTurn> turns, Instant now) {
-        int[] losses = IntStream.range(0, of)
-                .map(shard -> suspiciousLosses(shard, turns, now.minus(RESTLESS_WINDOW)))
+    FlappingShards findFlappingShards(List<ObservedTerm> terms, Instant now) {
+        int[] losses = IntStream.range(0, shardCount)
+                .map(shard -> countSuspiciousOwnerLosses(shard, terms, now.minus(FLAPPING_WINDOW)))
                 .toArray();
-        int times = IntStream.of(losses).max().orElse(0);
-        var shards = IntStream.range(0, of).filter(shard -> times > 0 && losses[shard] == times);
-        return new RestlessShards(shards.boxed().toList(), times);
+        int ownerLossCount = IntStream.of(losses).max().orElse(0);
+        var shards = IntStream.range(0, shardCount).filter(shard -> ownerLossCount > 0 && losses[shard] == ownerLossCount);
+        return new FlappingShards(shards.boxed().toList(), ownerLossCount);
     }
 
     /** Returns how often a shard has lost its owner since the given time, or 0 if that is within both thresholds. */
-    private static int suspiciousLosses(int shard, List<SeenTurn> turns, Instant since) {
-        var losses = turns.stream()
-                .filter(turn -> Objects.equals(turn.slot(), shard)
-                        && turn.until() != null
-                        && !turn.until().isBefore(since))
+    private static int countSuspiciousOwnerLosses(int shard, List<ObservedTerm> terms, Instant since) {
+        var losses = terms.stream()
+                .filter(term -> Objects.equals(term.slot(), shard)
+                        && term.until() != null
+                        && !term.until().isBefore(since))
                 .toList();
         long crashes = losses.stream()
-                .filter(turn -> turn.ended() == TurnLog.Ending.Vanished)
+                .filter(term -> term.ended() == TermLog.TermEndReason.Vanished)
                 .count();
-        return losses.size() > MOST_CHANGES || crashes > MOST_CRASHES ? losses.size() : 0;
+        return losses.size() > MAX_OWNER_CHANGES_IN_WINDOW || crashes > MAX_OWNER_CRASHES_IN_WINDOW ? losses.size() : 0;
     }
 
     /** Describes shard numbers for a message, such as {@code shards 0-3, 7}. */
-    static String named(List<Integer> shards) {
-        return (shards.size() == 1 ? "shard " : "shards ") + ranges(shards).replace(",", ", ");
+    static String describeShards(List<Integer> shards) {
+        return (shards.size() == 1 ? "shard " : "shards ") + formatRanges(shards).replace(",", ", ");
     }
 
     /** Formats ascending shard numbers as ranges, such as {@code 0-3,7}, so that 64 shards fit on one line. */
-    static String ranges(List<Integer> shards) {
+    static String formatRanges(List<Integer> shards) {
         var ranges = new ArrayList<String>();
         int first = 0;
         for (int i = 0; i < shards.size(); i++) {

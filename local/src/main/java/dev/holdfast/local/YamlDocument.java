@@ -17,7 +17,7 @@ import com.fasterxml.jackson.databind.exc.MismatchedInputException;
 import com.fasterxml.jackson.databind.exc.UnrecognizedPropertyException;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.type.LogicalType;
-import dev.holdfast.local.LocalFailure.Usage;
+import dev.holdfast.local.LauncherException.UsageException;
 import io.fabric8.generator.annotation.Max;
 import io.fabric8.generator.annotation.Min;
 import io.fabric8.generator.annotation.Required;
@@ -49,43 +49,43 @@ import org.yaml.snakeyaml.nodes.Tag;
  * One document of a YAML file, which Jackson reads into records. Every error names the file, the line and the field.
  */
 final class YamlDocument {
-    private static final ObjectMapper MAPPER = mapper();
+    private static final ObjectMapper MAPPER = createStrictMapper();
 
     private final YamlText file;
     /** The document's YAML nodes by path, such as {@code spec.ports[0].name}. The root has the empty path. */
-    private final Map<String, Node> nodes = new HashMap<>();
+    private final Map<String, Node> nodesByPath = new HashMap<>();
 
     private final JsonNode json;
 
-    private YamlDocument(YamlText file, Node root, Object value) throws Usage {
+    private YamlDocument(YamlText file, Node root, Object value) throws UsageException {
         this.file = file;
-        index("", root);
+        indexNodes("", root);
         try {
             this.json = MAPPER.valueToTree(value);
         } catch (IllegalArgumentException _) {
-            throw wrong("", "has a field without a name; write fields as \"name: value\"");
+            throw invalidFieldError("", "has a field without a name; write fields as \"name: value\"");
         }
     }
 
-    private void index(String path, Node node) throws Usage {
-        nodes.put(path, node);
+    private void indexNodes(String path, Node node) throws UsageException {
+        nodesByPath.put(path, node);
         if (node.isTwoStepsConstruction()) {
-            throw wrong(path, "contains itself; remove the alias");
+            throw invalidFieldError(path, "contains itself; remove the alias");
         }
         if (node instanceof MappingNode mapping) {
             for (var field : mapping.getValue()) {
                 var name = field.getKeyNode() instanceof ScalarNode key ? key.getValue() : "?";
-                index((path.isEmpty() ? "" : path + ".") + name, field.getValueNode());
+                indexNodes((path.isEmpty() ? "" : path + ".") + name, field.getValueNode());
             }
         }
         if (node instanceof SequenceNode list) {
             for (int i = 0; i < list.getValue().size(); i++) {
-                index(path + "[" + i + "]", list.getValue().get(i));
+                indexNodes(path + "[" + i + "]", list.getValue().get(i));
             }
         }
     }
 
-    static List<YamlDocument> readAll(Path path) throws Usage {
+    static List<YamlDocument> readAll(Path path) throws UsageException {
         var documents = new ArrayList<YamlDocument>();
         for (var file : YamlText.readAll(path)) {
             documents.addAll(readAll(file));
@@ -93,7 +93,7 @@ final class YamlDocument {
         return documents;
     }
 
-    private static List<YamlDocument> readAll(YamlText file) throws Usage {
+    private static List<YamlDocument> readAll(YamlText file) throws UsageException {
         var options = new LoaderOptions();
         options.setAllowDuplicateKeys(false);
         var documents = new ArrayList<YamlDocument>();
@@ -110,17 +110,17 @@ final class YamlDocument {
             return documents;
         } catch (MarkedYAMLException e) {
             var mark = e.getProblemMark() == null ? e.getContextMark() : e.getProblemMark();
-            throw file.error(
+            throw file.errorAtLine(
                     mark == null ? 1 : mark.getLine() + 1, "invalid YAML: " + e.getProblem() + "; correct the line");
         } catch (YAMLException e) {
-            throw file.error(1, "not readable (" + e.getMessage() + "); save the file as UTF-8 YAML");
+            throw file.errorAtLine(1, "not readable (" + e.getMessage() + "); save the file as UTF-8 YAML");
         }
     }
 
     /** Returns each entry of a top-level list field as a document of its own, or none if the field is missing. */
-    List<YamlDocument> entries(String path) throws Usage {
+    List<YamlDocument> listEntries(String path) throws UsageException {
         var entries = new ArrayList<YamlDocument>();
-        if (nodes.get(path) instanceof SequenceNode list) {
+        if (nodesByPath.get(path) instanceof SequenceNode list) {
             for (int i = 0; i < list.getValue().size(); i++) {
                 if (json.path(path).hasNonNull(i)) {
                     entries.add(new YamlDocument(
@@ -128,13 +128,13 @@ final class YamlDocument {
                 }
             }
         } else if (json.hasNonNull(path)) {
-            throw wrong(path, "is not a list; write its entries as \"- ...\"");
+            throw invalidFieldError(path, "is not a list; write its entries as \"- ...\"");
         }
         return entries;
     }
 
     /** Returns the value at a dot-separated path as text, or an empty string if there is none. */
-    String text(String path) {
+    String textAt(String path) {
         return json.at("/" + path.replace('.', '/')).asText("");
     }
 
@@ -142,27 +142,27 @@ final class YamlDocument {
      * Deserializes and validates a top-level field, or the whole document for an empty path. A missing field is read as
      * an empty mapping.
      */
-    <T> T read(String path, Class<T> type) throws Usage {
+    <T> T read(String path, Class<T> type) throws UsageException {
         var mapping = path.isEmpty() ? json : json.path(path);
         try {
             var read = MAPPER.treeToValue(mapping.isMissingNode() ? MAPPER.createObjectNode() : mapping, type);
-            requireSchema(path, mapping, type);
+            validateConstraints(path, mapping, type);
             return read;
         } catch (UnrecognizedPropertyException e) {
             var known = Arrays.stream(e.getReferringClass().getRecordComponents())
                     .map(RecordComponent::getName)
                     .collect(Collectors.joining(", "));
-            var parent = parent(path(path, e));
-            throw error(
-                    path(path, e),
+            var parent = parentPath(pathOfError(path, e));
+            throw errorAtPath(
+                    pathOfError(path, e),
                     "unknown field \"" + e.getPropertyName() + "\" in " + (parent.isEmpty() ? "the document" : parent)
                             + "; known: " + known);
         } catch (MismatchedInputException e) {
-            var field = path(path, e);
-            throw wrong(field, unfit(nodes.get(field), e.getTargetType()));
+            var field = pathOfError(path, e);
+            throw invalidFieldError(field, describeTypeMismatch(nodesByPath.get(field), e.getTargetType()));
         } catch (JsonProcessingException e) {
-            throw wrong(
-                    e instanceof JsonMappingException at ? path(path, at) : path,
+            throw invalidFieldError(
+                    e instanceof JsonMappingException at ? pathOfError(path, at) : path,
                     "does not fit: " + e.getOriginalMessage());
         }
     }
@@ -171,34 +171,34 @@ final class YamlDocument {
      * Validates the {@code Required}, {@code Min} and {@code Max} constraints against the raw JSON. The record cannot
      * do that itself, because it replaces an explicit 0 with its default.
      */
-    private void requireSchema(String path, JsonNode mapping, Class<?> type) throws Usage {
+    private void validateConstraints(String path, JsonNode mapping, Class<?> type) throws UsageException {
         for (var component : type.getRecordComponents()) {
-            var place = (path.isEmpty() ? "" : path + ".") + component.getName();
+            var fieldPath = (path.isEmpty() ? "" : path + ".") + component.getName();
             var field = mapping.path(component.getName());
             var schema = component.getAccessor();
             if (schema.isAnnotationPresent(Required.class) && isEmpty(field)) {
                 var description =
                         schema.getAnnotation(JsonPropertyDescription.class).value();
-                throw wrong(place, "is missing; it is: " + description);
+                throw invalidFieldError(fieldPath, "is missing; it is: " + description);
             }
-            var least = schema.getAnnotation(Min.class);
-            var most = schema.getAnnotation(Max.class);
+            var min = schema.getAnnotation(Min.class);
+            var max = schema.getAnnotation(Max.class);
             if (field.isInt()
-                    && least != null
-                    && (field.intValue() < least.value() || field.intValue() > most.value())) {
-                throw wrong(
-                        place,
+                    && min != null
+                    && (field.intValue() < min.value() || field.intValue() > max.value())) {
+                throw invalidFieldError(
+                        fieldPath,
                         "is %d; write a number from %.0f to %.0f"
-                                .formatted(field.intValue(), least.value(), most.value()));
+                                .formatted(field.intValue(), min.value(), max.value()));
             }
             if (component.getType().isRecord() && field.isObject()) {
-                requireSchema(place, field, component.getType());
+                validateConstraints(fieldPath, field, component.getType());
             }
             if (component.getGenericType() instanceof ParameterizedType list
                     && list.getActualTypeArguments()[0] instanceof Class<?> entry
                     && entry.isRecord()) {
                 for (int i = 0; i < field.size(); i++) {
-                    requireSchema(place + "[" + i + "]", field.path(i), entry);
+                    validateConstraints(fieldPath + "[" + i + "]", field.path(i), entry);
                 }
             }
         }
@@ -213,28 +213,28 @@ final class YamlDocument {
      * Returns an error whose message starts with the field's path, as in
      * {@code wrong("spec.nodes", "is 2; write 1 or 3")}.
      */
-    Usage wrong(String path, String what) {
-        return error(path, (path.isEmpty() ? "the document" : path) + " " + what);
+    UsageException invalidFieldError(String path, String what) {
+        return errorAtPath(path, (path.isEmpty() ? "the document" : path) + " " + what);
     }
 
     /**
      * Returns an error located at the field's line or, if the field is missing, at the line of its nearest existing
      * parent.
      */
-    private Usage error(String path, String what) {
-        var place = path;
-        while (!nodes.containsKey(place) && !place.isEmpty()) {
-            place = parent(place);
+    private UsageException errorAtPath(String path, String what) {
+        var fieldPath = path;
+        while (!nodesByPath.containsKey(fieldPath) && !fieldPath.isEmpty()) {
+            fieldPath = parentPath(fieldPath);
         }
-        var node = nodes.get(place);
-        return file.error(node == null ? 1 : node.getStartMark().getLine() + 1, what);
+        var node = nodesByPath.get(fieldPath);
+        return file.errorAtLine(node == null ? 1 : node.getStartMark().getLine() + 1, what);
     }
 
-    private static String parent(String path) {
+    private static String parentPath(String path) {
         return path.substring(0, Math.max(0, Math.max(path.lastIndexOf('.'), path.lastIndexOf('['))));
     }
 
-    private static String path(String start, JsonMappingException e) {
+    private static String pathOfError(String start, JsonMappingException e) {
         var path = new StringBuilder(start);
         for (var step : e.getPath()) {
             if (step.getFieldName() == null) {
@@ -246,29 +246,29 @@ final class YamlDocument {
         return path.toString();
     }
 
-    private static String unfit(@Nullable Node value, @Nullable Class<?> wanted) {
+    private static String describeTypeMismatch(@Nullable Node value, @Nullable Class<?> expectedType) {
         if (value == null) {
             return "is missing";
         }
-        if (wanted == null || wanted.isRecord() || Map.class.isAssignableFrom(wanted)) {
+        if (expectedType == null || expectedType.isRecord() || Map.class.isAssignableFrom(expectedType)) {
             return "is not a mapping; write fields as \"name: value\"";
         }
-        if (Collection.class.isAssignableFrom(wanted)) {
+        if (Collection.class.isAssignableFrom(expectedType)) {
             return "is not a list; write its entries as \"- ...\"";
         }
         if (!(value instanceof ScalarNode scalar)) {
             return "is a " + value.getNodeId() + "; write a single value";
         }
         var text = "\"" + scalar.getValue() + "\"";
-        if (wanted == Duration.class) {
+        if (expectedType == Duration.class) {
             return "is " + text + ", which is not a duration; write for example 250ms, 10s, 2m or 1m30s";
         }
-        if (wanted == int.class || wanted == Integer.class) {
+        if (expectedType == int.class || expectedType == Integer.class) {
             return "is " + text + "; write a whole number";
         }
-        if (wanted.isEnum() && scalar.getTag().equals(Tag.STR)) {
+        if (expectedType.isEnum() && scalar.getTag().equals(Tag.STR)) {
             return "is " + text + "; write one of "
-                    + Arrays.stream(wanted.getEnumConstants())
+                    + Arrays.stream(expectedType.getEnumConstants())
                             .map(String::valueOf)
                             .collect(Collectors.joining(", "));
         }
@@ -277,7 +277,7 @@ final class YamlDocument {
                 + text + " in quotes";
     }
 
-    private static ObjectMapper mapper() {
+    private static ObjectMapper createStrictMapper() {
         return JsonMapper.builder()
                 // As in the API server, a field without a value counts as absent.
                 .defaultPropertyInclusion(JsonInclude.Value.construct(Include.ALWAYS, Include.NON_NULL))

@@ -1,6 +1,6 @@
 package dev.holdfast.local;
 
-import dev.holdfast.local.LocalFailure.Usage;
+import dev.holdfast.local.LauncherException.UsageException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.CharBuffer;
@@ -16,37 +16,37 @@ import java.util.regex.Pattern;
  * The decoded text of a YAML or JSON file, normalized so that the YAML parser accepts what common editors and shells
  * write.
  *
- * @param name the file name, for error messages
+ * @param fileName the file name, for error messages
  * @param text the content, with the same line numbers as the file
  */
-record YamlText(String name, String text) {
+record YamlText(String fileName, String text) {
     private static final Path STANDARD_INPUT = Path.of("-");
 
     /**
      * Matches an invisible or non-standard space character outside a comment. Such characters come from text that was
      * pasted from web pages and chats.
      */
-    private static final Pattern INVISIBLE = Pattern.compile("^[^#]*?([\\p{Z}\\p{Cf}&&[^ ]])");
+    private static final Pattern INVISIBLE_CHARACTER = Pattern.compile("^[^#]*?([\\p{Z}\\p{Cf}&&[^ ]])");
 
     /** Reads a file, the standard input for {@code -}, or the YAML and JSON files of a directory, as kubectl does. */
-    static List<YamlText> readAll(Path path) throws Usage {
+    static List<YamlText> readAll(Path path) throws UsageException {
         try {
             if (path.equals(STANDARD_INPUT)) {
                 return List.of(of("standard input", System.in.readAllBytes()));
             }
             var texts = new ArrayList<YamlText>();
-            for (var file : Files.isDirectory(path) ? filesIn(path) : List.of(path)) {
+            for (var file : Files.isDirectory(path) ? listResourceFiles(path) : List.of(path)) {
                 texts.add(of(String.valueOf(file.getFileName()), Files.readAllBytes(file)));
             }
             return texts;
         } catch (NoSuchFileException _) {
-            throw new Usage(path + ": no such file; name an existing file with -f");
+            throw new UsageException(path + ": no such file; name an existing file with -f");
         } catch (IOException e) {
-            throw new Usage(path + ": cannot be read (" + e.getMessage() + "); name a readable file with -f");
+            throw new UsageException(path + ": cannot be read (" + e.getMessage() + "); name a readable file with -f");
         }
     }
 
-    private static List<Path> filesIn(Path directory) throws IOException {
+    private static List<Path> listResourceFiles(Path directory) throws IOException {
         try (var files = Files.list(directory)) {
             return files.filter(file -> file.toString().matches("(?i).*\\.(ya?ml|json)") && Files.isRegularFile(file))
                     .sorted()
@@ -54,9 +54,9 @@ record YamlText(String name, String text) {
         }
     }
 
-    private static YamlText of(String name, byte[] bytes) throws Usage {
+    private static YamlText of(String fileName, byte[] bytes) throws UsageException {
         // Remove byte order marks on any line, because the input may be several concatenated files.
-        var text = decode(name, bytes).replaceAll("(?m)^\uFEFF", "");
+        var text = decode(fileName, bytes).replaceAll("(?m)^\uFEFF", "");
         if (text.matches("(?s)\\s*\\{\\s*\".*")) {
             // Unlike YAML, JSON may be indented with tabs, and jq writes several objects without "---" between them.
             text = text.replace('\t', ' ').replaceAll("(\\}\\s*\n)\\{", "$1--- {");
@@ -64,22 +64,22 @@ record YamlText(String name, String text) {
             // is kept.
             text = text.replaceAll("(\\\\\\\\)|\\\\(/)", "$1$2");
         }
-        return new YamlText(name, text);
+        return new YamlText(fileName, text);
     }
 
     /**
      * Decodes the bytes as UTF-8, or as UTF-16 if they start with its byte order mark, as output saved by Windows
      * PowerShell does.
      */
-    private static String decode(String name, byte[] bytes) throws Usage {
+    private static String decode(String fileName, byte[] bytes) throws UsageException {
         var input = ByteBuffer.wrap(bytes);
         int mark = bytes.length < 2 ? 0 : input.getChar(0);
         var charset = mark == 0xFEFF || mark == 0xFFFE ? StandardCharsets.UTF_16 : StandardCharsets.UTF_8;
         var output = CharBuffer.allocate(bytes.length);
-        boolean isWrong = charset.newDecoder().decode(input, output, true).isError();
+        boolean isMalformed = charset.newDecoder().decode(input, output, true).isError();
         var text = output.flip().toString();
-        if (isWrong) {
-            throw new Usage(name + ":" + (text + "?").lines().count() + ": a character is not " + charset
+        if (isMalformed) {
+            throw new UsageException(fileName + ":" + (text + "?").lines().count() + ": a character is not " + charset
                     + "; save the file as UTF-8");
         }
         return text;
@@ -89,17 +89,17 @@ record YamlText(String name, String text) {
      * Returns an error for a 1-based line number. The message also points out the file's first invisible character, if
      * any, which may be the real cause.
      */
-    Usage error(int line, String what) {
+    UsageException errorAtLine(int line, String what) {
         var lines = text.lines().toList();
-        var message = name + ":" + line + ": " + what;
+        var message = fileName + ":" + line + ": " + what;
         for (int i = 0; i < lines.size(); i++) {
-            var found = INVISIBLE.matcher(lines.get(i));
+            var found = INVISIBLE_CHARACTER.matcher(lines.get(i));
             if (found.find()) {
                 int character = found.group(1).codePointAt(0);
-                return new Usage("%s. Line %d contains the invisible character U+%04X (%s); type the line again"
+                return new UsageException("%s. Line %d contains the invisible character U+%04X (%s); type the line again"
                         .formatted(message, i + 1, character, Character.getName(character)));
             }
         }
-        return new Usage(message);
+        return new UsageException(message);
     }
 }

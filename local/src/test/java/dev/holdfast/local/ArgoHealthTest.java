@@ -14,20 +14,20 @@ import org.yaml.snakeyaml.Yaml;
 
 /** Runs the health checks for Argo CD in a Redis server, because both have the same version of Lua. */
 class ArgoHealthTest {
-    private static Processes processes;
+    private static ProcessSupervisor processSupervisor;
     private static RedisServer server;
 
     @BeforeAll
     static void start() throws Exception {
-        processes = new Processes();
+        processSupervisor = new ProcessSupervisor();
         server = RedisServer.of(
-                processes, RedisServer.Binary.find(null, processes.directory()), "redis", new Ports().free());
+                processSupervisor, RedisServer.RedisBinary.find(null, processSupervisor.directory()), "redis", new Ports().allocate());
         server.start();
     }
 
     @AfterAll
     static void stop() {
-        processes.close();
+        processSupervisor.close();
     }
 
     @ParameterizedTest

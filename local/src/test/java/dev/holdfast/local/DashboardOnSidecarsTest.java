@@ -85,7 +85,7 @@ class DashboardOnSidecarsTest {
 
             var missing = new TreeSet<String>();
             await().atMost(SOON).untilAsserted(() -> {
-                cluster.pods().getFirst().api().lock("orders", REPLY);
+                cluster.pods().getFirst().api().pollLock("orders", REPLY);
                 missing.clear();
                 for (var panel : panels()) {
                     for (var query : panel.queries()) {
@@ -118,7 +118,7 @@ class DashboardOnSidecarsTest {
 
     private static void resign(List<Pod> pods) throws Exception {
         for (var pod : pods) {
-            if (pod.api().lock("payments", REPLY).held()) {
+            if (pod.api().pollLock("payments", REPLY).held()) {
                 pod.api().resign("payments", REPLY);
                 return;
             }

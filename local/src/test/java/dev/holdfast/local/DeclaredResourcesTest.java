@@ -8,7 +8,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.holdfast.crds.DistributedLockSpec.Mode;
 import dev.holdfast.kit.ModeTable;
 import dev.holdfast.kit.ModeTable.Cell;
-import dev.holdfast.local.LocalFailure.Usage;
+import dev.holdfast.local.LauncherException.UsageException;
 import io.fabric8.kubernetes.api.model.IntOrString;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -238,7 +238,7 @@ class DeclaredResourcesTest {
             })
     void explainsAWrongLockInOneLine(String field, String complaint) {
         assertThatThrownBy(() -> read(LOCK + "spec:\n  " + field.replace("\\n", "\n") + "\n"))
-                .isInstanceOf(Usage.class)
+                .isInstanceOf(UsageException.class)
                 .hasMessageStartingWith(complaint)
                 .hasMessageNotContaining("\n");
     }
@@ -265,7 +265,7 @@ class DeclaredResourcesTest {
             })
     void explainsAWrongNodeSetInOneLine(String field, String complaint) {
         assertThatThrownBy(() -> read(SET + "spec:\n  " + field + "\n---\n" + LOCK))
-                .isInstanceOf(Usage.class)
+                .isInstanceOf(UsageException.class)
                 .hasMessageStartingWith(complaint);
     }
 
@@ -288,7 +288,7 @@ class DeclaredResourcesTest {
             })
     void explainsAWrongDocumentInOneLine(String part, String replacement, String complaint) {
         assertThatThrownBy(() -> read(LOCK.replace(part, replacement)))
-                .isInstanceOf(Usage.class)
+                .isInstanceOf(UsageException.class)
                 .hasMessageStartingWith(complaint);
     }
 
@@ -393,11 +393,11 @@ class DeclaredResourcesTest {
                 .hasMessageEndingWith("none.yaml: no such file; name an existing file with -f");
     }
 
-    private DeclaredResources read(String text) throws Usage, IOException {
+    private DeclaredResources read(String text) throws UsageException, IOException {
         return read(text.getBytes(StandardCharsets.UTF_8));
     }
 
-    private DeclaredResources read(byte[] bytes) throws Usage, IOException {
+    private DeclaredResources read(byte[] bytes) throws UsageException, IOException {
         return DeclaredResources.read(List.of(Files.write(directory.resolve("f.yaml"), bytes)));
     }
 }

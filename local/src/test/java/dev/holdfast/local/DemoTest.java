@@ -7,12 +7,12 @@ import org.junit.jupiter.api.Test;
 class DemoTest {
     @Test
     void ledgerRefusesOnlyTokensBelowTheGreatest() {
-        var ledger = new Demo.Ledger();
+        var fencedResource = new Demo.FencedResource();
 
-        assertThat(ledger.accepts(5)).isTrue();
-        assertThat(ledger.accepts(5)).isTrue();
-        assertThat(ledger.accepts(7)).isTrue();
-        assertThat(ledger.accepts(6)).isFalse();
-        assertThat(ledger.accepts(7)).isTrue();
+        assertThat(fencedResource.tryWrite(5)).isTrue();
+        assertThat(fencedResource.tryWrite(5)).isTrue();
+        assertThat(fencedResource.tryWrite(7)).isTrue();
+        assertThat(fencedResource.tryWrite(6)).isFalse();
+        assertThat(fencedResource.tryWrite(7)).isTrue();
     }
 }

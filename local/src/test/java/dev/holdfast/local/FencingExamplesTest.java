@@ -46,16 +46,16 @@ class FencingExamplesTest {
     @TempDir
     Path scratch;
 
-    private Processes processes;
+    private ProcessSupervisor processSupervisor;
 
     @BeforeEach
     void attach() throws Exception {
-        processes = new Processes();
+        processSupervisor = new ProcessSupervisor();
     }
 
     @AfterEach
     void end() {
-        processes.close();
+        processSupervisor.close();
     }
 
     @Test
@@ -71,7 +71,7 @@ class FencingExamplesTest {
     @Test
     @PostgresServer.Required
     void postgresRefusesTheStalledWriter() throws Exception {
-        try (var server = PostgresServer.start(new Ports().free());
+        try (var server = PostgresServer.start(new Ports().allocate());
                 var one = SqlSession.postgres(server);
                 var other = SqlSession.postgres(server)) {
             assertRefusesTheStalledWriter(one, other);
@@ -118,7 +118,7 @@ class FencingExamplesTest {
     @Test
     void redisRefusesTheStalledWriter() throws Exception {
         var script = Files.readString(FOLDER.resolve("checker.lua"));
-        var server = RedisServer.of(processes, RedisServer.Binary.find(null, scratch), "redis", new Ports().free());
+        var server = RedisServer.of(processSupervisor, RedisServer.RedisBinary.find(null, scratch), "redis", new Ports().allocate());
         server.start();
         try (var redis = new RedisConnection(server.port())) {
             var sha = (String) redis.call("SCRIPT", "LOAD", script);
@@ -173,13 +173,13 @@ class FencingExamplesTest {
 
     private URI startHttpResource() throws Exception {
         assumeTrue(Executables.has("python3"), "install Python 3.8 or later as python3");
-        int port = new Ports().free();
+        int port = new Ports().allocate();
         var program = FOLDER.resolve("checker.py").toRealPath().toString();
         var file = scratch.resolve("resource.db").toString();
         var child =
-                new Program(processes, "checker", List.of("python3", program, Integer.toString(port), file), Map.of());
+                new RestartableProcess(processSupervisor, "checker", List.of("python3", program, Integer.toString(port), file), Map.of());
         child.start();
-        var log = processes.directory().resolve("checker.log");
+        var log = processSupervisor.directory().resolve("checker.log");
         await().atMost(Duration.ofSeconds(20))
                 .until(() -> Files.exists(log) && Files.readString(log).contains("listening"));
         return URI.create("http://127.0.0.1:" + port + "/report");

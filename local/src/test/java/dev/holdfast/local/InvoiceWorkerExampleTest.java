@@ -101,12 +101,12 @@ class InvoiceWorkerExampleTest {
         // A rollout stops the worker first, and then its sidecar.
         handOver(pod -> {
             var worker = example.worker(pod);
-            Program.stop(List.of(worker), Duration.ofSeconds(10));
+            RestartableProcess.stopAll(List.of(worker), Duration.ofSeconds(10));
             assertThat(worker.onExit().get(1, TimeUnit.SECONDS)).isZero();
-            Program.stop(List.of(pod.program()), Duration.ofSeconds(10));
+            RestartableProcess.stopAll(List.of(pod.program()), Duration.ofSeconds(10));
         });
 
-        Program.stop(List.of(producer), Duration.ofSeconds(10));
+        RestartableProcess.stopAll(List.of(producer), Duration.ofSeconds(10));
         example.awaitAllPaid();
         assertThat(example.verify()).isEmpty();
         assertThat(example.sql("SELECT count(*) FROM invoice"))
@@ -120,7 +120,7 @@ class InvoiceWorkerExampleTest {
         var producer = example.startProducer();
         var stalled = example.pods().getFirst();
         handoverTo(stalled);
-        long token = requireNonNull(stalled.api().lock("invoices", REPLY).fencingToken());
+        long token = requireNonNull(stalled.api().pollLock("invoices", REPLY).fencingToken());
         var tools = Files.createDirectory(scratch.resolve("tools"));
         assertThat(Files.writeString(tools.resolve("psql"), STALLING_PSQL)
                         .toFile()
@@ -151,7 +151,7 @@ class InvoiceWorkerExampleTest {
         assertThat(ledger).noneMatch(entry -> entry.token() <= token);
         handoverTo(stalled);
         example.awaitEntries(ledger.size(), 1, entry -> entry.pod().equals(stalled.name()));
-        Program.stop(List.of(producer), Duration.ofSeconds(10));
+        RestartableProcess.stopAll(List.of(producer), Duration.ofSeconds(10));
         example.awaitAllPaid();
         assertThat(example.verify()).isEmpty();
     }
@@ -202,12 +202,12 @@ class InvoiceWorkerExampleTest {
         var asked = new HashSet<Long>();
         await().atMost(Duration.ofSeconds(30)).until(() -> {
             for (var other : example.pods()) {
-                var lock = other.api().lock("invoices", REPLY);
+                var lock = other.api().pollLock("invoices", REPLY);
                 if (!other.equals(pod) && lock.held() && asked.add(requireNonNull(lock.fencingToken()))) {
                     other.api().resign("invoices", REPLY);
                 }
             }
-            return pod.api().lock("invoices", REPLY).held();
+            return pod.api().pollLock("invoices", REPLY).held();
         });
     }
 

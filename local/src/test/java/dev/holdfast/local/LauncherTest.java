@@ -106,7 +106,7 @@ class LauncherTest {
 
         await().atMost(Duration.ofSeconds(15)).untilAsserted(() -> {
             assertThat(local.isAlive()).isFalse();
-            assertThat(children).noneMatch(ProcessesTest::isAlive);
+            assertThat(children).noneMatch(ProcessSupervisorTest::isAlive);
         });
     }
 
@@ -176,8 +176,8 @@ class LauncherTest {
     }
 
     /** Names a proxy that does not listen, and has no exceptions for this machine. */
-    private static Map<String, String> deadProxy() throws LocalFailure {
-        int port = new Ports().free();
+    private static Map<String, String> deadProxy() throws LauncherException {
+        int port = new Ports().allocate();
         return Map.of(
                 "http_proxy",
                 "http://127.0.0.1:" + port,
@@ -217,7 +217,7 @@ class LauncherTest {
                     "3 of 3 Redis nodes vote, 2 needed",
                     "Acquired 2 times");
 
-            new SidecarApi(port).resign("payments", START);
+            new SidecarApiClient(port).resign("payments", START);
 
             awaitTexts(shown, "Acquired 3 times");
             local.destroy();
@@ -276,7 +276,7 @@ class LauncherTest {
         }
     }
 
-    private static String ports() throws LocalFailure {
+    private static String ports() throws LauncherException {
         return Integer.toString(Launcher.freePorts());
     }
 }

@@ -2,9 +2,9 @@ package dev.holdfast.local;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.local.LiveTable.TableRow;
-import dev.holdfast.local.SidecarApi.ListedShard;
-import dev.holdfast.local.SidecarApi.LockAnswer;
+import dev.holdfast.local.LiveTable.PodLockState;
+import dev.holdfast.local.SidecarApiClient.OwnedShard;
+import dev.holdfast.local.SidecarApiClient.LockStateResponse;
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
@@ -20,9 +20,9 @@ class LiveTableTest {
     void printsEachChangeOnceWithoutATerminal() {
         var table = new LiveTable(screen(false, 100));
 
-        table.show(List.of(leading("pod-0", 42, 900), new TableRow("pod-1", "payments", null)));
-        table.show(List.of(leading("pod-0", 42, 800), new TableRow("pod-1", "payments", null)));
-        table.show(List.of(leading("pod-0", 43, 800), new TableRow("pod-1", "payments", null)));
+        table.show(List.of(leading("pod-0", 42, 900), new PodLockState("pod-1", "payments", null)));
+        table.show(List.of(leading("pod-0", 42, 800), new PodLockState("pod-1", "payments", null)));
+        table.show(List.of(leading("pod-0", 43, 800), new PodLockState("pod-1", "payments", null)));
 
         assertThat(shown().lines().map(line -> line.replaceFirst("^[0-9:]+ +", "")))
                 .containsExactly(
@@ -56,25 +56,25 @@ class LiveTableTest {
                 .contains("pod-0  orders  Serving  4 of 8: 0-2,7", "pod-1  orders  Serving  no shards");
     }
 
-    private static TableRow owning(String pod, int... numbers) {
+    private static PodLockState owning(String pod, int... numbers) {
         var shards = IntStream.of(numbers)
-                .mapToObj(shard -> new ListedShard(shard, 42, false))
+                .mapToObj(shard -> new OwnedShard(shard, 42, false))
                 .toList();
-        return new TableRow(
+        return new PodLockState(
                 pod,
                 "orders",
-                new LockAnswer("orders", "Serving", false, null, Duration.ZERO, null, 3, null, false, 8, shards));
+                new LockStateResponse("orders", "Serving", false, null, Duration.ZERO, null, 3, null, false, 8, shards));
     }
 
-    private static TableRow leading(String pod, long token, long validFor) {
-        return new TableRow(
+    private static PodLockState leading(String pod, long token, long validFor) {
+        return new PodLockState(
                 pod,
                 "payments",
-                new LockAnswer("payments", "Leading", true, token, Duration.ofMillis(validFor), pod, 3, null, false));
+                new LockStateResponse("payments", "Leading", true, token, Duration.ofMillis(validFor), pod, 3, null, false));
     }
 
-    private Screen screen(boolean terminal, int columns) {
-        return new Screen(new PrintStream(output, true, StandardCharsets.UTF_8), terminal, false, true, columns);
+    private ConsoleOutput screen(boolean terminal, int columns) {
+        return new ConsoleOutput(new PrintStream(output, true, StandardCharsets.UTF_8), terminal, false, true, columns);
     }
 
     private String shown() {

@@ -3,8 +3,8 @@ package dev.holdfast.local;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.holdfast.local.LiveTable.TableRow;
-import dev.holdfast.local.SidecarApi.LockAnswer;
+import dev.holdfast.local.LiveTable.PodLockState;
+import dev.holdfast.local.SidecarApiClient.LockStateResponse;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -59,19 +59,19 @@ class LocalClusterTest {
                                         assertThat(state.fencingToken()).isPositive()));
             }
             assertThat(cluster.rows())
-                    .extracting(TableRow::state)
-                    .filteredOn(LockAnswer::held)
+                    .extracting(PodLockState::response)
+                    .filteredOn(LockStateResponse::held)
                     .as("the table gets no validity, for which a hand-over would wait")
-                    .extracting(LockAnswer::validFor)
+                    .extracting(LockStateResponse::validFor)
                     .containsExactly(Duration.ZERO, Duration.ZERO);
         }
         assertThat(run).doesNotExist();
     }
 
-    private static List<LockAnswer> holders(ExampleCluster cluster, String lock) throws IOException {
-        var holders = new ArrayList<LockAnswer>();
+    private static List<LockStateResponse> holders(ExampleCluster cluster, String lock) throws IOException {
+        var holders = new ArrayList<LockStateResponse>();
         for (var pod : cluster.pods()) {
-            var state = pod.api().lock(lock, Duration.ofSeconds(2));
+            var state = pod.api().pollLock(lock, Duration.ofSeconds(2));
             if (state.held()) {
                 holders.add(state);
             }

@@ -3,9 +3,9 @@ package dev.holdfast.local;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.holdfast.local.ShownLock.ShownShards;
-import dev.holdfast.local.ShownLock.ShownTurn;
-import dev.holdfast.local.TurnLog.SeenTurn;
+import dev.holdfast.local.WebUiLock.WebUiShards;
+import dev.holdfast.local.WebUiLock.WebUiTerm;
+import dev.holdfast.local.TermLog.ObservedTerm;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -55,13 +55,13 @@ class LocalShardsTest {
                             () -> assertThat(look(cluster, locks, "payments").holders())
                                     .hasSize(1));
             assertThat(look(cluster, locks, "orders").shards())
-                    .isEqualTo(new ShownShards(4, List.of(0, 1, 2, 3), List.of()));
+                    .isEqualTo(new WebUiShards(4, List.of(0, 1, 2, 3), List.of()));
 
             await().atMost(SOON).untilAsserted(() -> {
-                cluster.pod("pod-0").api().lock("orders", REPLY);
+                cluster.pod("pod-0").api().pollLock("orders", REPLY);
                 var orders = look(cluster, locks, "orders");
-                assertThat(orders.shards()).isEqualTo(new ShownShards(4, List.of(), List.of()));
-                assertThat(orders.holders()).extracting(SeenTurn::slot).containsExactly(0, 1, 2, 3);
+                assertThat(orders.shards()).isEqualTo(new WebUiShards(4, List.of(), List.of()));
+                assertThat(orders.holders()).extracting(ObservedTerm::slot).containsExactly(0, 1, 2, 3);
                 assertThat(verdicts(orders))
                         .containsExactly(
                                 "pod-0 holds: shards 0-3",
@@ -70,11 +70,11 @@ class LocalShardsTest {
 
             cluster.pod("pod-0").api().resign("orders", REPLY);
             await().atMost(SOON).untilAsserted(() -> {
-                cluster.pod("pod-1").api().lock("orders", REPLY);
+                cluster.pod("pod-1").api().pollLock("orders", REPLY);
                 assertThat(verdicts(look(cluster, locks, "orders"))).contains("pod-1 holds: shards 0-3");
             });
             assertThat(look(cluster, locks, "orders").turns())
-                    .map(ShownTurn::turn)
+                    .map(WebUiTerm::turn)
                     .filteredOn(turn -> turn.ended() != null)
                     .extracting(turn -> turn.pod() + " " + turn.slot())
                     .contains("pod-0 0", "pod-0 1", "pod-0 2", "pod-0 3");
@@ -88,7 +88,7 @@ class LocalShardsTest {
             var locks = cluster.locks();
             // The other lock shows that the node votes.
             await().atMost(SOON).untilAsserted(() -> {
-                cluster.pod("pod-0").api().lock("orders", REPLY);
+                cluster.pod("pod-0").api().pollLock("orders", REPLY);
                 assertThat(look(cluster, locks, "payments").holders()).hasSize(1);
                 assertThat(verdicts(look(cluster, locks, "orders")))
                         .containsExactly("pod-0 paused: the lock is paused");
@@ -107,7 +107,7 @@ class LocalShardsTest {
                     .boxed()
                     .toList();
 
-            var ranges = List.of(ShardOwners.ranges(shards).split(",", -1));
+            var ranges = List.of(ShardOwners.formatRanges(shards).split(",", -1));
 
             assertThat(ranges.stream().flatMap(LocalShardsTest::numbers)).containsExactlyElementsOf(shards);
             assertThat(ranges).hasSize(Long.bitCount(bits & ~(bits << 1)));
@@ -119,15 +119,15 @@ class LocalShardsTest {
         return IntStream.rangeClosed(ends.getFirst(), ends.getLast()).boxed();
     }
 
-    private static ShownLock look(ExampleCluster cluster, ShownLocks locks, String name) {
-        locks.saw(cluster.rows(), Instant.now());
-        return locks.shown().stream()
+    private static WebUiLock look(ExampleCluster cluster, LockSnapshotStore locks, String name) {
+        locks.updateFromPoll(cluster.rows(), Instant.now());
+        return locks.latestSnapshots().stream()
                 .filter(lock -> lock.name().equals(name))
                 .findAny()
                 .orElseThrow();
     }
 
-    private static List<String> verdicts(ShownLock lock) {
+    private static List<String> verdicts(WebUiLock lock) {
         return lock.pods().stream()
                 .map(pod -> pod.pod() + " " + pod.state().name().toLowerCase(Locale.ROOT) + ": " + pod.why())
                 .toList();

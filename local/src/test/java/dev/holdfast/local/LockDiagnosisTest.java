@@ -3,11 +3,11 @@ package dev.holdfast.local;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.local.DeclaredResources.DeclaredLock;
-import dev.holdfast.local.LiveTable.TableRow;
-import dev.holdfast.local.LockDiagnosis.SeenPod;
-import dev.holdfast.local.ShownLock.ShownTurn;
-import dev.holdfast.local.SidecarApi.ListedShard;
-import dev.holdfast.local.SidecarApi.LockAnswer;
+import dev.holdfast.local.LiveTable.PodLockState;
+import dev.holdfast.local.LockDiagnosis.ObservedPod;
+import dev.holdfast.local.WebUiLock.WebUiTerm;
+import dev.holdfast.local.SidecarApiClient.OwnedShard;
+import dev.holdfast.local.SidecarApiClient.LockStateResponse;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -46,11 +46,11 @@ class LockDiagnosisTest {
         mode: Shards, shards: 2 |  0 | Serving          | NEEDS_YOU | no shard has an owner; its application does not ask for shards with GET /v1/locks/pay | CANNOT
         """)
     void eachSituationHasItsVerdict(
-            String spec, int seconds, String pods, ShownLock.Group group, @Nullable String why, String states)
+            String spec, int seconds, String pods, WebUiLock.Group group, @Nullable String why, String states)
             throws Exception {
         var shown = new Scene(spec).at(seconds, pods.split(" ", -1));
 
-        assertThat(shown.verdict()).isEqualTo(new ShownLock.LockVerdict(group, why));
+        assertThat(shown.verdict()).isEqualTo(new WebUiLock.LockVerdict(group, why));
         assertThat(shown.pods()).map(pod -> pod.state().name()).containsExactly(states.split(" ", -1));
     }
 
@@ -77,13 +77,13 @@ class LockDiagnosisTest {
 
         assertThat(shown.verdict().why())
                 .isEqualTo("shard 1 has lost an owner 6 times in 10 min, which points to a poison message");
-        assertThat(shown.turns()).map(ShownTurn::gapSeconds).containsExactly(null, null, 3L, 3L, 3L, 3L, 3L, 3L);
+        assertThat(shown.turns()).map(WebUiTerm::gapSeconds).containsExactly(null, null, 3L, 3L, 3L, 3L, 3L, 3L);
         assertThat(scene.at(610, "0", "1").verdict().why()).isNull();
     }
 
     private final class Scene {
         private final DeclaredLock lock;
-        private final LockTurns turns;
+        private final LockTermHistory turns;
 
         Scene(String spec) throws Exception {
             var file = Files.writeString(directory.resolve("lock.yaml"), """
@@ -93,43 +93,43 @@ class LockDiagnosisTest {
                 spec: {leaseDuration: 10s, %s}
                 """.formatted(spec));
             lock = DeclaredResources.read(List.of(file)).locks().getFirst();
-            turns = new LockTurns(lock.spec());
+            turns = new LockTermHistory(lock.spec());
         }
 
-        ShownLock at(int seconds, String... pods) {
-            var seen = new ArrayList<SeenPod>();
+        WebUiLock at(int seconds, String... pods) {
+            var seen = new ArrayList<ObservedPod>();
             for (int i = 0; i < pods.length; i++) {
                 var name = "pod-" + i;
-                seen.add(new SeenPod(
-                        name, new SidecarApi(4040 + i), !pods[i].equals("dead"), answer(name, pods[i], seconds)));
+                seen.add(new ObservedPod(
+                        name, new SidecarApiClient(4040 + i), !pods[i].equals("dead"), answer(name, pods[i], seconds)));
             }
             var now = Instant.ofEpochSecond(seconds);
-            turns.saw(
+            turns.updateFromPoll(
                     seen.stream()
-                            .map(pod -> new TableRow(pod.name(), "pay", pod.answer()))
+                            .map(pod -> new PodLockState(pod.name(), "pay", pod.response()))
                             .toList(),
                     now);
-            return new LockDiagnosis(lock, 3, turns, seen, Instant.EPOCH, now).shown(List.of());
+            return new LockDiagnosis(lock, 3, turns, seen, Instant.EPOCH, now).toSnapshot(List.of());
         }
 
-        private @Nullable LockAnswer answer(String pod, String state, int seconds) {
+        private @Nullable LockStateResponse answer(String pod, String state, int seconds) {
             if (Stream.of("dead", "silent").anyMatch(state::equals)) {
                 return null;
             }
             if (!Character.isDigit(state.charAt(0))) {
-                return new LockAnswer(
+                return new LockStateResponse(
                         "pay", state, false, null, Duration.ZERO, null, state.equals("NoQuorum") ? 1 : 3, null, false);
             }
             int slot = Integer.parseInt(state);
-            long token = turns.holders().stream()
+            long token = turns.currentTerms().stream()
                     .filter(turn -> turn.pod().equals(pod))
-                    .mapToLong(TurnLog.SeenTurn::fencingToken)
+                    .mapToLong(TermLog.ObservedTerm::fencingToken)
                     .findAny()
                     .orElse(seconds + 1L);
             var shards = lock.spec().shards();
             return shards == null
-                    ? new LockAnswer("pay", "Leading", true, token, Duration.ZERO, pod, 3, slot, false)
-                    : new LockAnswer(
+                    ? new LockStateResponse("pay", "Leading", true, token, Duration.ZERO, pod, 3, slot, false)
+                    : new LockStateResponse(
                             "pay",
                             "Serving",
                             false,
@@ -140,7 +140,7 @@ class LockDiagnosisTest {
                             null,
                             false,
                             shards,
-                            List.of(new ListedShard(slot, token, false)));
+                            List.of(new OwnedShard(slot, token, false)));
         }
     }
 }

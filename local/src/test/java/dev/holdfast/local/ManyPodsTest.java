@@ -3,8 +3,8 @@ package dev.holdfast.local;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.holdfast.local.LiveTable.TableRow;
-import dev.holdfast.local.SidecarApi.LockAnswer;
+import dev.holdfast.local.LiveTable.PodLockState;
+import dev.holdfast.local.SidecarApiClient.LockStateResponse;
 import java.nio.file.Path;
 import java.time.Duration;
 import org.junit.jupiter.api.Tag;
@@ -22,10 +22,10 @@ class ManyPodsTest {
         try (var cluster = ExampleCluster.of(Path.of("..", "examples", "leader-election", "lock.yaml"), 20)) {
             await().atMost(Duration.ofSeconds(30))
                     .untilAsserted(() -> assertThat(cluster.rows())
-                            .extracting(TableRow::state)
+                            .extracting(PodLockState::response)
                             .hasSize(20)
                             .doesNotContainNull()
-                            .filteredOn(LockAnswer::held)
+                            .filteredOn(LockStateResponse::held)
                             .hasSize(1));
         }
     }

@@ -4,7 +4,7 @@ import static dev.holdfast.local.Options.Command.LOCAL;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.holdfast.local.LocalFailure.Usage;
+import dev.holdfast.local.LauncherException.UsageException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.OptionalInt;
@@ -14,14 +14,14 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class OptionsTest {
     @Test
-    void localHasDefaults() throws Usage {
+    void localHasDefaults() throws UsageException {
         assertThat(parse("local"))
                 .isEqualTo(new Options(
                         LOCAL, List.of(), 3, OptionalInt.empty(), OptionalInt.of(4040), Ports.LOOPBACK, null));
     }
 
     @Test
-    void localAcceptsSeveralFiles() throws Usage {
+    void localAcceptsSeveralFiles() throws UsageException {
         assertThat(parse("local -f a.yaml -f b.yaml --pods 5 --nodes 7 --port 5000 --redis-server /r"))
                 .isEqualTo(new Options(
                         LOCAL,
@@ -34,23 +34,23 @@ class OptionsTest {
     }
 
     @Test
-    void optionsMayBeWrittenAsForKubectl() throws Usage {
+    void optionsMayBeWrittenAsForKubectl() throws UsageException {
         assertThat(parse("local --filename=a=b.yaml -f=- --pods=5 --listen=LocalHost --port 5000\r"))
                 .isEqualTo(parse("local -f a=b.yaml -f - --pods 5 --port 5000"));
         assertThat(parse("local -f a=b.yaml").files()).containsExactly(Path.of("a=b.yaml"));
-        assertThat(parse("local --listen 0.0.0.0").listen().isAnyLocalAddress()).isTrue();
+        assertThat(parse("local --listen 0.0.0.0").listenAddress().isAnyLocalAddress()).isTrue();
     }
 
     @Test
-    void emptyVariableNamesNoRedisServer() throws Usage {
-        assertThat(Options.parse(List.of("demo"), "").redisServer()).isNull();
+    void emptyVariableNamesNoRedisServer() throws UsageException {
+        assertThat(Options.parse(List.of("demo"), "").redisServerPath()).isNull();
     }
 
     @Test
-    void optionOverridesTheRedisServerOfTheEnvironment() throws Usage {
-        assertThat(Options.parse(List.of("demo"), "/env").redisServer()).isEqualTo("/env");
+    void optionOverridesTheRedisServerOfTheEnvironment() throws UsageException {
+        assertThat(Options.parse(List.of("demo"), "/env").redisServerPath()).isEqualTo("/env");
         assertThat(Options.parse(List.of("demo", "--redis-server", "/option"), "/env")
-                        .redisServer())
+                        .redisServerPath())
                 .isEqualTo("/option");
     }
 
@@ -73,10 +73,10 @@ class OptionsTest {
                 "local --port 80 | --port is \"80\"; write a number from 1024 to 65000",
             })
     void explainsAWrongOptionInOneLine(String line, String complaint) {
-        assertThatThrownBy(() -> parse(line)).isInstanceOf(Usage.class).hasMessage(complaint);
+        assertThatThrownBy(() -> parse(line)).isInstanceOf(UsageException.class).hasMessage(complaint);
     }
 
-    private static Options parse(String line) throws Usage {
+    private static Options parse(String line) throws UsageException {
         return Options.parse(List.of(line.split(" ")), null);
     }
 }

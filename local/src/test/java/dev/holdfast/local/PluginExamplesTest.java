@@ -5,10 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.holdfast.local.DeclaredResources.DeclaredLock;
-import dev.holdfast.local.LiveTable.TableRow;
-import dev.holdfast.local.LockDiagnosis.SeenPod;
-import dev.holdfast.local.SidecarApi.ListedShard;
-import dev.holdfast.local.SidecarApi.LockAnswer;
+import dev.holdfast.local.LiveTable.PodLockState;
+import dev.holdfast.local.LockDiagnosis.ObservedPod;
+import dev.holdfast.local.SidecarApiClient.OwnedShard;
+import dev.holdfast.local.SidecarApiClient.LockStateResponse;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -72,7 +72,7 @@ class PluginExamplesTest {
     void bothWriteTimesAlike() throws IOException {
         assertThat(examples().path("spans"))
                 .isNotEmpty()
-                .allSatisfy(span -> assertThat(LockDiagnosis.span(
+                .allSatisfy(span -> assertThat(LockDiagnosis.formatTimeSpan(
                                 Duration.ofSeconds(span.path("seconds").asLong())))
                         .isEqualTo(span.path("text").asText()));
     }
@@ -85,26 +85,26 @@ class PluginExamplesTest {
     /** Turns the lock's status and the pods' conditions into what local sidecars would have responded over time. */
     private record Replay(JsonNode example, DeclaredLock lock) {
 
-        ShownLock until(Instant now) {
-            var turns = new LockTurns(lock.spec());
+        WebUiLock until(Instant now) {
+            var turns = new LockTermHistory(lock.spec());
             terms().flatMap(term -> Stream.concat(time(term, "since").stream(), time(term, "until").stream()))
                     .sorted()
-                    .forEach(at -> turns.saw(
+                    .forEach(at -> turns.updateFromPoll(
                             terms().map(term -> term.path("pod").asText())
                                     .distinct()
-                                    .map(pod -> new TableRow(pod, "pay", answer(pod, at)))
+                                    .map(pod -> new PodLockState(pod, "pay", answer(pod, at)))
                                     .toList(),
                             at));
             var seen = example.path("pods")
                     .valueStream()
                     .map(pod -> pod.at("/metadata/name").asText())
-                    .map(pod -> new SeenPod(pod, new SidecarApi(4040), true, answer(pod, now)))
+                    .map(pod -> new ObservedPod(pod, new SidecarApiClient(4040), true, answer(pod, now)))
                     .toList();
             // A local lock is paused or free since its start.
             var started = time(
                     condition(example.path("lock"), lock.spec().suspends() ? "Suspended" : "Held"),
                     "lastTransitionTime");
-            return new LockDiagnosis(lock, 3, turns, seen, started.orElse(now), now).shown(List.of());
+            return new LockDiagnosis(lock, 3, turns, seen, started.orElse(now), now).toSnapshot(List.of());
         }
 
         private Stream<JsonNode> terms() {
@@ -114,22 +114,22 @@ class PluginExamplesTest {
                     status.path("holders").valueStream());
         }
 
-        private LockAnswer answer(String pod, Instant at) {
+        private LockStateResponse answer(String pod, Instant at) {
             var held = terms().filter(term -> term.path("pod").asText().equals(pod))
                     .filter(term -> !time(term, "since").orElseThrow().isAfter(at))
                     .filter(term -> time(term, "until").orElse(Instant.MAX).isAfter(at))
-                    .map(term -> new ListedShard(
+                    .map(term -> new OwnedShard(
                             term.path("slot").asInt(), term.path("fencingToken").asLong(), false))
                     .toList();
             var shards = lock.spec().shards();
             if (shards != null) {
-                return new LockAnswer("pay", "Serving", false, null, Duration.ZERO, null, 3, null, false, shards, held);
+                return new LockStateResponse("pay", "Serving", false, null, Duration.ZERO, null, 3, null, false, shards, held);
             }
             if (held.isEmpty()) {
-                return new LockAnswer("pay", "Following", false, null, Duration.ZERO, null, 3, null, false);
+                return new LockStateResponse("pay", "Following", false, null, Duration.ZERO, null, 3, null, false);
             }
             var term = held.getFirst();
-            return new LockAnswer(
+            return new LockStateResponse(
                     "pay", "Leading", true, term.fencingToken(), Duration.ZERO, pod, 3, term.shard(), false);
         }
 

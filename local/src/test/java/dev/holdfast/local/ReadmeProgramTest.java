@@ -36,7 +36,7 @@ class ReadmeProgramTest {
         }
     }
 
-    private static boolean holds(LiveTable.TableRow row) {
-        return row.state() != null && row.state().held();
+    private static boolean holds(LiveTable.PodLockState row) {
+        return row.response() != null && row.response().held();
     }
 }

@@ -53,7 +53,7 @@ class RealClientsTest {
           mode: Mutex
         """;
 
-    private final List<Program> clients = new ArrayList<>();
+    private final List<RestartableProcess> clients = new ArrayList<>();
     private ExampleCluster cluster;
 
     @BeforeAll
@@ -63,7 +63,7 @@ class RealClientsTest {
 
     @AfterEach
     void killClients() {
-        clients.forEach(Program::kill);
+        clients.forEach(RestartableProcess::kill);
         clients.clear();
     }
 
@@ -119,7 +119,7 @@ class RealClientsTest {
         assertThat(JSON.readTree(taken.output()).path("fencingToken").asLong()).isGreaterThan(tokenIn(client));
     }
 
-    private long tokenIn(Program client) throws Exception {
+    private long tokenIn(RestartableProcess client) throws Exception {
         var data = cluster.output(client)
                 .lines()
                 .filter(line -> line.startsWith("data: "))
@@ -272,7 +272,7 @@ class RealClientsTest {
         return CommandLine.of(program).with(arguments).run();
     }
 
-    private Program start(Pod pod, List<String> program, String... arguments) throws LocalFailure {
+    private RestartableProcess start(Pod pod, List<String> program, String... arguments) throws LauncherException {
         var command = new ArrayList<>(program);
         Collections.addAll(command, arguments);
         var client = cluster.application("client-" + System.nanoTime(), pod, command, Map.of());
@@ -280,7 +280,7 @@ class RealClientsTest {
         return client;
     }
 
-    private void awaitOutput(Program client, String wanted) {
+    private void awaitOutput(RestartableProcess client, String wanted) {
         await("output \"" + wanted + "\"")
                 .atMost(PATIENCE)
                 .untilAsserted(() -> assertThat(cluster.output(client)).contains(wanted));
@@ -292,7 +292,7 @@ class RealClientsTest {
                 .until(
                         () -> {
                             for (var pod : cluster.pods()) {
-                                if (pod.api().lock("payments", REPLY).held()) {
+                                if (pod.api().pollLock("payments", REPLY).held()) {
                                     return pod;
                                 }
                             }

@@ -17,9 +17,9 @@ import org.junit.jupiter.api.io.TempDir;
 class RedisServerTest {
     @Test
     void serverWritesNothingToDiskAndEvictsNothing() throws Exception {
-        try (var processes = new Processes()) {
+        try (var processSupervisor = new ProcessSupervisor()) {
             var server = RedisServer.of(
-                    processes, RedisServer.Binary.find(null, processes.directory()), "redis", new Ports().free());
+                    processSupervisor, RedisServer.RedisBinary.find(null, processSupervisor.directory()), "redis", new Ports().allocate());
             server.start();
 
             assertThat(ask(server, "CONFIG GET maxmemory-policy")).contains("noeviction");
@@ -31,10 +31,10 @@ class RedisServerTest {
 
     @Test
     void errorNamesATakenPort() throws Exception {
-        try (var processes = new Processes();
+        try (var processSupervisor = new ProcessSupervisor();
                 var taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-            var binary = RedisServer.Binary.find(null, processes.directory());
-            var server = RedisServer.of(processes, binary, "redis-0", taken.getLocalPort());
+            var binary = RedisServer.RedisBinary.find(null, processSupervisor.directory());
+            var server = RedisServer.of(processSupervisor, binary, "redis-0", taken.getLocalPort());
 
             assertThatThrownBy(server::start)
                     .hasMessageStartingWith("redis-0 does not start on port " + taken.getLocalPort() + ": ")
@@ -50,7 +50,7 @@ class RedisServerTest {
             """);
         Files.setPosixFilePermissions(old, PosixFilePermissions.fromString("rwx------"));
 
-        assertThatThrownBy(() -> RedisServer.Binary.find(old.toString(), folder))
+        assertThatThrownBy(() -> RedisServer.RedisBinary.find(old.toString(), folder))
                 .hasMessage(old + " is not a Redis server of version 6.2 or later that runs here; name another one with"
                         + " --redis-server");
     }

@@ -81,7 +81,7 @@ class TutorialTest {
                 .replace("4040", Integer.toString(port))
                 .replace("4050", Integer.toString(port + 10))
                 .replace("4060", Integer.toString(port + 20))
-                .replace("8080", Integer.toString(new Ports().free()));
+                .replace("8080", Integer.toString(new Ports().allocate()));
         var printed = CommandLine.of(
                         "bash",
                         Files.writeString(directory.resolve("steps.sh"), here).toString())

@@ -24,12 +24,12 @@ import org.yaml.snakeyaml.Yaml;
  * them.
  */
 final class ExampleCluster implements AutoCloseable {
-    private final Processes processes;
+    private final ProcessSupervisor processSupervisor;
     private final LocalCluster cluster;
     private @Nullable HttpServer proxy;
 
-    private ExampleCluster(Processes processes, LocalCluster cluster) {
-        this.processes = processes;
+    private ExampleCluster(ProcessSupervisor processSupervisor, LocalCluster cluster) {
+        this.processSupervisor = processSupervisor;
         this.cluster = cluster;
     }
 
@@ -37,17 +37,17 @@ final class ExampleCluster implements AutoCloseable {
         var resources = DeclaredResources.read(List.of(lockFile));
         var options = new Options(
                 Options.Command.DEMO, List.of(), pods, OptionalInt.empty(), OptionalInt.empty(), Ports.LOOPBACK, null);
-        var processes = new Processes();
+        var processSupervisor = new ProcessSupervisor();
         var cluster =
-                new LocalCluster(processes, RedisServer.Binary.find(null, processes.directory()), resources, options);
+                new LocalCluster(processSupervisor, RedisServer.RedisBinary.find(null, processSupervisor.directory()), resources, options);
         try {
-            cluster.startNodes();
+            cluster.startRedisNodes();
             cluster.startPods();
-        } catch (LocalFailure e) {
+        } catch (LauncherException e) {
             cluster.close();
             throw e;
         }
-        return new ExampleCluster(processes, cluster);
+        return new ExampleCluster(processSupervisor, cluster);
     }
 
     /** Reads the documents of a manifest, such as an example's Deployment. */
@@ -60,25 +60,25 @@ final class ExampleCluster implements AutoCloseable {
     }
 
     /** What the page of {@code ./holdfast local} would be served. */
-    ShownLocks locks() {
-        return new ShownLocks(cluster, Instant.now());
+    LockSnapshotStore locks() {
+        return new LockSnapshotStore(cluster, Instant.now());
     }
 
     /** What the table of {@code ./holdfast local} would show now. */
-    List<LiveTable.TableRow> rows() {
-        return Local.rows(cluster, Duration.ofSeconds(10));
+    List<LiveTable.PodLockState> rows() {
+        return LocalCommand.pollLockStates(cluster, Duration.ofSeconds(10));
     }
 
     Path directory() {
-        return processes.directory();
+        return processSupervisor.directory();
     }
 
-    Processes processes() {
-        return processes;
+    ProcessSupervisor processes() {
+        return processSupervisor;
     }
 
     List<RedisServer> nodes() {
-        return cluster.nodes();
+        return cluster.redisNodes();
     }
 
     List<Pod> pods() {
@@ -92,19 +92,19 @@ final class ExampleCluster implements AutoCloseable {
     /**
      * Starts an application of a pod. It gets the address of the pod's sidecar, and the pod's name as its host name.
      */
-    Program application(String name, Pod pod, List<String> command, Map<String, String> environment)
-            throws LocalFailure {
+    RestartableProcess application(String name, Pod pod, List<String> command, Map<String, String> environment)
+            throws LauncherException {
         var variables = new HashMap<>(environment);
         variables.put("HOLDFAST_URL", pod.api().url());
         variables.put("HOSTNAME", pod.name());
-        var child = new Program(processes, name, command, variables);
+        var child = new RestartableProcess(processSupervisor, name, command, variables);
         child.start();
         return child;
     }
 
     /** Starts an example as in a company that sets a proxy in each container. That proxy answers everything with 404. */
-    synchronized Program example(String name, Pod pod, List<String> command, Map<String, String> environment)
-            throws IOException, LocalFailure {
+    synchronized RestartableProcess example(String name, Pod pod, List<String> command, Map<String, String> environment)
+            throws IOException, LauncherException {
         if (proxy == null) {
             proxy = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
             proxy.start();
@@ -118,8 +118,8 @@ final class ExampleCluster implements AutoCloseable {
     }
 
     /** Returns what an application has printed so far. */
-    String output(Program child) throws Exception {
-        return Files.readString(processes.directory().resolve(child.name() + ".log"));
+    String output(RestartableProcess child) throws Exception {
+        return Files.readString(processSupervisor.directory().resolve(child.name() + ".log"));
     }
 
     @Override

@@ -24,7 +24,7 @@ final class GuardedResource implements AutoCloseable {
     /** A write that has arrived. */
     record Write(String worker, long token, boolean accepted) {}
 
-    private final Demo.Ledger ledger = new Demo.Ledger();
+    private final Demo.FencedResource fencedResource = new Demo.FencedResource();
     private final List<Write> writes = new ArrayList<>();
     private final ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
     private final HttpServer server;
@@ -49,7 +49,7 @@ final class GuardedResource implements AutoCloseable {
     }
 
     private synchronized boolean write(String worker, long token) {
-        var accepted = ledger.accepts(token);
+        var accepted = fencedResource.tryWrite(token);
         writes.add(new Write(worker, token, accepted));
         return accepted;
     }

@@ -31,16 +31,16 @@ final class InvoiceWorkers implements AutoCloseable {
         }
     }
 
-    private final Processes processes;
+    private final ProcessSupervisor processSupervisor;
     private final PostgresServer postgres;
     private final SqlSession session;
     private final ExampleCluster cluster;
     private final Path files;
-    private final Map<Pod, Program> workers = new HashMap<>();
+    private final Map<Pod, RestartableProcess> workers = new HashMap<>();
 
-    private InvoiceWorkers(Processes processes, PostgresServer postgres, ExampleCluster cluster, Path files)
+    private InvoiceWorkers(ProcessSupervisor processSupervisor, PostgresServer postgres, ExampleCluster cluster, Path files)
             throws Exception {
-        this.processes = processes;
+        this.processSupervisor = processSupervisor;
         this.postgres = postgres;
         this.session = SqlSession.postgres(postgres);
         this.cluster = cluster;
@@ -50,10 +50,10 @@ final class InvoiceWorkers implements AutoCloseable {
     /** Starts the database and the sidecars, but no worker. */
     static InvoiceWorkers prepare(int pods, Path files) throws Exception {
         unpack(files);
-        var processes = new Processes();
-        var postgres = PostgresServer.start(new Ports().free());
+        var processSupervisor = new ProcessSupervisor();
+        var postgres = PostgresServer.start(new Ports().allocate());
         postgres.run(files.resolve("schema.sql"));
-        return new InvoiceWorkers(processes, postgres, ExampleCluster.of(FOLDER.resolve("lock.yaml"), pods), files);
+        return new InvoiceWorkers(processSupervisor, postgres, ExampleCluster.of(FOLDER.resolve("lock.yaml"), pods), files);
     }
 
     /** Writes the files of the example's ConfigMaps. */
@@ -72,17 +72,17 @@ final class InvoiceWorkers implements AutoCloseable {
         return cluster.pods();
     }
 
-    Program startProducer() throws Exception {
+    RestartableProcess startProducer() throws Exception {
         var script = ExampleCluster.manifests(FOLDER.resolve("producer.yaml"))
                 .getFirst()
                 .at("/spec/template/spec/containers/0/command/2")
                 .asText();
-        var producer = new Program(processes, "producer", List.of("bash", "-c", script), environment(Map.of()));
+        var producer = new RestartableProcess(processSupervisor, "producer", List.of("bash", "-c", script), environment(Map.of()));
         producer.start();
         return producer;
     }
 
-    Program startWorker(Pod pod, Map<String, String> more) throws Exception {
+    RestartableProcess startWorker(Pod pod, Map<String, String> more) throws Exception {
         var scratch = Files.createDirectories(files.resolve(pod.name()));
         var environment = environment(more);
         environment.put("TMPDIR", scratch.toString());
@@ -104,7 +104,7 @@ final class InvoiceWorkers implements AutoCloseable {
         return requireNonNull(postgres.environment().get("PATH"));
     }
 
-    Program worker(Pod pod) {
+    RestartableProcess worker(Pod pod) {
         return requireNonNull(workers.get(pod));
     }
 
@@ -164,6 +164,6 @@ final class InvoiceWorkers implements AutoCloseable {
         session.close();
         cluster.close();
         postgres.close();
-        processes.close();
+        processSupervisor.close();
     }
 }

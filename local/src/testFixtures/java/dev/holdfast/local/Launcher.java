@@ -45,15 +45,15 @@ final class Launcher implements AutoCloseable {
     }
 
     /** Returns the first of a series of free ports for three pods. Another process may still take one of them. */
-    static int freePorts() throws LocalFailure {
+    static int freePorts() throws LauncherException {
         var ports = new Ports();
-        var first = ports.free();
+        var first = ports.allocate();
         while (!(Ports.isFree(first + 1)
                 && Ports.isFree(first + 10)
                 && Ports.isFree(first + 11)
                 && Ports.isFree(first + 20)
                 && Ports.isFree(first + 21))) {
-            first = ports.free();
+            first = ports.allocate();
         }
         return first;
     }

@@ -24,24 +24,24 @@ final class PrometheusServer implements AutoCloseable {
     private static final ObjectMapper JSON = new ObjectMapper();
 
     private final HttpClient client = HttpClient.newHttpClient();
-    private final Program server;
+    private final RestartableProcess server;
     private final int port;
 
-    private PrometheusServer(Program server, int port) {
+    private PrometheusServer(RestartableProcess server, int port) {
         this.server = server;
         this.port = port;
     }
 
-    static PrometheusServer start(Processes processes, Path program, Path rules, List<Pod> pods) throws Exception {
-        int port = new Ports().free();
-        var folder = Files.createDirectories(processes.directory().resolve("prometheus"));
+    static PrometheusServer start(ProcessSupervisor processSupervisor, Path program, Path rules, List<Pod> pods) throws Exception {
+        int port = new Ports().allocate();
+        var folder = Files.createDirectories(processSupervisor.directory().resolve("prometheus"));
         var config = Files.writeString(folder.resolve("prometheus.yml"), config(rules, pods));
         var command = List.of(
                 program.toString(),
                 "--config.file=" + config,
                 "--storage.tsdb.path=" + folder.resolve("data"),
                 "--web.listen-address=127.0.0.1:" + port);
-        var child = new Program(processes, "prometheus", command, Map.of());
+        var child = new RestartableProcess(processSupervisor, "prometheus", command, Map.of());
         child.start();
         return new PrometheusServer(child, port);
     }
@@ -93,7 +93,7 @@ final class PrometheusServer implements AutoCloseable {
 
     @Override
     public void close() {
-        Program.stop(List.of(server), Duration.ofSeconds(10));
+        RestartableProcess.stopAll(List.of(server), Duration.ofSeconds(10));
         client.close();
     }
 }

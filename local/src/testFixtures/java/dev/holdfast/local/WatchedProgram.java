@@ -5,23 +5,23 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * A helper program for {@link ProcessesTest}. It runs two child processes, one of them frozen, until a signal
+ * A helper program for {@link ProcessSupervisorTest}. It runs two child processes, one of them frozen, until a signal
  * terminates it.
  */
 final class WatchedProgram {
     private WatchedProgram() {}
 
     public static void main(String[] arguments) throws Exception {
-        var processes = new Processes();
-        var running = new Program(processes, "running", List.of("sleep", "600"), Map.of());
-        var frozen = new Program(processes, "frozen", List.of("sleep", "600"), Map.of());
+        var processSupervisor = new ProcessSupervisor();
+        var running = new RestartableProcess(processSupervisor, "running", List.of("sleep", "600"), Map.of());
+        var frozen = new RestartableProcess(processSupervisor, "frozen", List.of("sleep", "600"), Map.of());
         running.start();
         frozen.start();
-        Program.pause(Duration.ofMillis(300));
+        RestartableProcess.sleep(Duration.ofMillis(300));
         frozen.freeze();
-        System.out.println(processes.directory() + " " + running.pid() + " " + frozen.pid());
-        Program.pause(Duration.ofMinutes(10));
+        System.out.println(processSupervisor.directory() + " " + running.pid() + " " + frozen.pid());
+        RestartableProcess.sleep(Duration.ofMinutes(10));
         // This is never reached. It keeps the processes from being garbage collected.
-        processes.close();
+        processSupervisor.close();
     }
 }

@@ -2,14 +2,14 @@ package dev.holdfast.local;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.local.HolderWatch.Hold;
-import dev.holdfast.local.HolderWatch.Sample;
+import dev.holdfast.local.MutualExclusionMonitor.ProvenTerm;
+import dev.holdfast.local.MutualExclusionMonitor.Sample;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
 
 /** All times are in milliseconds. Each answer takes two milliseconds. */
-class HolderWatchTest {
-    private final HolderWatch watch = new HolderWatch();
+class MutualExclusionMonitorTest {
+    private final MutualExclusionMonitor watch = new MutualExclusionMonitor();
 
     @Test
     void acceptsOneHolderAfterAnother() {
@@ -20,7 +20,7 @@ class HolderWatchTest {
         held("b", 2, 30, 100);
 
         assertThat(watch.violations()).isEmpty();
-        assertThat(watch.holds()).extracting(Hold::pod).containsExactly("a", "b");
+        assertThat(watch.provenTerms()).extracting(ProvenTerm::pod).containsExactly("a", "b");
     }
 
     @Test
@@ -47,7 +47,7 @@ class HolderWatchTest {
     @Test
     void reportsANewHolderBeforeTheLeaseOfAKilledOneExpires() {
         held("a", 1, 0, 1000);
-        watch.silenced("a", millis(5));
+        watch.recordFault("a", millis(5));
         held("b", 2, 900, 1000);
         held("b", 2, 910, 1000);
 
@@ -57,7 +57,7 @@ class HolderWatchTest {
     @Test
     void acceptsANewHolderAfterTheLeaseOfAKilledOneExpired() {
         held("a", 1, 0, 1000);
-        watch.silenced("a", millis(5));
+        watch.recordFault("a", millis(5));
         held("b", 2, 1000, 1000);
         held("b", 2, 1010, 1000);
 
@@ -67,7 +67,7 @@ class HolderWatchTest {
     @Test
     void reportsAThawedHolderThatStillSaysHeld() {
         held("a", 1, 0, 1000);
-        watch.silenced("a", millis(5));
+        watch.recordFault("a", millis(5));
         held("b", 2, 1100, 1000);
         held("b", 2, 1110, 1000);
         held("a", 1, 1120, 1);
@@ -79,7 +79,7 @@ class HolderWatchTest {
     void ignoresTheKillOfAPodThatNoLongerHeld() {
         held("a", 1, 0, 1000);
         notHeld("a", 10);
-        watch.silenced("a", millis(20));
+        watch.recordFault("a", millis(20));
         held("b", 2, 30, 1000);
         held("b", 2, 40, 1000);
 
@@ -104,18 +104,18 @@ class HolderWatchTest {
 
     @Test
     void acceptsOverlappingAnswersInAnyOrder() {
-        watch.saw(new Sample("a", millis(0), millis(50), true, 2, Duration.ofMillis(10)));
-        watch.saw(new Sample("b", millis(10), millis(60), true, 1, Duration.ofMillis(10)));
+        watch.addSample(new Sample("a", millis(0), millis(50), true, 2, Duration.ofMillis(10)));
+        watch.addSample(new Sample("b", millis(10), millis(60), true, 1, Duration.ofMillis(10)));
 
         assertThat(watch.violations()).isEmpty();
     }
 
     private void held(String pod, long token, long sentAt, long validFor) {
-        watch.saw(new Sample(pod, millis(sentAt), millis(sentAt + 2), true, token, Duration.ofMillis(validFor)));
+        watch.addSample(new Sample(pod, millis(sentAt), millis(sentAt + 2), true, token, Duration.ofMillis(validFor)));
     }
 
     private void notHeld(String pod, long sentAt) {
-        watch.saw(new Sample(pod, millis(sentAt), millis(sentAt + 2), false, 0, Duration.ZERO));
+        watch.addSample(new Sample(pod, millis(sentAt), millis(sentAt + 2), false, 0, Duration.ZERO));
     }
 
     private static long millis(long millis) {

@@ -13,53 +13,53 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** A restartable child process, such as a sidecar or a Redis node. At most one instance runs at a time. */
-final class Program {
+final class RestartableProcess {
     /**
      * The prefixes of environment variables that child processes do not inherit. A sidecar must not pick up the
      * launcher's settings, or detect a Kubernetes cluster that the launcher runs in.
      */
-    private static final List<String> NOT_INHERITED = List.of("HOLDFAST_", "KUBERNETES_");
+    private static final List<String> EXCLUDED_ENV_PREFIXES = List.of("HOLDFAST_", "KUBERNETES_");
 
-    private final Processes processes;
+    private final ProcessSupervisor processSupervisor;
     private final String name;
     private final List<String> command;
     private final Map<String, String> environment;
-    private final Path log;
+    private final Path logFile;
     private volatile @Nullable Process process;
 
-    Program(Processes processes, String name, List<String> command, Map<String, String> environment) {
-        this.processes = processes;
+    RestartableProcess(ProcessSupervisor processSupervisor, String name, List<String> command, Map<String, String> environment) {
+        this.processSupervisor = processSupervisor;
         this.name = name;
         this.command = List.copyOf(command);
         this.environment = Map.copyOf(environment);
-        this.log = processes.directory().resolve(name + ".log");
+        this.logFile = processSupervisor.directory().resolve(name + ".log");
     }
 
     String name() {
         return name;
     }
 
-    void start() throws LocalFailure {
+    void start() throws LauncherException {
         var builder =
-                new ProcessBuilder(command).directory(processes.directory().toFile());
-        builder.environment().keySet().removeIf(key -> NOT_INHERITED.stream().anyMatch(key::startsWith));
+                new ProcessBuilder(command).directory(processSupervisor.directory().toFile());
+        builder.environment().keySet().removeIf(key -> EXCLUDED_ENV_PREFIXES.stream().anyMatch(key::startsWith));
         builder.environment().putAll(environment);
-        process = processes.start(builder, log);
+        process = processSupervisor.start(builder, logFile);
     }
 
     /**
      * Polls until the process responds. If it exits or the timeout passes first, fails with the last line of its log.
      */
-    void awaitAnswer(int port, BooleanSupplier answers, Duration patience) throws LocalFailure {
-        var deadline = System.nanoTime() + patience.toNanos();
-        while (!answers.getAsBoolean()) {
+    void awaitResponsive(int port, BooleanSupplier isResponsive, Duration timeout) throws LauncherException {
+        var deadline = System.nanoTime() + timeout.toNanos();
+        while (!isResponsive.getAsBoolean()) {
             if (!isAlive()) {
-                throw new LocalFailure(name + " does not start on port " + port + ": " + lastLogLine());
+                throw new LauncherException(name + " does not start on port " + port + ": " + lastLogLine());
             }
             if (System.nanoTime() - deadline > 0) {
-                throw new LocalFailure(name + " does not answer on port " + port + ": " + lastLogLine());
+                throw new LauncherException(name + " does not answer on port " + port + ": " + lastLogLine());
             }
-            pause(Duration.ofMillis(10));
+            sleep(Duration.ofMillis(10));
         }
     }
 
@@ -69,45 +69,45 @@ final class Program {
     }
 
     long pid() {
-        return started().pid();
+        return requireProcess().pid();
     }
 
     CompletableFuture<Integer> onExit() {
-        return started().onExit().thenApply(Process::exitValue);
+        return requireProcess().onExit().thenApply(Process::exitValue);
     }
 
     /** Sends SIGKILL, and waits up to five seconds for the process to exit. */
     void kill() {
-        started().destroyForcibly();
+        requireProcess().destroyForcibly();
         awaitExit(Duration.ofSeconds(5));
     }
 
     /** Sends SIGTERM to all the processes at once, and SIGKILL to those that have not exited within the timeout. */
-    static void stop(List<Program> programs, Duration patience) {
-        var running = programs.stream().filter(Program::isAlive).toList();
-        running.forEach(program -> program.started().destroy());
-        var deadline = System.nanoTime() + patience.toNanos();
-        for (var program : running) {
-            if (!program.awaitExit(Duration.ofNanos(Math.max(0, deadline - System.nanoTime())))) {
-                program.kill();
+    static void stopAll(List<RestartableProcess> programs, Duration timeout) {
+        var running = programs.stream().filter(RestartableProcess::isAlive).toList();
+        running.forEach(restartableProcess -> restartableProcess.requireProcess().destroy());
+        var deadline = System.nanoTime() + timeout.toNanos();
+        for (var restartableProcess : running) {
+            if (!restartableProcess.awaitExit(Duration.ofNanos(Math.max(0, deadline - System.nanoTime())))) {
+                restartableProcess.kill();
             }
         }
     }
 
     /** Suspends the process with SIGSTOP. */
-    void freeze() throws LocalFailure {
-        signal("STOP");
+    void freeze() throws LauncherException {
+        sendSignal("STOP");
     }
 
     /** Resumes the suspended process with SIGCONT. */
-    void thaw() throws LocalFailure {
-        signal("CONT");
+    void thaw() throws LauncherException {
+        sendSignal("CONT");
     }
 
     /** Returns the last non-blank line of the log, which usually says why the process exited. */
     String lastLogLine() {
         try {
-            var lines = Files.readAllLines(log, StandardCharsets.UTF_8).stream()
+            var lines = Files.readAllLines(logFile, StandardCharsets.UTF_8).stream()
                     .filter(line -> !line.isBlank())
                     .toList();
             return lines.isEmpty() ? "its log is empty" : lines.getLast().strip();
@@ -119,18 +119,18 @@ final class Program {
     /**
      * Sleeps between two polls of another process, which cannot notify this one of changes. An interrupt fails the run.
      */
-    static void pause(Duration duration) throws LocalFailure {
+    static void sleep(Duration duration) throws LauncherException {
         try {
             Thread.sleep(duration);
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
-            throw new LocalFailure("interrupted");
+            throw new LauncherException("interrupted");
         }
     }
 
-    private boolean awaitExit(Duration patience) {
+    private boolean awaitExit(Duration timeout) {
         try {
-            return started().waitFor(patience.toMillis(), TimeUnit.MILLISECONDS);
+            return requireProcess().waitFor(timeout.toMillis(), TimeUnit.MILLISECONDS);
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
             return false;
@@ -141,18 +141,18 @@ final class Program {
      * Sends a signal with bash's built-in {@code kill}. Java has no API for arbitrary signals, and not every machine
      * has a {@code kill} executable.
      */
-    private void signal(String signal) throws LocalFailure {
+    private void sendSignal(String signal) throws LauncherException {
         try {
             var kill = new ProcessBuilder("bash", "-c", "kill -" + signal + " " + pid()).start();
             if (kill.onExit().join().exitValue() != 0) {
-                throw new LocalFailure("cannot send SIG" + signal + " to " + name);
+                throw new LauncherException("cannot send SIG" + signal + " to " + name);
             }
         } catch (IOException e) {
-            throw new LocalFailure("cannot send SIG" + signal + " to " + name + ": " + e.getMessage());
+            throw new LauncherException("cannot send SIG" + signal + " to " + name + ": " + e.getMessage());
         }
     }
 
-    private Process started() {
+    private Process requireProcess() {
         var current = process;
         if (current == null) {
             throw new IllegalStateException(name + " was never started");

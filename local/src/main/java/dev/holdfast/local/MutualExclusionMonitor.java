@@ -30,16 +30,16 @@ import java.util.function.Predicate;
  *
  * <p>With a sample every few milliseconds, the check covers all but the first and last few milliseconds of each term.
  */
-final class HolderWatch implements AutoCloseable {
-    private static final Duration CALM = Duration.ofMillis(8);
-    private static final Duration TIGHT = Duration.ofMillis(1);
-    private static final Duration REPLY = Duration.ofSeconds(2);
+final class MutualExclusionMonitor implements AutoCloseable {
+    private static final Duration NORMAL_POLL_INTERVAL = Duration.ofMillis(8);
+    private static final Duration FAST_POLL_INTERVAL = Duration.ofMillis(1);
+    private static final Duration POLL_TIMEOUT = Duration.ofSeconds(2);
 
     private final List<Sample> samples = new ArrayList<>();
     /** The {@link System#nanoTime} values at which each pod was killed or frozen, by pod name. */
-    private final Map<String, List<Long>> silencedAt = new HashMap<>();
+    private final Map<String, List<Long>> faultNanosByPod = new HashMap<>();
 
-    private volatile Duration interval = CALM;
+    private volatile Duration pollInterval = NORMAL_POLL_INTERVAL;
     private volatile boolean closed;
 
     /**
@@ -47,51 +47,51 @@ final class HolderWatch implements AutoCloseable {
      *
      * @param token the fencing token, or 0 if the pod does not hold the lock
      */
-    record Sample(String pod, long sentAt, long receivedAt, boolean held, long token, Duration validFor) {}
+    record Sample(String pod, long sentAtNanos, long receivedAtNanos, boolean held, long token, Duration validFor) {}
 
     /**
      * One term of a pod, as far as the samples prove it. The pod held the lock at every instant from
-     * {@code certainFrom} to {@code certainUntil}. If the samples prove no such instant, {@code certainUntil} is the
+     * {@code provenFromNanos} to {@code provenUntilNanos}. If the samples prove no such instant, {@code provenUntilNanos} is the
      * earlier of the two.
      *
-     * @param firstSentAt when the request of the term's first sample was sent
+     * @param firstSentAtNanos when the request of the term's first sample was sent
      */
-    record Hold(String pod, long token, long firstSentAt, long certainFrom, long certainUntil) {
-        private boolean certainlyOverlaps(Hold other) {
-            return Math.max(certainFrom, other.certainFrom) - Math.min(certainUntil, other.certainUntil) <= 0
-                    && isProven()
-                    && other.isProven();
+    record ProvenTerm(String pod, long token, long firstSentAtNanos, long provenFromNanos, long provenUntilNanos) {
+        private boolean certainlyOverlaps(ProvenTerm other) {
+            return Math.max(provenFromNanos, other.provenFromNanos) - Math.min(provenUntilNanos, other.provenUntilNanos) <= 0
+                    && hasProvenInterval()
+                    && other.hasProvenInterval();
         }
 
-        private boolean isProven() {
-            return certainFrom - certainUntil <= 0;
+        private boolean hasProvenInterval() {
+            return provenFromNanos - provenUntilNanos <= 0;
         }
 
         /**
          * Whether the tokens are out of order: this term has the higher token, although it was observed before the
          * request that first observed the other term was sent.
          */
-        private boolean contradictsOrderOf(Hold other) {
-            return certainFrom - other.firstSentAt < 0 && token > other.token;
+        private boolean violatesTokenOrderWith(ProvenTerm other) {
+            return provenFromNanos - other.firstSentAtNanos < 0 && token > other.token;
         }
     }
 
     /** Polls each pod on its own thread, so that a frozen pod does not delay the others. */
     void start(String lock, List<Pod> pods) {
         for (var pod : pods) {
-            Thread.ofPlatform().daemon().name("watch-" + pod.name()).start(() -> ask(pod, lock));
+            Thread.ofPlatform().daemon().name("watch-" + pod.name()).start(() -> pollUntilClosed(pod, lock));
         }
     }
 
-    private void ask(Pod pod, String lock) {
+    private void pollUntilClosed(Pod pod, String lock) {
         while (!closed) {
-            var sentAt = System.nanoTime();
+            var sentAtNanos = System.nanoTime();
             try {
-                var state = pod.api().lock(lock, REPLY);
+                var state = pod.api().pollLock(lock, POLL_TIMEOUT);
                 var token = state.fencingToken();
-                saw(new Sample(
+                addSample(new Sample(
                         pod.name(),
-                        sentAt,
+                        sentAtNanos,
                         System.nanoTime(),
                         state.held(),
                         token == null ? 0 : token,
@@ -99,13 +99,13 @@ final class HolderWatch implements AutoCloseable {
             } catch (IOException _) {
                 // The pod is dead, frozen or starting. A missing response proves nothing, so no sample is recorded.
             }
-            LockSupport.parkNanos(sentAt + interval.toNanos() - System.nanoTime());
+            LockSupport.parkNanos(sentAtNanos + pollInterval.toNanos() - System.nanoTime());
         }
     }
 
     /** Switches between normal polling and the fast polling that is used while the lock changes holders. */
-    void sampleOften(boolean often) {
-        interval = often ? TIGHT : CALM;
+    void setFastPolling(boolean fast) {
+        pollInterval = fast ? FAST_POLL_INTERVAL : NORMAL_POLL_INTERVAL;
     }
 
     @Override
@@ -113,82 +113,82 @@ final class HolderWatch implements AutoCloseable {
         closed = true;
     }
 
-    synchronized void saw(Sample sample) {
+    synchronized void addSample(Sample sample) {
         samples.add(sample);
     }
 
     /** Records that a pod is about to be killed or frozen, so that it cannot release the lock. */
-    synchronized void silenced(String pod, long at) {
-        silencedAt.computeIfAbsent(pod, _ -> new ArrayList<>()).add(at);
+    synchronized void recordFault(String pod, long faultNanos) {
+        faultNanosByPod.computeIfAbsent(pod, _ -> new ArrayList<>()).add(faultNanos);
     }
 
-    synchronized int count() {
+    synchronized int sampleCount() {
         return samples.size();
     }
 
-    synchronized List<Sample> after(int position, Predicate<Sample> wanted) {
-        return samples.subList(position, samples.size()).stream().filter(wanted).toList();
+    synchronized List<Sample> samplesFrom(int fromIndex, Predicate<Sample> filter) {
+        return samples.subList(fromIndex, samples.size()).stream().filter(filter).toList();
     }
 
     /**
-     * Waits for the first matching sample from the given index on. It times out only five seconds after {@code atMost},
+     * Waits for the first matching sample from the given index on. It times out only five seconds after {@code expectedWithin},
      * so that the caller can still report how long an overdue response took.
      */
-    Sample await(String what, int position, Duration atMost, Predicate<Sample> wanted) throws LocalFailure {
-        var deadline = System.nanoTime() + atMost.plusSeconds(5).toNanos();
+    Sample awaitSample(String what, int fromIndex, Duration expectedWithin, Predicate<Sample> filter) throws LauncherException {
+        var deadline = System.nanoTime() + expectedWithin.plusSeconds(5).toNanos();
         while (System.nanoTime() - deadline < 0) {
-            var found = after(position, wanted);
+            var found = samplesFrom(fromIndex, filter);
             if (!found.isEmpty()) {
                 return found.getFirst();
             }
-            Program.pause(Duration.ofMillis(2));
+            RestartableProcess.sleep(Duration.ofMillis(2));
         }
-        throw new LocalFailure("timed out waiting for " + what);
+        throw new LauncherException("timed out waiting for " + what);
     }
 
     /** Returns the terms that the samples show, in the order of their first samples. */
-    synchronized List<Hold> holds() {
+    synchronized List<ProvenTerm> provenTerms() {
         var byToken = new LinkedHashMap<List<Object>, List<Sample>>();
         samples.stream()
                 .filter(Sample::held)
                 .forEach(
                         sample -> byToken.computeIfAbsent(List.of(sample.pod(), sample.token()), _ -> new ArrayList<>())
                                 .add(sample));
-        return byToken.values().stream().map(this::hold).toList();
+        return byToken.values().stream().map(this::toProvenTerm).toList();
     }
 
-    private Hold hold(List<Sample> seen) {
+    private ProvenTerm toProvenTerm(List<Sample> seen) {
         var first = seen.getFirst();
         var last = seen.getLast();
-        var promisedUntil = last.sentAt() + last.validFor().toNanos();
-        var until = wasSilencedWithin(last, promisedUntil) ? promisedUntil : last.sentAt();
-        return new Hold(first.pod(), first.token(), first.sentAt(), first.receivedAt(), until);
+        var validUntilNanos = last.sentAtNanos() + last.validFor().toNanos();
+        var until = hadFaultWhileValid(last, validUntilNanos) ? validUntilNanos : last.sentAtNanos();
+        return new ProvenTerm(first.pod(), first.token(), first.sentAtNanos(), first.receivedAtNanos(), until);
     }
 
     /**
      * Whether the pod was killed or frozen while its last response was still valid, with no other response in between.
      */
-    private boolean wasSilencedWithin(Sample last, long promisedUntil) {
-        return silencedAt.getOrDefault(last.pod(), List.of()).stream()
-                .filter(at -> at - last.sentAt() > 0 && at - promisedUntil < 0)
-                .anyMatch(at -> samples.stream()
+    private boolean hadFaultWhileValid(Sample last, long validUntilNanos) {
+        return faultNanosByPod.getOrDefault(last.pod(), List.of()).stream()
+                .filter(faultNanos -> faultNanos - last.sentAtNanos() > 0 && faultNanos - validUntilNanos < 0)
+                .anyMatch(faultNanos -> samples.stream()
                         .filter(sample -> sample.pod().equals(last.pod()))
-                        .noneMatch(sample -> sample.sentAt() - last.sentAt() > 0 && sample.receivedAt() - at < 0));
+                        .noneMatch(sample -> sample.sentAtNanos() - last.sentAtNanos() > 0 && sample.receivedAtNanos() - faultNanos < 0));
     }
 
     /** Returns a message for each violated guarantee, or an empty list if there is none. */
     List<String> violations() {
-        var holds = holds();
+        var provenTerms = provenTerms();
         var violations = new ArrayList<String>();
-        for (int i = 0; i < holds.size(); i++) {
-            for (int j = i + 1; j < holds.size(); j++) {
-                violation(holds.get(i), holds.get(j)).ifPresent(violations::add);
+        for (int i = 0; i < provenTerms.size(); i++) {
+            for (int j = i + 1; j < provenTerms.size(); j++) {
+                violation(provenTerms.get(i), provenTerms.get(j)).ifPresent(violations::add);
             }
         }
         return violations;
     }
 
-    private static Optional<String> violation(Hold one, Hold other) {
+    private static Optional<String> violation(ProvenTerm one, ProvenTerm other) {
         if (one.token() == other.token()) {
             return Optional.of(one.pod() + " and " + other.pod() + " both had token " + one.token());
         }
@@ -196,7 +196,7 @@ final class HolderWatch implements AutoCloseable {
             return Optional.of("%s (token %d) and %s (token %d) held at the same time"
                     .formatted(one.pod(), one.token(), other.pod(), other.token()));
         }
-        if (one.contradictsOrderOf(other) || other.contradictsOrderOf(one)) {
+        if (one.violatesTokenOrderWith(other) || other.violatesTokenOrderWith(one)) {
             return Optional.of("tokens did not rise: %d of %s and %d of %s"
                     .formatted(one.token(), one.pod(), other.token(), other.pod()));
         }

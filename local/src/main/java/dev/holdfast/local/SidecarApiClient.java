@@ -15,26 +15,26 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A client for the HTTP API of one sidecar. It reads the response on the calling thread and keeps the connection open.
- * So timestamps taken around a call are close to the real request and response times, which {@link HolderWatch} relies
+ * So timestamps taken around a call are close to the real request and response times, which {@link MutualExclusionMonitor} relies
  * on.
  */
-record SidecarApi(int port) {
-    private static final ObjectMapper JSON = new ObjectMapper();
+record SidecarApiClient(int port) {
+    private static final ObjectMapper JSON_MAPPER = new ObjectMapper();
 
     /**
      * A shard that a pod owns.
      *
      * @param leaving whether the shard is being handed over. The pod still owns it until that completes.
      */
-    record ListedShard(int shard, long fencingToken, boolean leaving) {}
+    record OwnedShard(int shard, long fencingToken, boolean leaving) {}
 
     /**
      * The state of one lock, as a sidecar reports it.
      *
-     * @param of the lock's total number of shards; 0 unless its mode is Shards
+     * @param shardCount the lock's total number of shards; 0 unless its mode is Shards
      * @param shards the shards that this pod owns, sorted by shard number
      */
-    record LockAnswer(
+    record LockStateResponse(
             String lock,
             String state,
             boolean held,
@@ -44,11 +44,11 @@ record SidecarApi(int port) {
             int nodesReachable,
             @Nullable Integer slot,
             boolean handingOver,
-            int of,
-            List<ListedShard> shards) {
+            int shardCount,
+            List<OwnedShard> shards) {
 
         /** Creates the state of a lock that has no shards. */
-        LockAnswer(
+        LockStateResponse(
                 String lock,
                 String state,
                 boolean held,
@@ -74,10 +74,10 @@ record SidecarApi(int port) {
             return state.equals("Following") || state.equals("Serving");
         }
 
-        private static LockAnswer read(JsonNode json) {
+        private static LockStateResponse fromJson(JsonNode json) {
             var token = json.path("fencingToken");
             var holder = json.path("holder").path("pod");
-            return new LockAnswer(
+            return new LockStateResponse(
                     json.path("lock").asText(),
                     json.path("state").asText(),
                     json.path("held").asBoolean(),
@@ -88,14 +88,14 @@ record SidecarApi(int port) {
                     json.has("slot") ? Integer.valueOf(json.path("slot").asInt()) : null,
                     json.path("handingOver").asBoolean(),
                     json.path("of").asInt(),
-                    Stream.concat(listed(json.path("shards"), false), listed(json.path("leaving"), true))
-                            .sorted(Comparator.comparingInt(ListedShard::shard))
+                    Stream.concat(parseShards(json.path("shards"), false), parseShards(json.path("leaving"), true))
+                            .sorted(Comparator.comparingInt(OwnedShard::shard))
                             .toList());
         }
 
-        private static Stream<ListedShard> listed(JsonNode shards, boolean leaving) {
+        private static Stream<OwnedShard> parseShards(JsonNode shards, boolean leaving) {
             return shards.valueStream()
-                    .map(each -> new ListedShard(
+                    .map(each -> new OwnedShard(
                             each.path("shard").asInt(),
                             each.path("fencingToken").asLong(),
                             leaving));
@@ -112,15 +112,15 @@ record SidecarApi(int port) {
     }
 
     /**
-     * Reads a lock's state without side effects. Unlike {@link #lock}, it grants no validity, and does not make the pod
+     * Reads a lock's state without side effects. Unlike {@link #pollLock}, it grants no validity, and does not make the pod
      * a candidate for shards.
      */
-    LockAnswer status(String lock, Duration timeout) throws IOException {
-        return LockAnswer.read(JSON.readTree(send("/v1/locks/" + lock + "/status", null, timeout)));
+    LockStateResponse readStatus(String lock, Duration timeout) throws IOException {
+        return LockStateResponse.fromJson(JSON_MAPPER.readTree(send("/v1/locks/" + lock + "/status", null, timeout)));
     }
 
-    LockAnswer lock(String lock, Duration timeout) throws IOException {
-        return LockAnswer.read(JSON.readTree(send("/v1/locks/" + lock, null, timeout)));
+    LockStateResponse pollLock(String lock, Duration timeout) throws IOException {
+        return LockStateResponse.fromJson(JSON_MAPPER.readTree(send("/v1/locks/" + lock, null, timeout)));
     }
 
     /** Asks the pod to hand over the lock. The pod releases it once the validity that it last granted has expired. */
@@ -151,11 +151,11 @@ record SidecarApi(int port) {
         }
         int status = connection.getResponseCode();
         try (var input = status < 400 ? connection.getInputStream() : connection.getErrorStream()) {
-            var answer = input == null ? "" : new String(input.readAllBytes(), StandardCharsets.UTF_8);
+            var responseBody = input == null ? "" : new String(input.readAllBytes(), StandardCharsets.UTF_8);
             if (status / 100 != 2) {
-                throw new IOException(uri + " answers " + status + ": " + answer);
+                throw new IOException(uri + " answers " + status + ": " + responseBody);
             }
-            return answer;
+            return responseBody;
         }
     }
 }

@@ -27,26 +27,26 @@ import java.util.regex.Pattern;
  * Serves the web UI of {@code kubectl holdfast ui}, and the stream of lock snapshots that it displays, on loopback
  * only.
  */
-final class PageServer implements AutoCloseable {
-    private static final Duration BETWEEN_PICTURES = Duration.ofMillis(250);
+final class WebUiServer implements AutoCloseable {
+    private static final Duration SNAPSHOT_INTERVAL = Duration.ofMillis(250);
 
-    private static final Pattern LOCAL_HOST = Pattern.compile("(?i)(localhost|127\\.0\\.0\\.1)(:\\d+)?");
-    private static final Pattern FILE = Pattern.compile("/([a-z-]+\\.(html|css|js|svg))");
-    private static final Pattern NAMESPACE = Pattern.compile("(?:^|&)namespace=([^&]+)");
-    private static final Map<String, String> TYPES =
+    private static final Pattern ALLOWED_HOST_HEADER = Pattern.compile("(?i)(localhost|127\\.0\\.0\\.1)(:\\d+)?");
+    private static final Pattern STATIC_FILE_PATH = Pattern.compile("/([a-z-]+\\.(html|css|js|svg))");
+    private static final Pattern NAMESPACE_QUERY_PARAMETER = Pattern.compile("(?:^|&)namespace=([^&]+)");
+    private static final Map<String, String> CONTENT_TYPE_BY_EXTENSION =
             Map.of("html", "text/html", "css", "text/css", "js", "text/javascript", "svg", "image/svg+xml");
 
     private final HttpServer server;
-    private final Supplier<List<ShownLock>> locks;
-    private final ObjectMapper json = new ObjectMapper()
+    private final Supplier<List<WebUiLock>> lockSnapshots;
+    private final ObjectMapper jsonMapper = new ObjectMapper()
             .registerModule(new SimpleModule().addSerializer(Instant.class, ToStringSerializer.instance))
             .setDefaultPropertyInclusion(JsonInclude.Include.NON_NULL);
 
     /**
      * Starts the server. If the requested port is taken, it uses any free one, because no program depends on this port.
      */
-    PageServer(int port, Supplier<List<ShownLock>> locks) throws IOException {
-        this.locks = locks;
+    WebUiServer(int port, Supplier<List<WebUiLock>> lockSnapshots) throws IOException {
+        this.lockSnapshots = lockSnapshots;
         server = listen(port);
         server.setExecutor(request -> Thread.ofVirtual().name("page").start(request));
         server.createContext("/", this::handle);
@@ -74,29 +74,29 @@ final class PageServer implements AutoCloseable {
             headers.set("Content-Security-Policy", "frame-ancestors 'none'");
             var host = Objects.requireNonNullElse(exchange.getRequestHeaders().getFirst("Host"), "");
             var path = Objects.requireNonNullElse(exchange.getRequestURI().getRawPath(), "");
-            var file = FILE.matcher(path.equals("/") ? "/index.html" : path);
-            if (!LOCAL_HOST.matcher(host).matches()) {
+            var file = STATIC_FILE_PATH.matcher(path.equals("/") ? "/index.html" : path);
+            if (!ALLOWED_HOST_HEADER.matcher(host).matches()) {
                 // Prevents DNS rebinding, in which a foreign site points its own host name at this machine.
-                refuse(exchange, HTTP_FORBIDDEN, "open the page as " + url());
+                sendError(exchange, HTTP_FORBIDDEN, "open the page as " + url());
             } else if (!exchange.getRequestMethod().equals("GET")) {
                 headers.set("Allow", "GET");
-                refuse(exchange, HTTP_BAD_METHOD, "the page only reads");
+                sendError(exchange, HTTP_BAD_METHOD, "the page only reads");
             } else if (file.matches()) {
-                file(exchange, file.group(1), TYPES.get(file.group(2)) + "; charset=utf-8");
+                serveStaticFile(exchange, file.group(1), CONTENT_TYPE_BY_EXTENSION.get(file.group(2)) + "; charset=utf-8");
             } else if (path.equals("/pictures")) {
-                pictures(exchange);
+                streamSnapshots(exchange);
             } else {
-                notFound(exchange);
+                sendNotFound(exchange);
             }
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         }
     }
 
-    private void file(HttpExchange exchange, String name, String type) throws IOException {
-        try (var content = PageServer.class.getResourceAsStream("page/" + name)) {
+    private void serveStaticFile(HttpExchange exchange, String name, String type) throws IOException {
+        try (var content = WebUiServer.class.getResourceAsStream("page/" + name)) {
             if (content == null) {
-                notFound(exchange);
+                sendNotFound(exchange);
             } else {
                 send(exchange, HTTP_OK, type, content.readAllBytes());
             }
@@ -107,33 +107,33 @@ final class PageServer implements AutoCloseable {
      * Streams snapshots of the locks, one line of JSON each. Runs until the browser or this server closes the
      * connection, which causes an IOException.
      */
-    private void pictures(HttpExchange exchange) throws IOException, InterruptedException {
-        var asked = NAMESPACE.matcher(
+    private void streamSnapshots(HttpExchange exchange) throws IOException, InterruptedException {
+        var namespaceMatcher = NAMESPACE_QUERY_PARAMETER.matcher(
                 Objects.requireNonNullElse(exchange.getRequestURI().getRawQuery(), ""));
-        var namespace = asked.find() ? asked.group(1) : null;
+        var namespace = namespaceMatcher.find() ? namespaceMatcher.group(1) : null;
         exchange.getResponseHeaders().set("Content-Type", "application/x-ndjson");
         exchange.sendResponseHeaders(HTTP_OK, 0);
         var out = exchange.getResponseBody();
         while (true) {
-            var byKey = new TreeMap<String, ShownLock>();
-            for (var lock : locks.get()) {
+            var byKey = new TreeMap<String, WebUiLock>();
+            for (var lock : lockSnapshots.get()) {
                 if (namespace == null || namespace.equals(lock.namespace())) {
                     byKey.put(lock.namespace() + "/" + lock.name(), lock);
                 }
             }
-            out.write(json.writeValueAsBytes(Map.of("now", Instant.now(), "locks", byKey)));
+            out.write(jsonMapper.writeValueAsBytes(Map.of("now", Instant.now(), "locks", byKey)));
             out.write('\n');
             out.flush();
-            Thread.sleep(BETWEEN_PICTURES);
+            Thread.sleep(SNAPSHOT_INTERVAL);
         }
     }
 
-    private void notFound(HttpExchange exchange) throws IOException {
-        refuse(exchange, HTTP_NOT_FOUND, "this port serves only the page; open " + url());
+    private void sendNotFound(HttpExchange exchange) throws IOException {
+        sendError(exchange, HTTP_NOT_FOUND, "this port serves only the page; open " + url());
     }
 
-    private void refuse(HttpExchange exchange, int code, String message) throws IOException {
-        send(exchange, code, "application/json", json.writeValueAsBytes(Map.of("code", code, "message", message)));
+    private void sendError(HttpExchange exchange, int code, String message) throws IOException {
+        send(exchange, code, "application/json", jsonMapper.writeValueAsBytes(Map.of("code", code, "message", message)));
     }
 
     private static void send(HttpExchange exchange, int code, String type, byte[] body) throws IOException {

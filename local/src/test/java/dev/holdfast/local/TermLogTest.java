@@ -2,19 +2,19 @@ package dev.holdfast.local;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.local.LiveTable.TableRow;
-import dev.holdfast.local.SidecarApi.LockAnswer;
-import dev.holdfast.local.TurnLog.SeenTurn;
+import dev.holdfast.local.LiveTable.PodLockState;
+import dev.holdfast.local.SidecarApiClient.LockStateResponse;
+import dev.holdfast.local.TermLog.ObservedTerm;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-class TurnLogTest {
+class TermLogTest {
     private static final Duration PROMISE = Duration.ofSeconds(3);
 
-    private final TurnLog log = new TurnLog(PROMISE);
+    private final TermLog log = new TermLog(PROMISE);
 
     @Test
     void eachEndHasItsReason() {
@@ -25,7 +25,7 @@ class TurnLogTest {
         at(4, row("a", "NoQuorum", null, null, false), follows("b"));
 
         assertThat(turns()).containsExactly("a 0-1 Released", "b 1-3 HandedOver", "a 3-4 LostQuorum");
-        assertThat(log.holders()).isEmpty();
+        assertThat(log.currentTerms()).isEmpty();
     }
 
     @Test
@@ -54,7 +54,7 @@ class TurnLogTest {
         at(10, holds("a", 1));
 
         assertThat(turns()).containsExactly("a 0-");
-        assertThat(log.transitions()).isOne();
+        assertThat(log.termCount()).isOne();
     }
 
     /** The answers of one look are true at different instants. */
@@ -73,40 +73,40 @@ class TurnLogTest {
         }
 
         assertThat(turns()).hasSize(20).startsWith("a 1-", "b 12-13 Released").endsWith("b 30-");
-        assertThat(log.transitions()).isEqualTo(31);
+        assertThat(log.termCount()).isEqualTo(31);
     }
 
-    private void at(long second, TableRow... rows) {
-        log.saw(List.of(rows), Instant.ofEpochSecond(second));
+    private void at(long second, PodLockState... rows) {
+        log.updateFromPoll(List.of(rows), Instant.ofEpochSecond(second));
     }
 
     private List<String> turns() {
-        return log.turns().stream().map(TurnLogTest::text).toList();
+        return log.terms().stream().map(TermLogTest::text).toList();
     }
 
-    private static String text(SeenTurn turn) {
+    private static String text(ObservedTerm turn) {
         var until = turn.until();
         return turn.pod() + " " + turn.since().getEpochSecond() + "-"
                 + (until == null ? "" : until.getEpochSecond() + " " + turn.ended());
     }
 
-    private static TableRow holds(String pod, long token) {
+    private static PodLockState holds(String pod, long token) {
         return row(pod, "Leading", token, null, false);
     }
 
-    private static TableRow follows(String pod) {
+    private static PodLockState follows(String pod) {
         return row(pod, "Following", null, null, false);
     }
 
-    private static TableRow silent(String pod) {
-        return new TableRow(pod, "payments", null);
+    private static PodLockState silent(String pod) {
+        return new PodLockState(pod, "payments", null);
     }
 
-    private static TableRow row(
+    private static PodLockState row(
             String pod, String state, @Nullable Long token, @Nullable Integer slot, boolean handingOver) {
-        return new TableRow(
+        return new PodLockState(
                 pod,
                 "payments",
-                new LockAnswer("payments", state, token != null, token, PROMISE, null, 3, slot, handingOver));
+                new LockStateResponse("payments", state, token != null, token, PROMISE, null, 3, slot, handingOver));
     }
 }

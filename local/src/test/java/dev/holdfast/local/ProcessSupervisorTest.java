@@ -18,7 +18,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Uses real processes. */
-class ProcessesTest {
+class ProcessSupervisorTest {
     @ParameterizedTest
     @ValueSource(strings = {"KILL", "TERM", "INT", "HUP"})
     void noProcessOutlivesTheLauncher(String signal) throws Exception {
@@ -37,56 +37,56 @@ class ProcessesTest {
         var output = new BufferedReader(new InputStreamReader(launcher.getInputStream(), StandardCharsets.UTF_8));
         var words = output.readLine().split(" ");
         var children = List.of(Long.parseLong(words[1]), Long.parseLong(words[2]));
-        assertThat(children).allMatch(ProcessesTest::isAlive);
+        assertThat(children).allMatch(ProcessSupervisorTest::isAlive);
 
         Signals.send(signal, launcher);
 
         await().atMost(Duration.ofSeconds(5)).untilAsserted(() -> {
             assertThat(launcher.isAlive()).isFalse();
-            assertThat(children).noneMatch(ProcessesTest::isAlive);
+            assertThat(children).noneMatch(ProcessSupervisorTest::isAlive);
             assertThat(Path.of(words[0])).doesNotExist();
         });
     }
 
     @Test
     void closingKillsFrozenProcesses() throws Exception {
-        var processes = new Processes();
-        var child = new Program(processes, "frozen", List.of("sleep", "600"), Map.of());
+        var processSupervisor = new ProcessSupervisor();
+        var child = new RestartableProcess(processSupervisor, "frozen", List.of("sleep", "600"), Map.of());
         child.start();
         await().until(() ->
-                Files.exists(processes.directory().resolve("processes").resolve(Long.toString(child.pid()))));
+                Files.exists(processSupervisor.directory().resolve("processes").resolve(Long.toString(child.pid()))));
         child.freeze();
 
-        processes.close();
+        processSupervisor.close();
 
         await().atMost(Duration.ofSeconds(5)).until(() -> !child.isAlive());
-        assertThat(processes.directory()).doesNotExist();
+        assertThat(processSupervisor.directory()).doesNotExist();
     }
 
     @Test
     void keepsLogsOnRequest() throws Exception {
-        var processes = new Processes();
-        var child = new Program(processes, "speaker", List.of("echo", "last words"), Map.of());
+        var processSupervisor = new ProcessSupervisor();
+        var child = new RestartableProcess(processSupervisor, "speaker", List.of("echo", "last words"), Map.of());
         child.start();
         child.onExit().join();
 
-        processes.keepLogs();
-        processes.close();
+        processSupervisor.keepLogs();
+        processSupervisor.close();
 
         assertThat(child.lastLogLine()).isEqualTo("last words");
-        Files.delete(processes.directory().resolve("speaker.log"));
-        Files.delete(processes.directory());
+        Files.delete(processSupervisor.directory().resolve("speaker.log"));
+        Files.delete(processSupervisor.directory());
     }
 
     @Test
     void forgetsADeadProcess() throws Exception {
-        try (var processes = new Processes()) {
-            var child = new Program(processes, "short", List.of("true"), Map.of());
+        try (var processSupervisor = new ProcessSupervisor()) {
+            var child = new RestartableProcess(processSupervisor, "short", List.of("true"), Map.of());
             child.start();
             child.onExit().join();
 
             await().until(() -> {
-                try (var registered = Files.list(processes.directory().resolve("processes"))) {
+                try (var registered = Files.list(processSupervisor.directory().resolve("processes"))) {
                     return registered.findAny().isEmpty();
                 }
             });

@@ -4,10 +4,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
-import dev.holdfast.local.ShownLock.LockVerdict;
-import dev.holdfast.local.ShownLock.ShownRedis;
-import dev.holdfast.local.ShownLock.ShownTurn;
-import dev.holdfast.local.TurnLog.SeenTurn;
+import dev.holdfast.local.WebUiLock.LockVerdict;
+import dev.holdfast.local.WebUiLock.WebUiNodeSet;
+import dev.holdfast.local.WebUiLock.WebUiTerm;
+import dev.holdfast.local.TermLog.ObservedTerm;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -26,16 +26,16 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 @Timeout(60)
-class PageServerTest {
+class WebUiServerTest {
     private static final Path PAGE = Path.of("../clients/kubectl/internal/ui/page");
 
-    private volatile List<ShownLock> locks = List.of();
-    private PageServer server;
+    private volatile List<WebUiLock> locks = List.of();
+    private WebUiServer server;
     private int port;
 
     @BeforeEach
     void start() throws Exception {
-        server = new PageServer(new Ports().free(), () -> locks);
+        server = new WebUiServer(new Ports().allocate(), () -> locks);
         port = URI.create(server.url()).getPort();
     }
 
@@ -72,7 +72,7 @@ class PageServerTest {
 
     @Test
     void takesAnotherPortIfItsOwnIsTaken() throws IOException {
-        try (var second = new PageServer(port, List::of)) {
+        try (var second = new WebUiServer(port, List::of)) {
             assertThat(second.url()).isNotEqualTo(server.url());
             assertThat(URI.create(second.url())
                             .toURL()
@@ -107,9 +107,9 @@ class PageServerTest {
         }
     }
 
-    private static ShownLock lock(String namespace, String why) {
-        var turn = new SeenTurn("a", null, 7, Instant.EPOCH, null, null);
-        return new ShownLock(
+    private static WebUiLock lock(String namespace, String why) {
+        var turn = new ObservedTerm("a", null, 7, Instant.EPOCH, null, null);
+        return new WebUiLock(
                 namespace,
                 "pay",
                 Instant.EPOCH,
@@ -118,17 +118,17 @@ class PageServerTest {
                 "10s",
                 "0s",
                 false,
-                new LockVerdict(ShownLock.Group.FINE, why),
+                new LockVerdict(WebUiLock.Group.FINE, why),
                 0,
                 List.of(),
                 null,
                 List.of(turn),
                 Instant.EPOCH,
                 null,
-                List.of(new ShownTurn(turn, 3L)),
+                List.of(new WebUiTerm(turn, 3L)),
                 1,
                 null,
-                new ShownRedis(null, "", 2, List.of()));
+                new WebUiNodeSet(null, "", 2, List.of()));
     }
 
     private String ask(String request, String host) throws IOException {

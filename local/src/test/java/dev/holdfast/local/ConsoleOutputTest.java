@@ -7,17 +7,17 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import org.junit.jupiter.api.Test;
 
-class ScreenTest {
+class ConsoleOutputTest {
     private final ByteArrayOutputStream output = new ByteArrayOutputStream();
 
     @Test
     void printsPlainAsciiWithoutUnicode() {
-        var screen = screen(80, false);
+        var consoleOutput = screen(80, false);
 
-        screen.step("kill -9 pod-1");
-        screen.done("pod-0 holds");
-        screen.step("freeze pod-0");
-        screen.failed("no pod took over");
+        consoleOutput.printStep("kill -9 pod-1");
+        consoleOutput.printSuccess("pod-0 holds");
+        consoleOutput.printStep("freeze pod-0");
+        consoleOutput.printFailure("no pod took over");
 
         assertThat(output.toString(StandardCharsets.UTF_8)).isEqualTo("""
                   kill -9 pod-1           ok pod-0 holds
@@ -27,10 +27,10 @@ class ScreenTest {
 
     @Test
     void narrowTerminalShowsTheOutcomeBelowTheStep() {
-        var screen = screen(60, true);
+        var consoleOutput = screen(60, true);
 
-        screen.step("kill -9 pod-1");
-        screen.done("pod-0 holds");
+        consoleOutput.printStep("kill -9 pod-1");
+        consoleOutput.printSuccess("pod-0 holds");
 
         assertThat(output.toString(StandardCharsets.UTF_8)).isEqualTo("""
                   kill -9 pod-1
@@ -38,7 +38,7 @@ class ScreenTest {
                 """);
     }
 
-    private Screen screen(int columns, boolean unicode) {
-        return new Screen(new PrintStream(output, true, StandardCharsets.UTF_8), true, false, unicode, columns);
+    private ConsoleOutput screen(int columns, boolean unicode) {
+        return new ConsoleOutput(new PrintStream(output, true, StandardCharsets.UTF_8), true, false, unicode, columns);
     }
 }

@@ -22,8 +22,8 @@ import java.util.concurrent.TimeUnit;
  * the PID directory is gone. The watchdog renames that directory first, so no child can escape between its start and
  * its registration.
  */
-final class Processes implements AutoCloseable {
-    private static final String WATCHDOG = """
+final class ProcessSupervisor implements AutoCloseable {
+    private static final String WATCHDOG_SCRIPT = """
         trap '' INT TERM HUP
         run=$1
         while read -r word; do keep=$word; done
@@ -36,27 +36,27 @@ final class Processes implements AutoCloseable {
      * A shell script that registers its own PID and then runs the program. The program keeps that PID, because
      * {@code exec} replaces the shell without forking.
      */
-    private static final String REGISTER_AND_RUN = "register=$1; shift; : > \"$register/$$\" && exec \"$@\"";
+    private static final String REGISTER_AND_EXEC_SCRIPT = "register=$1; shift; : > \"$register/$$\" && exec \"$@\"";
 
     private final Path directory;
-    private final Path register;
-    private final List<String> ownSession = ownSession();
+    private final Path pidDirectory;
+    private final List<String> newSessionPrefix = findNewSessionPrefix();
     private final Process watchdog;
     private volatile boolean closed;
 
-    Processes() throws LocalFailure {
+    ProcessSupervisor() throws LauncherException {
         try {
-            var onlyMine = PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
-            directory = Files.createTempDirectory("holdfast-", onlyMine);
-            register = Files.createDirectory(directory.resolve("processes"));
-            var command = new ArrayList<>(ownSession);
-            command.addAll(List.of("bash", "-c", WATCHDOG, "holdfast-watchdog", directory.toString()));
+            var ownerOnly = PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
+            directory = Files.createTempDirectory("holdfast-", ownerOnly);
+            pidDirectory = Files.createDirectory(directory.resolve("processes"));
+            var command = new ArrayList<>(newSessionPrefix);
+            command.addAll(List.of("bash", "-c", WATCHDOG_SCRIPT, "holdfast-watchdog", directory.toString()));
             watchdog = new ProcessBuilder(command)
                     .redirectOutput(ProcessBuilder.Redirect.DISCARD)
                     .redirectError(ProcessBuilder.Redirect.DISCARD)
                     .start();
         } catch (IOException e) {
-            throw new LocalFailure("cannot start processes here: " + e.getMessage());
+            throw new LauncherException("cannot start processes here: " + e.getMessage());
         }
     }
 
@@ -66,12 +66,12 @@ final class Processes implements AutoCloseable {
     }
 
     /** Starts a process outside the terminal's process group, so that Ctrl-C reaches only the launcher. */
-    Process start(ProcessBuilder program, Path log) throws LocalFailure {
+    Process start(ProcessBuilder program, Path log) throws LauncherException {
         if (closed) {
-            throw new LocalFailure("shutting down");
+            throw new LauncherException("shutting down");
         }
-        var command = new ArrayList<>(List.of("bash", "-c", REGISTER_AND_RUN, "holdfast-start", register.toString()));
-        command.addAll(ownSession);
+        var command = new ArrayList<>(List.of("bash", "-c", REGISTER_AND_EXEC_SCRIPT, "holdfast-start", pidDirectory.toString()));
+        command.addAll(newSessionPrefix);
         command.addAll(program.command());
         try {
             var process = program.command(command)
@@ -83,13 +83,13 @@ final class Processes implements AutoCloseable {
             process.onExit().thenAccept(ended -> unregister(ended.pid()));
             return process;
         } catch (IOException e) {
-            throw new LocalFailure("cannot start " + program.command().getLast() + ": " + e.getMessage());
+            throw new LauncherException("cannot start " + program.command().getLast() + ": " + e.getMessage());
         }
     }
 
     private void unregister(long pid) {
         try {
-            Files.deleteIfExists(register.resolve(Long.toString(pid)));
+            Files.deleteIfExists(pidDirectory.resolve(Long.toString(pid)));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -123,7 +123,7 @@ final class Processes implements AutoCloseable {
      * Returns the command prefix that runs a program in a new session without forking. It falls back to Perl, because
      * macOS has no {@code setsid}, and is empty if neither is installed.
      */
-    private static List<String> ownSession() {
+    private static List<String> findNewSessionPrefix() {
         if (isOnPath("setsid")) {
             return List.of("setsid");
         }

@@ -2,7 +2,7 @@ package dev.holdfast.local;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
-import dev.holdfast.local.TurnLog.SeenTurn;
+import dev.holdfast.local.TermLog.ObservedTerm;
 import java.time.Instant;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * @param transitions how many terms have begun
  * @param shards the state of the shards, or null unless the mode is Shards
  */
-record ShownLock(
+record WebUiLock(
         String namespace,
         String name,
         Instant created,
@@ -33,13 +33,13 @@ record ShownLock(
         long standby,
         List<PodVerdict> pods,
         @Nullable String preferred,
-        List<SeenTurn> holders,
+        List<ObservedTerm> holders,
         Instant freeSince,
         @Nullable Instant pausedSince,
-        List<ShownTurn> turns,
+        List<WebUiTerm> turns,
         long transitions,
-        @Nullable ShownShards shards,
-        ShownRedis redis) {
+        @Nullable WebUiShards shards,
+        WebUiNodeSet redis) {
 
     /**
      * The overall health of a lock, by which the web UI groups locks. The JSON values match those of the kubectl
@@ -98,7 +98,7 @@ record ShownLock(
      *
      * @param gapSeconds how long the slot had no holder before this term, or null if that is unknown
      */
-    record ShownTurn(@JsonUnwrapped SeenTurn turn, @Nullable Long gapSeconds) {}
+    record WebUiTerm(@JsonUnwrapped ObservedTerm turn, @Nullable Long gapSeconds) {}
 
     /**
      * The state of a lock's shards.
@@ -106,7 +106,7 @@ record ShownLock(
      * @param of the total number of shards
      * @param restless the flapping shards, which change owners suspiciously often
      */
-    record ShownShards(int of, List<Integer> withoutOwner, List<Integer> restless) {}
+    record WebUiShards(int of, List<Integer> withoutOwner, List<Integer> restless) {}
 
     /**
      * The state of the lock's Redis nodes.
@@ -114,7 +114,7 @@ record ShownLock(
      * @param nodeSet the name of the node set, or null for the default set
      * @param votes a summary such as "2 of 3 Redis nodes vote"
      */
-    record ShownRedis(@Nullable String nodeSet, String votes, int quorum, List<ShownNode> nodes) {}
+    record WebUiNodeSet(@Nullable String nodeSet, String votes, int quorum, List<WebUiRedisNode> nodes) {}
 
-    record ShownNode(String name, String state, @Nullable String reason) {}
+    record WebUiRedisNode(String name, String state, @Nullable String reason) {}
 }

@@ -1,0 +1,97 @@
+package dev.holdfast.local;
+
+import dev.holdfast.local.DeclaredResources.DeclaredNodeSet;
+import dev.holdfast.local.LiveTable.PodLockState;
+import dev.holdfast.local.LockDiagnosis.ObservedPod;
+import dev.holdfast.local.WebUiLock.WebUiRedisNode;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+
+/** Maintains the snapshots of the local locks that the web UI displays. */
+final class LockSnapshotStore {
+    /**
+     * The time between two inspections of the Redis nodes. A change in the number of voting nodes makes the next one
+     * due immediately.
+     */
+    private static final Duration NODE_INSPECTION_INTERVAL = Duration.ofSeconds(15);
+
+    private final Map<String, LockTermHistory> termHistoryByLock = new HashMap<>();
+    private final Map<DeclaredNodeSet, List<WebUiRedisNode>> inspectedNodesBySet = new ConcurrentHashMap<>();
+    private final Semaphore inspectionPermit = new Semaphore(1);
+    private final LocalCluster cluster;
+    private final Instant clusterStartedAt;
+    private volatile List<WebUiLock> snapshots = List.of();
+    private volatile Instant nextInspectionAt = Instant.EPOCH;
+
+    LockSnapshotStore(LocalCluster cluster, Instant clusterStartedAt) {
+        this.cluster = cluster;
+        this.clusterStartedAt = clusterStartedAt;
+    }
+
+    /** Rebuilds the snapshots from the latest poll of the pods. Must be called from a single thread. */
+    void updateFromPoll(List<PodLockState> rows, Instant now) {
+        var next = new ArrayList<WebUiLock>();
+        for (var lock : cluster.resources().locks()) {
+            var lockRows =
+                    rows.stream().filter(row -> row.lock().equals(lock.name())).toList();
+            var log = termHistoryByLock.computeIfAbsent(lock.name(), _ -> new LockTermHistory(lock.spec()));
+            log.updateFromPoll(lockRows, now);
+            var seen = lockRows.stream().map(this::toObservedPod).toList();
+            next.add(new LockDiagnosis(lock, cluster.nodeCountOf(lock.nodeSet()), log, seen, clusterStartedAt, now)
+                    .toSnapshot(inspectedNodesBySet.getOrDefault(lock.nodeSet(), List.of())));
+        }
+        if (!votingSummaries(next).equals(votingSummaries(snapshots))) {
+            nextInspectionAt = now;
+        }
+        snapshots = List.copyOf(next);
+    }
+
+    private ObservedPod toObservedPod(PodLockState row) {
+        var pod = cluster.pod(row.pod());
+        return new ObservedPod(pod.name(), pod.api(), pod.program().isAlive(), row.response());
+    }
+
+    private static List<String> votingSummaries(List<WebUiLock> locks) {
+        return locks.stream().map(lock -> lock.redis().votes()).toList();
+    }
+
+    /**
+     * Returns the latest snapshots, and starts an inspection of the Redis nodes if one is due, so that they are
+     * inspected only while the web UI is open. The inspection runs in the background, because it takes seconds if a
+     * Redis node is frozen. Thread-safe.
+     */
+    List<WebUiLock> latestSnapshots() {
+        if (Instant.now().isAfter(nextInspectionAt) && inspectionPermit.tryAcquire()) {
+            nextInspectionAt = Instant.now().plus(NODE_INSPECTION_INTERVAL);
+            Thread.ofVirtual().name("page-nodes").start(this::inspectRedisNodes);
+        }
+        return snapshots;
+    }
+
+    private void inspectRedisNodes() {
+        try {
+            cluster.resources().nodeSets().forEach(set -> inspectedNodesBySet.put(set, inspectRedisNodes(set)));
+        } finally {
+            inspectionPermit.release();
+        }
+    }
+
+    private List<WebUiRedisNode> inspectRedisNodes(DeclaredNodeSet set) {
+        return cluster.inspectNodes(set).stream()
+                .map(node -> new WebUiRedisNode(
+                        node.address(),
+                        switch (node.state()) {
+                            case VOTING -> "Voting";
+                            case QUARANTINED -> "Quarantined";
+                            case UNREACHABLE -> "Unreachable";
+                        },
+                        node.reason()))
+                .toList();
+    }
+}
