@@ -43,7 +43,7 @@ class CeleryBeatExampleTest {
         try (var cluster = ExampleCluster.of(Files.writeString(directory.resolve("lock.yaml"), lock), 2)) {
             for (var pod : cluster.pods()) {
                 var environment = Map.of("JOURNAL", journal.toString());
-                cluster.example("beat-" + pod.name(), pod, command, environment);
+                cluster.startExample("beat-" + pod.name(), pod, command, environment);
             }
             await().atMost(PATIENCE).until(() -> !Files.readAllLines(journal).isEmpty());
             var first = cluster.pod(Files.readAllLines(journal).getFirst().split(" ")[1]);

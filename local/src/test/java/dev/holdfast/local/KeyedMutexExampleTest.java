@@ -42,7 +42,7 @@ class KeyedMutexExampleTest {
         try (var cluster = ExampleCluster.of(FOLDER.resolve("lock.yaml"), 3)) {
             var command = List.of("bash", "-c", "exec >>\"$JOURNAL\"\n" + script());
             for (var pod : cluster.pods()) {
-                cluster.example("app-" + pod.name(), pod, command, Map.of("JOURNAL", journal.toString()));
+                cluster.startExample("app-" + pod.name(), pod, command, Map.of("JOURNAL", journal.toString()));
             }
             await().atMost(Duration.ofSeconds(60))
                     .until(() ->

@@ -28,7 +28,7 @@ class ReadmeProgramTest {
                     .until(cluster::rows, all -> all.stream().anyMatch(ReadmeProgramTest::holds));
             var standby = cluster.pods().get(holds(rows.getFirst()) ? 1 : 0);
 
-            var running = cluster.application(
+            var running = cluster.startApplication(
                     "readme", standby, List.of("python3", "-Buc", program), Map.of("PYTHONPATH", client));
 
             await().atMost(PATIENCE)

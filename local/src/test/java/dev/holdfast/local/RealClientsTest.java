@@ -275,7 +275,7 @@ class RealClientsTest {
     private RestartableProcess start(Pod pod, List<String> program, String... arguments) throws LauncherException {
         var command = new ArrayList<>(program);
         Collections.addAll(command, arguments);
-        var client = cluster.application("client-" + System.nanoTime(), pod, command, Map.of());
+        var client = cluster.startApplication("client-" + System.nanoTime(), pod, command, Map.of());
         clients.add(client);
         return client;
     }

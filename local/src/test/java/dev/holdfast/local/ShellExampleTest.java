@@ -50,7 +50,7 @@ class ShellExampleTest {
                         held(4, 9000, false))) {
             resource.await(0, "pod", 2);
 
-            assertThat(resource.after(0))
+            assertThat(resource.writesAfter(0))
                     .extracting(GuardedResource.Write::token)
                     .containsExactly(1L, 4L);
             assertThat(resignations).containsExactly("{\"fencingToken\":3}");

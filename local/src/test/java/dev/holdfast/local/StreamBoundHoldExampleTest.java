@@ -46,7 +46,7 @@ class StreamBoundHoldExampleTest {
         try (var cluster = ExampleCluster.of(FOLDER.resolve("lock.yaml"), 2)) {
             for (var pod : cluster.pods()) {
                 var command = List.of("bash", "-c", "exec >>\"$JOURNAL\"\n" + script);
-                cluster.application("print-" + pod.name(), pod, command, Map.of("JOURNAL", journal.toString()));
+                cluster.startApplication("print-" + pod.name(), pod, command, Map.of("JOURNAL", journal.toString()));
             }
             await().atMost(Duration.ofSeconds(60))
                     .until(() -> Files.exists(journal) && turns(journal).size() >= 5);

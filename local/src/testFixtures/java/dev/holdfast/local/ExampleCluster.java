@@ -92,7 +92,7 @@ final class ExampleCluster implements AutoCloseable {
     /**
      * Starts an application of a pod. It gets the address of the pod's sidecar, and the pod's name as its host name.
      */
-    RestartableProcess application(String name, Pod pod, List<String> command, Map<String, String> environment)
+    RestartableProcess startApplication(String name, Pod pod, List<String> command, Map<String, String> environment)
             throws LauncherException {
         var variables = new HashMap<>(environment);
         variables.put("HOLDFAST_URL", pod.api().url());
@@ -103,7 +103,7 @@ final class ExampleCluster implements AutoCloseable {
     }
 
     /** Starts an example as in a company that sets a proxy in each container. That proxy answers everything with 404. */
-    synchronized RestartableProcess example(String name, Pod pod, List<String> command, Map<String, String> environment)
+    synchronized RestartableProcess startExample(String name, Pod pod, List<String> command, Map<String, String> environment)
             throws IOException, LauncherException {
         if (proxy == null) {
             proxy = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
@@ -114,7 +114,7 @@ final class ExampleCluster implements AutoCloseable {
             variables.put(variable, "http://127.0.0.1:" + proxy.getAddress().getPort());
         }
         variables.putAll(Map.of("no_proxy", "", "NO_PROXY", ""));
-        return application(name, pod, command, variables);
+        return startApplication(name, pod, command, variables);
     }
 
     /** Returns what an application has printed so far. */

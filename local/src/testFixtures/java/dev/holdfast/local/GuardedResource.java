@@ -19,7 +19,7 @@ import org.awaitility.Awaitility;
  * old tokens. Thread-safe.
  */
 final class GuardedResource implements AutoCloseable {
-    private static final Duration PATIENCE = Duration.ofSeconds(40);
+    private static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(40);
 
     /** A write that has arrived. */
     record Write(String worker, long token, boolean accepted) {}
@@ -59,7 +59,7 @@ final class GuardedResource implements AutoCloseable {
     }
 
     /** Returns all writes after the first {@code count}. */
-    synchronized List<Write> after(int count) {
+    synchronized List<Write> writesAfter(int count) {
         return List.copyOf(writes.subList(count, writes.size()));
     }
 
@@ -70,10 +70,10 @@ final class GuardedResource implements AutoCloseable {
     Write await(int count, String worker, int writes) {
         Predicate<Write> ofWorker = write -> write.accepted() && write.worker().equals(worker);
         Awaitility.await(writes + " writes of " + worker + " to " + url())
-                .atMost(PATIENCE)
+                .atMost(AWAIT_TIMEOUT)
                 .pollInterval(Duration.ofMillis(10))
-                .until(() -> after(count).stream().filter(ofWorker).count() >= writes);
-        return after(count).stream().filter(ofWorker).findFirst().orElseThrow();
+                .until(() -> writesAfter(count).stream().filter(ofWorker).count() >= writes);
+        return writesAfter(count).stream().filter(ofWorker).findFirst().orElseThrow();
     }
 
     @Override

@@ -22,7 +22,7 @@ import java.util.function.Predicate;
  */
 final class InvoiceWorkers implements AutoCloseable {
     private static final Path FOLDER = Path.of("..", "examples", "invoice-worker");
-    private static final Duration PATIENCE = Duration.ofSeconds(40);
+    private static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(40);
 
     record Entry(long invoice, long token, String pod) {
         static Entry of(String row) {
@@ -87,7 +87,7 @@ final class InvoiceWorkers implements AutoCloseable {
         var environment = environment(more);
         environment.put("TMPDIR", scratch.toString());
         var script = files.resolve("worker.sh").toString();
-        var worker = cluster.application("worker-" + pod.name(), pod, List.of("bash", script), environment);
+        var worker = cluster.startApplication("worker-" + pod.name(), pod, List.of("bash", script), environment);
         workers.put(pod, worker);
         return worker;
     }
@@ -143,13 +143,13 @@ final class InvoiceWorkers implements AutoCloseable {
 
     /** Waits until {@code count} matching entries follow the first {@code after} entries. Returns the first of them. */
     Entry awaitEntries(int after, int count, Predicate<Entry> matches) {
-        return await().atMost(PATIENCE)
+        return await().atMost(AWAIT_TIMEOUT)
                 .until(() -> ledger().stream().skip(after).filter(matches).toList(), found -> found.size() >= count)
                 .getFirst();
     }
 
     void awaitAllPaid() {
-        await().atMost(PATIENCE)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() ->
                         sql("SELECT id FROM invoice WHERE NOT paid LIMIT 1").isEmpty());
     }

@@ -11,7 +11,7 @@ import java.util.List;
 
 /** Runs SQL statements in a program that reads one statement per line, and prints one row per line. */
 final class SqlSession implements AutoCloseable {
-    private static final String END = "-- end --";
+    private static final String END_MARKER = "-- end --";
 
     private final String afterEach;
     private final Process process;
@@ -35,11 +35,11 @@ final class SqlSession implements AutoCloseable {
                     except sqlite3.Error as error:
                         print("ERROR:", error)
                     print(sys.argv[2], flush=True)
-                """, file, END));
+                """, file, END_MARKER));
     }
 
     static SqlSession postgres(PostgresServer server) throws IOException {
-        return new SqlSession("\\echo " + END + "\n", server.psql());
+        return new SqlSession("\\echo " + END_MARKER + "\n", server.psql());
     }
 
     /** Runs a statement, and returns its rows. */
@@ -49,7 +49,7 @@ final class SqlSession implements AutoCloseable {
             process.getOutputStream().write(line.getBytes(StandardCharsets.UTF_8));
             process.getOutputStream().flush();
             var rows = new ArrayList<String>();
-            for (var row = output.readLine(); !END.equals(row); row = output.readLine()) {
+            for (var row = output.readLine(); !END_MARKER.equals(row); row = output.readLine()) {
                 if (row == null || row.startsWith("ERROR:")) {
                     throw new AssertionError(statement + ": " + row + rows);
                 }
