@@ -17,46 +17,46 @@ import org.slf4j.spi.MDCAdapter;
 /** An SLF4J logger that writes every event at or above its minimum level. Thread-safe. */
 final class EventLogger extends LegacyAbstractLogger implements LoggingEventAware {
 
-    private final int least;
-    private final transient Output output;
+    private final int minLevel;
+    private final transient AsyncLogWriter asyncLogWriter;
     private final transient Clock clock;
-    private final transient MDCAdapter context;
+    private final transient MDCAdapter mdc;
 
-    EventLogger(String name, Level least, Output output, Clock clock, MDCAdapter context) {
+    EventLogger(String name, Level minLevel, AsyncLogWriter asyncLogWriter, Clock clock, MDCAdapter mdc) {
         this.name = name;
-        this.least = least.toInt();
-        this.output = output;
+        this.minLevel = minLevel.toInt();
+        this.asyncLogWriter = asyncLogWriter;
         this.clock = clock;
-        this.context = context;
+        this.mdc = mdc;
     }
 
     @Override
     public boolean isTraceEnabled() {
-        return writes(Level.TRACE);
+        return isLevelEnabled(Level.TRACE);
     }
 
     @Override
     public boolean isDebugEnabled() {
-        return writes(Level.DEBUG);
+        return isLevelEnabled(Level.DEBUG);
     }
 
     @Override
     public boolean isInfoEnabled() {
-        return writes(Level.INFO);
+        return isLevelEnabled(Level.INFO);
     }
 
     @Override
     public boolean isWarnEnabled() {
-        return writes(Level.WARN);
+        return isLevelEnabled(Level.WARN);
     }
 
     @Override
     public boolean isErrorEnabled() {
-        return writes(Level.ERROR);
+        return isLevelEnabled(Level.ERROR);
     }
 
-    private boolean writes(Level level) {
-        return level.toInt() >= least;
+    private boolean isLevelEnabled(Level level) {
+        return level.toInt() >= minLevel;
     }
 
     /** Handles events from SLF4J's fluent API, which are the only ones with key-value pairs. */
@@ -87,15 +87,15 @@ final class EventLogger extends LegacyAbstractLogger implements LoggingEventAwar
             @Nullable List<KeyValuePair> pairs,
             @Nullable Throwable exception) {
         String text = arguments == null ? message : MessageFormatter.basicArrayFormat(message, arguments);
-        output.write(new LogEvent(clock.instant(), level, name, String.valueOf(text), fields(pairs), exception));
+        asyncLogWriter.write(new LogEvent(clock.instant(), level, name, String.valueOf(text), collectFields(pairs), exception));
     }
 
-    private Map<String, @Nullable Object> fields(@Nullable List<KeyValuePair> pairs) {
+    private Map<String, @Nullable Object> collectFields(@Nullable List<KeyValuePair> pairs) {
         Map<String, @Nullable Object> fields = new LinkedHashMap<>();
         if (pairs != null) {
             pairs.forEach(pair -> fields.put(pair.key, pair.value));
         }
-        Map<String, String> contextFields = context.getCopyOfContextMap();
+        Map<String, String> contextFields = mdc.getCopyOfContextMap();
         if (contextFields != null) {
             contextFields.forEach(fields::putIfAbsent);
         }

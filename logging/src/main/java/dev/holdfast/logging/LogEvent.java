@@ -28,56 +28,56 @@ record LogEvent(
         Map<String, @Nullable Object> fields,
         @Nullable Throwable exception) {
 
-    private static final Set<String> OURS = Set.of("time", "level", "logger", "message", "exception");
-    private static final JsonFactory JSON = new JsonFactory();
+    private static final Set<String> RESERVED_FIELD_NAMES = Set.of("time", "level", "logger", "message", "exception");
+    private static final JsonFactory JSON_FACTORY = new JsonFactory();
 
     /** Formats timestamps as RFC 3339, in UTC, with millisecond precision. */
-    private static final DateTimeFormatter TIME =
+    private static final DateTimeFormatter TIMESTAMP_FORMAT =
             new DateTimeFormatterBuilder().appendInstant(3).toFormatter();
 
     /**
      * Formats the event as one JSON object with {@code time}, {@code level}, {@code logger}, {@code message}, the
      * event's own fields, and {@code exception}, in that order.
      */
-    String json() {
+    String toJson() {
         StringWriter text = new StringWriter(256);
-        try (JsonGenerator to = JSON.createGenerator(text)) {
-            to.writeStartObject();
-            to.writeStringField("time", TIME.format(time));
-            to.writeStringField("level", level.toString());
-            to.writeStringField("logger", logger);
-            to.writeStringField("message", message);
+        try (JsonGenerator generator = JSON_FACTORY.createGenerator(text)) {
+            generator.writeStartObject();
+            generator.writeStringField("time", TIMESTAMP_FORMAT.format(time));
+            generator.writeStringField("level", level.toString());
+            generator.writeStringField("logger", logger);
+            generator.writeStringField("message", message);
             for (Map.Entry<String, @Nullable Object> field : fields.entrySet()) {
                 // Append an underscore to a reserved name, to avoid duplicate JSON keys.
-                to.writeFieldName(OURS.contains(field.getKey()) ? field.getKey() + "_" : field.getKey());
-                write(to, field.getValue());
+                generator.writeFieldName(RESERVED_FIELD_NAMES.contains(field.getKey()) ? field.getKey() + "_" : field.getKey());
+                writeValue(generator, field.getValue());
             }
             if (exception != null) {
-                to.writeStringField("exception", stack(exception));
+                generator.writeStringField("exception", stackTrace(exception));
             }
-            to.writeEndObject();
+            generator.writeEndObject();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
         return text.toString();
     }
 
-    private static void write(JsonGenerator to, @Nullable Object value) throws IOException {
+    private static void writeValue(JsonGenerator generator, @Nullable Object value) throws IOException {
         switch (value) {
-            case null -> to.writeNull();
-            case Boolean truth -> to.writeBoolean(truth);
-            case Integer number -> to.writeNumber(number);
-            case Long number -> to.writeNumber(number);
-            case BigInteger number -> to.writeNumber(number);
-            case Double number when Double.isFinite(number) -> to.writeNumber(number);
+            case null -> generator.writeNull();
+            case Boolean truth -> generator.writeBoolean(truth);
+            case Integer number -> generator.writeNumber(number);
+            case Long number -> generator.writeNumber(number);
+            case BigInteger number -> generator.writeNumber(number);
+            case Double number when Double.isFinite(number) -> generator.writeNumber(number);
             case Iterable<?> elements -> {
-                to.writeStartArray();
+                generator.writeStartArray();
                 for (Object element : elements) {
-                    write(to, element);
+                    writeValue(generator, element);
                 }
-                to.writeEndArray();
+                generator.writeEndArray();
             }
-            default -> to.writeString(value.toString());
+            default -> generator.writeString(value.toString());
         }
     }
 
@@ -85,8 +85,8 @@ record LogEvent(
      * Formats the event as a human-readable line, such as
      * {@code 2026-11-24T01:02:03.004Z INFO election: leading lock=payments}. A stack trace follows on separate lines.
      */
-    String text() {
-        StringBuilder text = new StringBuilder(TIME.format(time))
+    String toText() {
+        StringBuilder text = new StringBuilder(TIMESTAMP_FORMAT.format(time))
                 .append(' ')
                 .append(level)
                 .append(' ')
@@ -95,13 +95,13 @@ record LogEvent(
                 .append(message);
         fields.forEach((key, value) -> text.append(' ').append(key).append('=').append(value));
         if (exception != null) {
-            text.append(System.lineSeparator()).append(stack(exception));
+            text.append(System.lineSeparator()).append(stackTrace(exception));
         }
         return text.toString();
     }
 
     /** Returns the exception's stack trace, including all causes. */
-    private static String stack(Throwable exception) {
+    private static String stackTrace(Throwable exception) {
         StringWriter text = new StringWriter();
         exception.printStackTrace(new PrintWriter(text, true));
         return text.toString().stripTrailing();

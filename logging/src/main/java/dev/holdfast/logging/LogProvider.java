@@ -21,35 +21,35 @@ import org.slf4j.spi.SLF4JServiceProvider;
 public final class LogProvider implements SLF4JServiceProvider {
 
     private final IMarkerFactory markers = new BasicMarkerFactory();
-    private final MDCAdapter context = new BasicMDCAdapter();
-    private @Nullable ILoggerFactory loggers;
+    private final MDCAdapter mdc = new BasicMDCAdapter();
+    private @Nullable ILoggerFactory loggerFactory;
 
     /** Creates the provider. SLF4J calls this constructor through {@link java.util.ServiceLoader}. */
     public LogProvider() {}
 
     @Override
     public void initialize() {
-        LogSettings settings = LogSettings.read(System.getenv());
-        Output output = new Output(
-                settings.isText() ? LogEvent::text : LogEvent::json, new FileOutputStream(FileDescriptor.err));
-        ILoggerFactory made = loggers(settings, output, Clock.systemUTC(), context);
-        settings.mistakes().forEach(mistake -> made.getLogger("logging").warn(mistake));
-        loggers = made;
+        LogSettings settings = LogSettings.fromEnvironment(System.getenv());
+        AsyncLogWriter asyncLogWriter = new AsyncLogWriter(
+                settings.isTextFormat() ? LogEvent::toText : LogEvent::toJson, new FileOutputStream(FileDescriptor.err));
+        ILoggerFactory factory = createLoggerFactory(settings, asyncLogWriter, Clock.systemUTC(), mdc);
+        settings.warnings().forEach(mistake -> factory.getLogger("logging").warn(mistake));
+        loggerFactory = factory;
     }
 
     /** Returns a factory that creates and caches one logger per name. */
-    static ILoggerFactory loggers(LogSettings settings, Output output, Clock clock, MDCAdapter context) {
+    static ILoggerFactory createLoggerFactory(LogSettings settings, AsyncLogWriter asyncLogWriter, Clock clock, MDCAdapter mdc) {
         Map<String, Logger> loggers = new ConcurrentHashMap<>();
         return name -> loggers.computeIfAbsent(
-                name, _ -> new EventLogger(name, settings.levelOf(name), output, clock, context));
+                name, _ -> new EventLogger(name, settings.levelOf(name), asyncLogWriter, clock, mdc));
     }
 
     @Override
     public ILoggerFactory getLoggerFactory() {
-        if (loggers == null) {
+        if (loggerFactory == null) {
             throw new IllegalStateException("not initialized");
         }
-        return loggers;
+        return loggerFactory;
     }
 
     @Override
@@ -59,7 +59,7 @@ public final class LogProvider implements SLF4JServiceProvider {
 
     @Override
     public MDCAdapter getMDCAdapter() {
-        return context;
+        return mdc;
     }
 
     @Override

@@ -14,32 +14,32 @@ import org.slf4j.event.Level;
  * in {@code INFO,io.javaoperatorsdk=DEBUG}.
  *
  * @param levels the levels by logger name; the empty name has the default level
- * @param mistakes one warning message for each invalid setting
+ * @param warnings one warning message for each invalid setting
  */
-record LogSettings(boolean isText, Map<String, Level> levels, List<String> mistakes) {
+record LogSettings(boolean isTextFormat, Map<String, Level> levels, List<String> warnings) {
 
-    static LogSettings read(Map<String, String> environment) {
-        List<String> mistakes = new ArrayList<>(0);
+    static LogSettings fromEnvironment(Map<String, String> environment) {
+        List<String> warnings = new ArrayList<>(0);
         String format = environment.getOrDefault("HOLDFAST_LOG_FORMAT", "json").strip();
         if (!format.isEmpty() && !format.equalsIgnoreCase("json") && !format.equalsIgnoreCase("text")) {
-            mistakes.add("HOLDFAST_LOG_FORMAT is \"" + format + "\"; json is used; set json or text");
+            warnings.add("HOLDFAST_LOG_FORMAT is \"" + format + "\"; json is used; set json or text");
         }
         Map<String, Level> levels = new TreeMap<>(Map.of("", Level.INFO));
         for (String part : environment.getOrDefault("HOLDFAST_LOG_LEVEL", "").split(",", 0)) {
             String setting = part.strip();
             int equals = setting.indexOf('=');
-            Optional<Level> level = level(setting.substring(equals + 1).strip());
+            Optional<Level> level = parseLevel(setting.substring(equals + 1).strip());
             if (level.isPresent()) {
                 levels.put(setting.substring(0, Math.max(0, equals)).strip(), level.get());
             } else if (!setting.isEmpty()) {
-                mistakes.add("HOLDFAST_LOG_LEVEL has \"" + setting
+                warnings.add("HOLDFAST_LOG_LEVEL has \"" + setting
                         + "\", which is ignored; set TRACE, DEBUG, INFO, WARN or ERROR, or logger=LEVEL");
             }
         }
-        return new LogSettings(format.equalsIgnoreCase("text"), levels, List.copyOf(mistakes));
+        return new LogSettings(format.equalsIgnoreCase("text"), levels, List.copyOf(warnings));
     }
 
-    private static Optional<Level> level(String name) {
+    private static Optional<Level> parseLevel(String name) {
         try {
             return Optional.of(Level.valueOf(name.toUpperCase(Locale.ROOT)));
         } catch (IllegalArgumentException _) {

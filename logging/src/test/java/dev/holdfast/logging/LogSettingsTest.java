@@ -10,17 +10,17 @@ class LogSettingsTest {
 
     @Test
     void defaultIsJsonFromLevelInfo() {
-        LogSettings settings = LogSettings.read(Map.of());
+        LogSettings settings = LogSettings.fromEnvironment(Map.of());
 
-        assertThat(settings.isText()).isFalse();
+        assertThat(settings.isTextFormat()).isFalse();
         assertThat(settings.levelOf("any")).isEqualTo(Level.INFO);
-        assertThat(settings.mistakes()).isEmpty();
+        assertThat(settings.warnings()).isEmpty();
     }
 
     @Test
     void longestLoggerNameDecides() {
         LogSettings settings =
-                LogSettings.read(Map.of("HOLDFAST_LOG_LEVEL", "warn, io.netty=ERROR, io.netty.handler=Debug"));
+                LogSettings.fromEnvironment(Map.of("HOLDFAST_LOG_LEVEL", "warn, io.netty=ERROR, io.netty.handler=Debug"));
 
         assertThat(settings.levelOf("election")).isEqualTo(Level.WARN);
         assertThat(settings.levelOf("io.netty")).isEqualTo(Level.ERROR);
@@ -32,12 +32,12 @@ class LogSettingsTest {
     @Test
     void invalidSettingIsReportedAndTheOthersApply() {
         LogSettings settings =
-                LogSettings.read(Map.of("HOLDFAST_LOG_FORMAT", "xml", "HOLDFAST_LOG_LEVEL", "LOUD,http=DEBUG"));
+                LogSettings.fromEnvironment(Map.of("HOLDFAST_LOG_FORMAT", "xml", "HOLDFAST_LOG_LEVEL", "LOUD,http=DEBUG"));
 
-        assertThat(settings.isText()).isFalse();
+        assertThat(settings.isTextFormat()).isFalse();
         assertThat(settings.levelOf("election")).isEqualTo(Level.INFO);
         assertThat(settings.levelOf("http")).isEqualTo(Level.DEBUG);
-        assertThat(settings.mistakes())
+        assertThat(settings.warnings())
                 .hasSize(2)
                 .anySatisfy(mistake -> assertThat(mistake).contains("\"xml\"", "json or text"))
                 .anySatisfy(mistake -> assertThat(mistake).contains("\"LOUD\"", "TRACE"));

@@ -26,13 +26,13 @@ class LoggersTest {
 
     private Logger logger(Function<LogEvent, String> format, String levels) {
         Clock clock = Clock.fixed(Instant.parse("2026-11-24T01:02:03Z"), ZoneOffset.UTC);
-        LogSettings settings = LogSettings.read(Map.of("HOLDFAST_LOG_LEVEL", levels));
-        return LogProvider.loggers(settings, new Output(format, written, Duration.ofMinutes(1)), clock, context)
+        LogSettings settings = LogSettings.fromEnvironment(Map.of("HOLDFAST_LOG_LEVEL", levels));
+        return LogProvider.createLoggerFactory(settings, new AsyncLogWriter(format, written, Duration.ofMinutes(1)), clock, context)
                 .getLogger("election");
     }
 
     private Logger json() {
-        return logger(LogEvent::json, "");
+        return logger(LogEvent::toJson, "");
     }
 
     private List<String> lines() {
@@ -125,7 +125,7 @@ class LoggersTest {
 
     @Test
     void eventsBelowTheLevelAreNotWritten() throws IOException {
-        Logger logger = logger(LogEvent::json, "ERROR,election=WARN");
+        Logger logger = logger(LogEvent::toJson, "ERROR,election=WARN");
         logger.info("no");
         logger.atInfo().log("no");
         logger.atDebug().setCause(new IllegalStateException()).log("no");
@@ -138,7 +138,7 @@ class LoggersTest {
 
     @Test
     void textFormatIsReadable() throws IOException {
-        logger(LogEvent::text, "")
+        logger(LogEvent::toText, "")
                 .atInfo()
                 .addKeyValue("lock", "payments")
                 .addKeyValue("votes", 2)

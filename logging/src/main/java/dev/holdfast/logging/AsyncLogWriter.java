@@ -20,64 +20,64 @@ import org.slf4j.event.Level;
  * <p>A background thread does the writing. If nothing reads the log and the queue fills up, events are dropped and
  * counted, because the threads that renew leases must not block.
  */
-final class Output {
+final class AsyncLogWriter {
 
-    private static final int MOST_WAITING = 1000;
+    private static final int QUEUE_CAPACITY = 1000;
 
-    private final Function<LogEvent, String> format;
+    private final Function<LogEvent, String> formatter;
     private final OutputStream stream;
-    private final Duration timeout;
-    private final BlockingQueue<Entry> waiting = new ArrayBlockingQueue<>(MOST_WAITING);
-    private final AtomicLong dropped = new AtomicLong();
-    private volatile boolean isBehind;
+    private final Duration writeTimeout;
+    private final BlockingQueue<QueuedEvent> queue = new ArrayBlockingQueue<>(QUEUE_CAPACITY);
+    private final AtomicLong droppedCount = new AtomicLong();
+    private volatile boolean isBacklogged;
 
-    private record Entry(LogEvent line, CountDownLatch written) {}
+    private record QueuedEvent(LogEvent event, CountDownLatch written) {}
 
-    Output(Function<LogEvent, String> format, OutputStream stream) {
-        this(format, stream, Duration.ofMillis(100));
+    AsyncLogWriter(Function<LogEvent, String> formatter, OutputStream stream) {
+        this(formatter, stream, Duration.ofMillis(100));
     }
 
-    Output(Function<LogEvent, String> format, OutputStream stream, Duration timeout) {
-        this.timeout = timeout;
-        this.format = format;
+    AsyncLogWriter(Function<LogEvent, String> formatter, OutputStream stream, Duration writeTimeout) {
+        this.writeTimeout = writeTimeout;
+        this.formatter = formatter;
         this.stream = stream;
-        Thread.ofPlatform().daemon().name("holdfast-log").start(this::writeAll);
+        Thread.ofPlatform().daemon().name("holdfast-log").start(this::runWriterLoop);
     }
 
     /**
      * Queues an event, and waits until it has been written, because the process may exit right afterwards. If that wait
      * times out, later calls do not wait until the queue has drained.
      */
-    void write(LogEvent line) {
-        Entry entry = new Entry(line, new CountDownLatch(1));
-        if (!waiting.offer(entry)) {
-            dropped.incrementAndGet();
-        } else if (!isBehind) {
+    void write(LogEvent event) {
+        QueuedEvent queuedEvent = new QueuedEvent(event, new CountDownLatch(1));
+        if (!queue.offer(queuedEvent)) {
+            droppedCount.incrementAndGet();
+        } else if (!isBacklogged) {
             try {
-                isBehind = !entry.written.await(timeout.toMillis(), TimeUnit.MILLISECONDS);
+                isBacklogged = !queuedEvent.written.await(writeTimeout.toMillis(), TimeUnit.MILLISECONDS);
             } catch (InterruptedException _) {
                 Thread.currentThread().interrupt();
             }
         }
     }
 
-    private void writeAll() {
+    private void runWriterLoop() {
         while (true) {
             try {
-                Entry next = waiting.take();
-                long missing = dropped.getAndSet(0);
+                QueuedEvent next = queue.take();
+                long missing = droppedCount.getAndSet(0);
                 if (missing > 0) {
-                    write(format.apply(new LogEvent(
-                            next.line.time(),
+                    write(formatter.apply(new LogEvent(
+                            next.event.time(),
                             Level.WARN,
                             "logging",
                             "lines were dropped, because nothing read the log",
                             Map.<String, @Nullable Object>of("lines", missing),
                             null)));
                 }
-                write(format.apply(next.line));
+                write(formatter.apply(next.event));
                 next.written.countDown();
-                isBehind &= !waiting.isEmpty();
+                isBacklogged &= !queue.isEmpty();
             } catch (InterruptedException _) {
                 return; // This thread is never interrupted.
             }

@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Timeout;
 import org.slf4j.event.Level;
 
 /** A log whose reader has stopped, for example because a log collector hangs. */
-class OutputTest {
+class AsyncLogWriterTest {
 
     private static LogEvent line(String message) {
         return new LogEvent(Instant.EPOCH, Level.INFO, "test", message, Map.of(), null);
@@ -49,17 +49,17 @@ class OutputTest {
                 }
             }
         };
-        Output output = new Output(LogEvent::text, pipe);
+        AsyncLogWriter asyncLogWriter = new AsyncLogWriter(LogEvent::toText, pipe);
 
         for (int i = 0; i < 5000; i++) {
-            output.write(line("line " + i));
+            asyncLogWriter.write(line("line " + i));
         }
         isStopped.set(false);
         readsAgain.countDown();
         while (!read.toString(StandardCharsets.UTF_8).contains("line 999\n")) {
             Thread.sleep(1);
         }
-        output.write(line("last"));
+        asyncLogWriter.write(line("last"));
         allRead.await();
 
         assertThat(read.toString(StandardCharsets.UTF_8))
