@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import dev.holdfast.operator.Faults.Subject;
+import dev.holdfast.operator.Faults.FaultyResource;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.MultiGauge;
 import io.micrometer.core.instrument.Tags;
@@ -22,19 +22,19 @@ final class FaultGauge {
     private static final int MAX_SERIES = 500;
 
     private final MultiGauge gauge;
-    private final String label;
-    private final Supplier<Stream<Subject>> subjects;
+    private final String nameLabel;
+    private final Supplier<Stream<FaultyResource>> faultyResources;
 
     /**
      * Registers the gauge, without any series until the first {@link #refresh}.
      *
-     * @param label the name of the metric label that holds the resource's name
+     * @param nameLabel the name of the metric label that holds the resource's name
      */
     FaultGauge(
-            MeterRegistry registry, String name, String description, String label, Supplier<Stream<Subject>> subjects) {
+            MeterRegistry registry, String name, String description, String nameLabel, Supplier<Stream<FaultyResource>> faultyResources) {
         this.gauge = MultiGauge.builder(name).description(description).register(registry);
-        this.label = label;
-        this.subjects = subjects;
+        this.nameLabel = nameLabel;
+        this.faultyResources = faultyResources;
     }
 
     /**
@@ -42,15 +42,15 @@ final class FaultGauge {
      * name, so that the selection is stable and a series lasts long enough for its alert to fire.
      */
     void refresh() {
-        var byNamespace = subjects.get()
+        var byNamespace = faultyResources.get()
                 .distinct()
-                .sorted(Comparator.comparing(Subject::name))
-                .collect(Collectors.groupingBy(Subject::namespace, TreeMap::new, Collectors.toList()));
+                .sorted(Comparator.comparing(FaultyResource::name))
+                .collect(Collectors.groupingBy(FaultyResource::namespace, TreeMap::new, Collectors.toList()));
         gauge.register(byNamespace.values().stream()
                 .flatMap(inNamespace -> inNamespace.stream().limit(MAX_SERIES_PER_NAMESPACE))
                 .limit(MAX_SERIES)
                 .<MultiGauge.Row<?>>map(
-                        it -> MultiGauge.Row.of(Tags.of("resource_namespace", it.namespace(), label, it.name()), 1))
+                        it -> MultiGauge.Row.of(Tags.of("resource_namespace", it.namespace(), nameLabel, it.name()), 1))
                 .toList());
     }
 }

@@ -30,16 +30,16 @@ final class Faults {
      * Maximum age up to which a new node set may still be in its first quarantine. A new external set starts to vote
      * after twice its {@code maxLeaseDuration}, which is at most ten minutes.
      */
-    private static final Duration MAX_FIRST_QUARANTINE = Duration.ofMinutes(20);
+    private static final Duration MAX_FIRST_QUARANTINE_DURATION = Duration.ofMinutes(20);
 
     /** Reasons of a lock's Ready condition that mean that its node set, not the lock itself, is not Ready. */
-    private static final Set<String> REASONS_OF_THE_SET = Set.of("NoQuorum", "NodeSetStarting");
+    private static final Set<String> NODE_SET_NOT_READY_REASONS = Set.of("NoQuorum", "NodeSetStarting");
 
     /** Identifies a lock, node set or workload that has a fault. */
-    record Subject(String namespace, String name) {
+    record FaultyResource(String namespace, String name) {
 
-        static Subject of(HasMetadata resource) {
-            return new Subject(
+        static FaultyResource of(HasMetadata resource) {
+            return new FaultyResource(
                     resource.getMetadata().getNamespace(),
                     resource.getMetadata().getName());
         }
@@ -51,36 +51,36 @@ final class Faults {
      * Returns the locks that are not Ready. Excludes suspended and terminating locks, locks that only wait for a node
      * set that is not Ready itself, and locks whose workload was scaled to zero for a migration.
      */
-    static Stream<Subject> locksNotReady(
+    static Stream<FaultyResource> locksNotReady(
             Stream<DistributedLock> locks, Stream<RedisNodeSet> sets, String operatorNamespace) {
         Set<ResourceID> unreadySets = sets.filter(set -> !isReady(conditions(set)))
                 .map(ResourceID::fromResource)
                 .collect(Collectors.toSet());
         return locks.filter(lock -> !isReady(conditions(lock)))
                 .filter(lock -> !lock.isMarkedForDeletion() && !lock.getSpec().suspends())
-                .filter(lock -> !(repeatsItsSet(lock) && unreadySets.contains(setOf(lock, operatorNamespace))))
+                .filter(lock -> !(isWaitingForNodeSet(lock) && unreadySets.contains(nodeSetIdOf(lock, operatorNamespace))))
                 .filter(lock ->
                         !(LockReconciler.isMigrating(lock) && lock.getStatus().candidates() == 0))
-                .map(Subject::of);
+                .map(FaultyResource::of);
     }
 
     /**
      * Returns the Ready locks of modes Leader and Shards whose pods are all stuck in phase Pending. Excludes suspended
      * locks, and ignores pods that are terminating, have terminated or have a scheduling gate.
      */
-    static Stream<Subject> locksWithOnlyPendingPods(Stream<DistributedLock> locks, Stream<Pod> pods) {
-        Map<Subject, List<Pod>> podsByLock = new HashMap<>();
+    static Stream<FaultyResource> locksWithOnlyPendingPods(Stream<DistributedLock> locks, Stream<Pod> pods) {
+        Map<FaultyResource, List<Pod>> podsByLock = new HashMap<>();
         pods.filter(pod -> !pod.isMarkedForDeletion() && !LockHolders.isOver(pod))
                 .filter(pod -> pod.getSpec().getSchedulingGates().isEmpty())
                 .forEach(pod -> LockHolders.locksOf(pod)
                         .forEach(lock -> podsByLock
                                 .computeIfAbsent(
-                                        new Subject(pod.getMetadata().getNamespace(), lock), _ -> new ArrayList<>())
+                                        new FaultyResource(pod.getMetadata().getNamespace(), lock), _ -> new ArrayList<>())
                                 .add(pod)));
         return locks.filter(lock -> isReady(conditions(lock)) && lock.getSpec().mode() != Mode.Mutex)
                 .filter(lock -> !lock.isMarkedForDeletion() && !lock.getSpec().suspends())
-                .map(Subject::of)
-                .filter(lock -> areStuck(podsByLock.getOrDefault(lock, List.of())));
+                .map(FaultyResource::of)
+                .filter(lock -> areAllStuckPending(podsByLock.getOrDefault(lock, List.of())));
     }
 
     /**
@@ -88,7 +88,7 @@ final class Faults {
      * waits for its locks. That counts as stuck only if another pod's sidecar has started and its application has not,
      * because that pod may hold the lock without working.
      */
-    private static boolean areStuck(List<Pod> pods) {
+    private static boolean areAllStuckPending(List<Pod> pods) {
         return !pods.isEmpty()
                 && pods.stream()
                         .allMatch(pod -> pod.getStatus() == null
@@ -98,17 +98,17 @@ final class Faults {
     }
 
     /** Returns the node sets that are not Ready, except new ones that only wait for their first quarantine to end. */
-    static Stream<Subject> setsNotReady(Stream<RedisNodeSet> sets, Instant now) {
+    static Stream<FaultyResource> setsNotReady(Stream<RedisNodeSet> sets, Instant now) {
         return sets.filter(set -> !isReady(conditions(set)))
                 .filter(set -> !set.isMarkedForDeletion() && !isInFirstQuarantine(set, now))
-                .map(Subject::of);
+                .map(FaultyResource::of);
     }
 
     /** Returns the node sets with {@code Configured=False}, and the Ready ones whose objects the API server rejects. */
-    static Stream<Subject> setsWithRefusedConfiguration(Stream<RedisNodeSet> sets) {
-        return sets.filter(set -> hasStatus(conditions(set), "Configured", "False")
+    static Stream<FaultyResource> setsWithRefusedConfiguration(Stream<RedisNodeSet> sets) {
+        return sets.filter(set -> hasConditionStatus(conditions(set), "Configured", "False")
                         || (isReady(conditions(set)) && hasRefusedObjects(set)))
-                .map(Subject::of);
+                .map(FaultyResource::of);
     }
 
     private static boolean hasRefusedObjects(RedisNodeSet set) {
@@ -117,14 +117,14 @@ final class Faults {
                 .isPresent();
     }
 
-    private static boolean repeatsItsSet(DistributedLock lock) {
+    private static boolean isWaitingForNodeSet(DistributedLock lock) {
         return Conditions.find(conditions(lock), "Ready")
                 .map(Condition::getReason)
-                .filter(REASONS_OF_THE_SET::contains)
+                .filter(NODE_SET_NOT_READY_REASONS::contains)
                 .isPresent();
     }
 
-    private static ResourceID setOf(DistributedLock lock, String operatorNamespace) {
+    private static ResourceID nodeSetIdOf(DistributedLock lock, String operatorNamespace) {
         return Optional.ofNullable(lock.getSpec().nodeSet())
                 .map(name -> new ResourceID(name, lock.getMetadata().getNamespace()))
                 .orElseGet(() -> new ResourceID(PodContract.CLUSTER_NODE_SET, operatorNamespace));
@@ -139,14 +139,14 @@ final class Faults {
                 .filter(node -> node.state() != RedisNodeSetStatus.State.Unreachable)
                 .count();
         Instant created = Instant.parse(set.getMetadata().getCreationTimestamp());
-        return responding >= status.quorum() && now.isBefore(created.plus(MAX_FIRST_QUARANTINE));
+        return responding >= status.quorum() && now.isBefore(created.plus(MAX_FIRST_QUARANTINE_DURATION));
     }
 
     private static boolean isReady(List<Condition> conditions) {
-        return hasStatus(conditions, "Ready", "True");
+        return hasConditionStatus(conditions, "Ready", "True");
     }
 
-    private static boolean hasStatus(List<Condition> conditions, String type, String status) {
+    private static boolean hasConditionStatus(List<Condition> conditions, String type, String status) {
         return conditions.stream().anyMatch(it -> type.equals(it.getType()) && status.equals(it.getStatus()));
     }
 

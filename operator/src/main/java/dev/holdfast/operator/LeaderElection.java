@@ -32,7 +32,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Elects the operator replica that runs the reconcile loops, using Fabric8's leader elector on a Kubernetes Lease. A
  * replica that loses the Lease creates new loops and continues as a standby. The Operator SDK's own election would exit
- * the process instead, and take the webhook down with it. While there is no leader, {@link StandIn} keeps Services and
+ * the process instead, and take the webhook down with it. While there is no leader, {@link InterimReconciler} keeps Services and
  * labels pointing at the lock holders. Thread-safe.
  *
  * <p>As with every lease, two replicas may briefly reconcile at the same time. That is safe, because they either write
@@ -41,85 +41,85 @@ import org.slf4j.LoggerFactory;
 final class LeaderElection implements AutoCloseable {
 
     /** The {@code leaseDurationSeconds} that a leader writes into the Lease to release it. */
-    static final int RELEASED_SECONDS = 1;
+    static final int RELEASED_LEASE_DURATION_SECONDS = 1;
 
-    static final String LEASE = "holdfast-operator";
+    static final String LEASE_NAME = "holdfast-operator";
 
     private static final Logger log = LoggerFactory.getLogger(LeaderElection.class);
 
     private static final Duration LEASE_DURATION = Duration.ofSeconds(15);
     private static final Duration RENEW_DEADLINE = Duration.ofSeconds(10);
-    private static final Duration RETRY = Duration.ofSeconds(2);
+    private static final Duration RETRY_PERIOD = Duration.ofSeconds(2);
     /**
      * Time without a renewal after which the Lease counts as abandoned, and the election restarts. It also limits how
      * long a leader waits for its watches to recover.
      */
-    private static final Duration VACANT = LEASE_DURATION.multipliedBy(2);
+    private static final Duration STALE_LEASE_AGE = LEASE_DURATION.multipliedBy(2);
 
     /**
      * How long a replica stays out of the election after it resigns. A standby takes the released Lease in this time.
      */
-    private static final Duration STAND_DOWN = RETRY.multipliedBy(3);
+    private static final Duration RESIGN_BACKOFF = RETRY_PERIOD.multipliedBy(3);
 
-    private static final Duration STANDBY_POLL = Duration.ofMillis(500);
-    private static final Duration CACHE_POLL = Duration.ofMillis(20);
+    private static final Duration STANDBY_POLL_INTERVAL = Duration.ofMillis(500);
+    private static final Duration CACHE_POLL_INTERVAL = Duration.ofMillis(20);
 
     /**
      * Maximum factor by which the retry period grows while campaigns keep failing. Each campaign lists all objects,
      * which would further load an API server that is already too slow.
      */
-    private static final int LONGEST_BACKOFF = 8;
+    private static final int MAX_BACKOFF_FACTOR = 8;
 
-    private static final Duration PATIENCE = Duration.ofSeconds(10);
+    private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(10);
     /**
      * Timeout of API requests. It is short, because the elector notices that its Lease has expired only between two
      * requests.
      */
-    private static final Duration REQUEST = Duration.ofSeconds(4);
+    private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(4);
 
     /** Error message for HTTP 401. Only a new pod helps, because a restarted container gets the same token. */
-    private static final String UNAUTHORIZED =
+    private static final String UNAUTHORIZED_MESSAGE =
             "the API server refuses this pod's token, for example because the operator's ServiceAccount was created again;"
                     + " run kubectl rollout restart for the Deployment holdfast-operator";
 
-    private static final int TIMED_OUT = 408;
-    private static final int TOO_MANY_REQUESTS = 429;
+    private static final int HTTP_REQUEST_TIMEOUT = 408;
+    private static final int HTTP_TOO_MANY_REQUESTS = 429;
 
     private final KubernetesClient client;
     private final String namespace;
     private final String identity;
-    private final Function<KubernetesClient, Reconciliation> loops;
+    private final Function<KubernetesClient, ReconcileLoops> loopsFactory;
     private final Thread thread = Thread.ofVirtual().name("leadership").unstarted(this::run);
     /** Wakes the election thread when one of the state flags has changed. */
-    private final Semaphore news = new Semaphore(0);
+    private final Semaphore wakeUpSignal = new Semaphore(0);
 
-    private final RedisIsolation isolation = new RedisIsolation();
+    private final RedisIsolationDetector isolation = new RedisIsolationDetector();
 
     private volatile boolean closed;
-    private volatile boolean hasReadLocks;
+    private volatile boolean hasFilledCaches;
     private volatile boolean leading;
     private volatile boolean isUnauthorized;
-    private volatile Optional<String> conflict = Optional.empty();
-    private volatile long leaseVersion;
+    private volatile Optional<String> previousInstallationConflict = Optional.empty();
+    private volatile long lastLeaseResourceVersion;
     private volatile boolean wasEtcdRestored;
-    private volatile BooleanSupplier lacksQuorum = () -> false;
+    private volatile BooleanSupplier redisLacksQuorum = () -> false;
 
     /**
      * Creates the election without starting it.
      *
      * @param identity the holder identity for the Lease. It must be unique for each start of the process, so that a
      *     restarted replica does not believe that it still leads
-     * @param loops creates new reconcile loops for each campaign; may throw
+     * @param loopsFactory creates new reconcile loops for each campaign; may throw
      */
     LeaderElection(
             KubernetesClient client,
             String namespace,
             String identity,
-            Function<KubernetesClient, Reconciliation> loops) {
+            Function<KubernetesClient, ReconcileLoops> loopsFactory) {
         this.client = new KubernetesClientBuilder()
                 .withConfig(new ConfigBuilder(client.getConfiguration())
-                        .withRequestTimeout(Math.toIntExact(REQUEST.toMillis()))
-                        .withConnectionTimeout(Math.toIntExact(REQUEST.toMillis()))
+                        .withRequestTimeout(Math.toIntExact(REQUEST_TIMEOUT.toMillis()))
+                        .withConnectionTimeout(Math.toIntExact(REQUEST_TIMEOUT.toMillis()))
                         // Disable automatic retries, because the loops retry by themselves. A refused eviction must not
                         // be repeated, because another Redis node may be down by then.
                         .withRequestRetryBackoffLimit(0)
@@ -128,7 +128,7 @@ final class LeaderElection implements AutoCloseable {
                 .build();
         this.namespace = namespace;
         this.identity = identity;
-        this.loops = loops;
+        this.loopsFactory = loopsFactory;
     }
 
     /**
@@ -139,17 +139,17 @@ final class LeaderElection implements AutoCloseable {
      *     but would look healthy
      */
     void start() {
-        isReachable();
+        isApiServerReachable();
         thread.start();
     }
 
-    private boolean isReachable() {
+    private boolean isApiServerReachable() {
         try {
             readLease();
             return true;
         } catch (KubernetesClientException e) {
             int code = e.getCode();
-            if (code >= 400 && code < 500 && code != TIMED_OUT && code != TOO_MANY_REQUESTS) {
+            if (code >= 400 && code < 500 && code != HTTP_REQUEST_TIMEOUT && code != HTTP_TOO_MANY_REQUESTS) {
                 throw e;
             }
             log.atWarn()
@@ -161,17 +161,17 @@ final class LeaderElection implements AutoCloseable {
 
     private @Nullable Lease readLease() {
         try {
-            long before = leaseVersion;
-            Lease lease = lease().get();
+            long versionBeforeRead = lastLeaseResourceVersion;
+            Lease lease = leaseResource().get();
             isUnauthorized = false;
             if (lease != null) {
-                compareVersions(before, lease.getMetadata().getResourceVersion());
+                detectEtcdRestore(versionBeforeRead, lease.getMetadata().getResourceVersion());
             }
             return lease;
         } catch (KubernetesClientException e) {
             if (e.getCode() == HttpURLConnection.HTTP_UNAUTHORIZED && !isUnauthorized) {
                 isUnauthorized = true;
-                log.error(UNAUTHORIZED);
+                log.error(UNAUTHORIZED_MESSAGE);
             }
             throw e;
         }
@@ -181,14 +181,14 @@ final class LeaderElection implements AutoCloseable {
      * Detects a restore of etcd by a decrease of the Lease's resourceVersion, and then restarts the campaign. After a
      * restore, a watch waits forever for a version that does not exist yet, although it still responds to pings.
      */
-    private void compareVersions(long before, String now) {
-        if (now.matches("\\d{1,18}")) {
-            long version = Long.parseLong(now);
-            leaseVersion = version;
-            if (version < before) {
+    private void detectEtcdRestore(long versionBeforeRead, String currentVersion) {
+        if (currentVersion.matches("\\d{1,18}")) {
+            long version = Long.parseLong(currentVersion);
+            lastLeaseResourceVersion = version;
+            if (version < versionBeforeRead) {
                 log.warn("etcd has returned to an earlier state, so this replica reads all objects again");
                 wasEtcdRestored = true;
-                news.release();
+                wakeUpSignal.release();
             }
         }
     }
@@ -196,22 +196,22 @@ final class LeaderElection implements AutoCloseable {
     /**
      * A Lease lock that checks the resourceVersion on each read, so that a leader detects an etcd restore in seconds.
      */
-    private final class CheckedLeaseLock extends LeaseLock {
-        private long before;
+    private final class RestoreDetectingLeaseLock extends LeaseLock {
+        private long versionBeforeRead;
 
-        CheckedLeaseLock() {
-            super(namespace, LEASE, LeaderElection.this.identity);
+        RestoreDetectingLeaseLock() {
+            super(namespace, LEASE_NAME, LeaderElection.this.identity);
         }
 
         @Override
-        public synchronized @Nullable LeaderElectionRecord get(KubernetesClient through) {
-            before = leaseVersion;
-            return super.get(through);
+        public synchronized @Nullable LeaderElectionRecord get(KubernetesClient apiClient) {
+            versionBeforeRead = lastLeaseResourceVersion;
+            return super.get(apiClient);
         }
 
         @Override
         protected synchronized LeaderElectionRecord toRecord(Lease lease) {
-            compareVersions(before, lease.getMetadata().getResourceVersion());
+            detectEtcdRestore(versionBeforeRead, lease.getMetadata().getResourceVersion());
             return super.toRecord(lease);
         }
     }
@@ -220,8 +220,8 @@ final class LeaderElection implements AutoCloseable {
      * Returns why this replica cannot campaign: the API server rejects its token, or it waits for a
      * {@link PreviousInstallation}. Empty if it can campaign.
      */
-    Optional<String> refusal() {
-        return isUnauthorized ? Optional.of(UNAUTHORIZED) : conflict;
+    Optional<String> campaignBlockedReason() {
+        return isUnauthorized ? Optional.of(UNAUTHORIZED_MESSAGE) : previousInstallationConflict;
     }
 
     boolean isLeading() {
@@ -229,52 +229,52 @@ final class LeaderElection implements AutoCloseable {
     }
 
     /** Whether this replica leads, and the cluster's Redis has no quorum. */
-    boolean awaitsQuorum() {
-        return leading && lacksQuorum.getAsBoolean();
+    boolean isLeadingWithoutRedisQuorum() {
+        return leading && redisLacksQuorum.getAsBoolean();
     }
 
     /** Whether the informer caches have been filled at least once since this process started. */
-    boolean hasReadLocks() {
-        return hasReadLocks;
+    boolean hasFilledCaches() {
+        return hasFilledCaches;
     }
 
     private void run() {
-        int backoff = 1;
+        int backoffFactor = 1;
         while (!closed) {
-            Duration pause = RETRY;
+            Duration delay = RETRY_PERIOD;
             try {
-                if (isReachable()) {
+                if (isApiServerReachable()) {
                     if (campaign()) {
-                        standDown();
+                        backOffAfterResigning();
                     }
-                    backoff = 1;
+                    backoffFactor = 1;
                     continue;
                 }
             } catch (RuntimeException e) {
-                pause = RETRY.multipliedBy(backoff);
-                backoff = Math.min(2 * backoff, LONGEST_BACKOFF);
+                delay = RETRY_PERIOD.multipliedBy(backoffFactor);
+                backoffFactor = Math.min(2 * backoffFactor, MAX_BACKOFF_FACTOR);
                 log.atError()
                         .setCause(e)
                         .log(
-                                refusal()
+                                campaignBlockedReason()
                                         .orElse(
                                                 "cannot reconcile; the operator tries again. If that lasts, check that the whole chart is installed, with CRDs and roles"));
             }
             // Discard the wake-up that the last election left behind, which would cut this backoff short.
-            news.drainPermits();
+            wakeUpSignal.drainPermits();
             if (!closed) {
-                awaitNews(pause.minusMillis(ThreadLocalRandom.current().nextLong(pause.toMillis() / 2)));
+                awaitWakeUp(delay.minusMillis(ThreadLocalRandom.current().nextLong(delay.toMillis() / 2)));
             }
         }
     }
 
-    private void standDown() {
+    private void backOffAfterResigning() {
         log.warn(
                 "this replica cannot reach the cluster's Redis although its pods are Ready, so another replica may lead;"
                         + " check the NetworkPolicies of the operator, and the network of this Kubernetes node");
-        long end = System.nanoTime() + STAND_DOWN.toNanos();
+        long end = System.nanoTime() + RESIGN_BACKOFF.toNanos();
         while (!closed && end - System.nanoTime() > 0) {
-            awaitNews(Duration.ofNanos(end - System.nanoTime()));
+            awaitWakeUp(Duration.ofNanos(end - System.nanoTime()));
         }
     }
 
@@ -283,7 +283,7 @@ final class LeaderElection implements AutoCloseable {
      * it. Returns when the Lease is lost, this replica resigns or closes, etcd is restored, or a skipped namespace has
      * become readable.
      *
-     * @return whether this replica has resigned because of {@link RedisIsolation}
+     * @return whether this replica has resigned because of {@link RedisIsolationDetector}
      */
     private boolean campaign() {
         AtomicBoolean resigned = new AtomicBoolean();
@@ -291,46 +291,46 @@ final class LeaderElection implements AutoCloseable {
         AtomicBoolean lost = new AtomicBoolean();
         Future<?> election = CompletableFuture.completedFuture(null);
         wasEtcdRestored = false;
-        try (Reconciliation started = loops.apply(client);
-                StandIn standIn = new StandIn(this::readLease, identity, started::newSweep, started::canRoute);
-                Poller standby = new Poller("standby-watch", STANDBY_POLL, () -> {
-                    started.watches.logStale();
+        try (ReconcileLoops loops = loopsFactory.apply(client);
+                InterimReconciler interimReconciler = new InterimReconciler(this::readLease, identity, loops::newEndpointSync, loops::canRoute);
+                Poller standby = new Poller("standby-watch", STANDBY_POLL_INTERVAL, () -> {
+                    loops.watches.logStale();
                     if (!won.get()) {
-                        started.standBy(standIn.mayLeaderBeLost());
-                    } else if (leading && isolation.shouldResign(started.isIsolatedFromRedis(), System.nanoTime())) {
-                        tell(resigned);
+                        loops.pollRedisAsStandby(interimReconciler.mayLeaderBeLost());
+                    } else if (leading && isolation.shouldResign(loops.isIsolatedFromRedis(), System.nanoTime())) {
+                        setAndWakeUp(resigned);
                     }
                 })) {
             standby.start();
-            started.fillCaches();
-            if (!awaitPreviousInstallation(started)) {
+            loops.fillCaches();
+            if (!awaitPreviousInstallation(loops)) {
                 return false;
             }
-            election = elector(won, lost).start();
-            standIn.start();
-            hasReadLocks = true;
-            var _ = started.failure.thenRun(news::release);
-            while (!lost.get() && !resigned.get() && !closed && !wasEtcdRestored && !started.isOutdated()) {
-                if (started.failure.isDone()) {
-                    throw new IllegalStateException("an informer has stopped", started.failure.resultNow());
+            election = newElector(won, lost).start();
+            interimReconciler.start();
+            hasFilledCaches = true;
+            var _ = loops.informerFailure.thenRun(wakeUpSignal::release);
+            while (!lost.get() && !resigned.get() && !closed && !wasEtcdRestored && !loops.hasNewlyReadableNamespace()) {
+                if (loops.informerFailure.isDone()) {
+                    throw new IllegalStateException("an informer has stopped", loops.informerFailure.resultNow());
                 }
                 if (won.get() && !leading) {
-                    if (!awaitCaches(started, lost)) {
+                    if (!awaitCaches(loops, lost)) {
                         return false;
                     }
-                    started.reconcile();
-                    lacksQuorum = started::lacksQuorum;
+                    loops.startReconciling();
+                    redisLacksQuorum = loops::lacksQuorum;
                     leading = true;
                     log.atInfo().addKeyValue("identity", identity).log("this replica reconciles");
                 }
                 if (leading) {
-                    if (!started.canRoute() && !awaitCaches(started, lost)) {
+                    if (!loops.canRoute() && !awaitCaches(loops, lost)) {
                         return false;
                     }
-                    started.startPollers();
-                    started.applyClusterNodeSet();
+                    loops.startPollers();
+                    loops.applyClusterNodeSet();
                 }
-                if (!awaitNews(VACANT) && !won.get() && isVacant()) {
+                if (!awaitWakeUp(STALE_LEASE_AGE) && !won.get() && isLeaseStale()) {
                     throw new IllegalStateException("no replica renews the lease; the election starts again");
                 }
             }
@@ -342,7 +342,7 @@ final class LeaderElection implements AutoCloseable {
             // The loops are closed at this point, so another replica may lead. Cancelling waits for a renewal that is
             // in flight.
             election.cancel(false);
-            release();
+            releaseLease();
         }
         return resigned.get();
     }
@@ -353,17 +353,17 @@ final class LeaderElection implements AutoCloseable {
      *
      * @return false if this replica was closed meanwhile
      */
-    private boolean awaitPreviousInstallation(Reconciliation started) {
+    private boolean awaitPreviousInstallation(ReconcileLoops loops) {
         while (!closed) {
-            Optional<String> found = started.conflictWithPreviousInstallation();
-            if (conflict.isEmpty()) {
+            Optional<String> found = loops.conflictWithPreviousInstallation();
+            if (previousInstallationConflict.isEmpty()) {
                 found.ifPresent(reason -> log.error("the operator does not start, because " + reason));
             }
-            conflict = found;
+            previousInstallationConflict = found;
             if (found.isEmpty()) {
                 return true;
             }
-            awaitNews(RETRY);
+            awaitWakeUp(RETRY_PERIOD);
         }
         return false;
     }
@@ -375,25 +375,25 @@ final class LeaderElection implements AutoCloseable {
      * @return false if the campaign has ended meanwhile
      * @throws IllegalStateException if the wait takes so long that another replica should lead
      */
-    private boolean awaitCaches(Reconciliation started, AtomicBoolean lost) {
+    private boolean awaitCaches(ReconcileLoops loops, AtomicBoolean lost) {
         long began = System.nanoTime();
-        started.watches.ping();
+        loops.watches.ping();
         while (!lost.get() && !closed && !wasEtcdRestored) {
-            if (started.watches.haveCaughtUpWith(began)) {
+            if (loops.watches.haveCaughtUpWith(began)) {
                 return true;
             }
-            if (System.nanoTime() - began > VACANT.toNanos()) {
+            if (System.nanoTime() - began > STALE_LEASE_AGE.toNanos()) {
                 throw new IllegalStateException("the watches of this replica do not recover; it gives up the lease");
             }
-            awaitNews(CACHE_POLL);
+            awaitWakeUp(CACHE_POLL_INTERVAL);
         }
         return false;
     }
 
     /** Waits for a wake-up signal. Returns false on timeout. */
-    private boolean awaitNews(Duration time) {
+    private boolean awaitWakeUp(Duration time) {
         try {
-            return news.tryAcquire(time.toMillis(), TimeUnit.MILLISECONDS);
+            return wakeUpSignal.tryAcquire(time.toMillis(), TimeUnit.MILLISECONDS);
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
             return true; // Interrupted by close(), which has given up waiting.
@@ -404,34 +404,34 @@ final class LeaderElection implements AutoCloseable {
      * Whether the Lease is missing or has not been renewed for a long time. This detects a dead elector: Fabric8's
      * stops silently after an unexpected exception, for example because of a corrupt Lease.
      */
-    private boolean isVacant() {
+    private boolean isLeaseStale() {
         try {
-            Lease lease = lease().get();
+            Lease lease = leaseResource().get();
             return lease == null
                     || lease.getSpec().getRenewTime() == null
                     || lease.getSpec()
                             .getRenewTime()
                             .toInstant()
-                            .isBefore(Instant.now().minus(VACANT));
+                            .isBefore(Instant.now().minus(STALE_LEASE_AGE));
         } catch (KubernetesClientException _) {
             return false;
         }
     }
 
-    private Resource<Lease> lease() {
-        return client.leases().inNamespace(namespace).withName(LEASE);
+    private Resource<Lease> leaseResource() {
+        return client.leases().inNamespace(namespace).withName(LEASE_NAME);
     }
 
     /**
      * Releases the Lease by shortening it to one second, so that the next leader need not wait for its full duration.
      */
-    private void release() {
+    private void releaseLease() {
         try {
-            Lease lease = lease().get();
+            Lease lease = leaseResource().get();
             if (lease != null && identity.equals(lease.getSpec().getHolderIdentity())) {
                 client.resource(new LeaseBuilder(lease)
                                 .editSpec()
-                                .withLeaseDurationSeconds(RELEASED_SECONDS)
+                                .withLeaseDurationSeconds(RELEASED_LEASE_DURATION_SECONDS)
                                 .endSpec()
                                 .build())
                         .lockResourceVersion(lease.getMetadata().getResourceVersion())
@@ -442,31 +442,31 @@ final class LeaderElection implements AutoCloseable {
         }
     }
 
-    private LeaderElector elector(AtomicBoolean won, AtomicBoolean lost) {
+    private LeaderElector newElector(AtomicBoolean won, AtomicBoolean lost) {
         return client.leaderElector()
                 .withConfig(new LeaderElectionConfigBuilder()
-                        .withName(LEASE)
-                        .withLock(new CheckedLeaseLock())
+                        .withName(LEASE_NAME)
+                        .withLock(new RestoreDetectingLeaseLock())
                         .withLeaseDuration(LEASE_DURATION)
                         .withRenewDeadline(RENEW_DEADLINE)
-                        .withRetryPeriod(RETRY)
-                        .withLeaderCallbacks(new LeaderCallbacks(() -> tell(won), () -> tell(lost), _ -> {}))
+                        .withRetryPeriod(RETRY_PERIOD)
+                        .withLeaderCallbacks(new LeaderCallbacks(() -> setAndWakeUp(won), () -> setAndWakeUp(lost), _ -> {}))
                         .build())
                 .build();
     }
 
-    private void tell(AtomicBoolean event) {
-        event.set(true);
-        news.release();
+    private void setAndWakeUp(AtomicBoolean flag) {
+        flag.set(true);
+        wakeUpSignal.release();
     }
 
     /** Stops the reconcile loops, then releases the Lease. Waits up to ten seconds in total. */
     @Override
     public void close() {
         closed = true;
-        news.release();
+        wakeUpSignal.release();
         try {
-            if (thread.isAlive() && !thread.join(PATIENCE)) {
+            if (thread.isAlive() && !thread.join(CLOSE_TIMEOUT)) {
                 log.warn("the lease was not released in time; it will expire");
                 thread.interrupt();
             }

@@ -40,12 +40,12 @@ final class OperatorApp implements AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger(OperatorApp.class);
 
-    private static final int PATIENCE_SECONDS = 10;
+    private static final int LISTEN_TIMEOUT_SECONDS = 10;
 
     private final OperatorConfig config;
     private final KubernetesClient client;
-    private final NodeClient nodes;
-    private final Installation installation;
+    private final NodeClient redisClient;
+    private final InstallationRecord installationRecord;
     private final OperatorMetrics metrics = new OperatorMetrics();
     private final Vertx vertx = Vertx.vertx(new VertxOptions()
             .setEventLoopPoolSize(1)
@@ -56,98 +56,98 @@ final class OperatorApp implements AutoCloseable {
                     new FileSystemOptions().setClassPathResolvingEnabled(false).setFileCachingEnabled(false)));
     private final WebhookServer webhook;
     private final ServingCertificate certificate;
-    private final LeaderElection leadership;
-    private final HttpServer health;
-    private volatile boolean leaving;
+    private final LeaderElection leaderElection;
+    private final HttpServer healthServer;
+    private volatile boolean shuttingDown;
     /** The reconcile loops of the latest campaign. Null before the first campaign. */
-    private volatile @Nullable Reconciliation newestLoops;
+    private volatile @Nullable ReconcileLoops currentLoops;
 
-    /** @param nodes connects to the Redis nodes */
-    OperatorApp(OperatorConfig config, KubernetesClient client, NodeClient nodes) {
+    /** @param redisClient connects to the Redis nodes */
+    OperatorApp(OperatorConfig config, KubernetesClient client, NodeClient redisClient) {
         this.config = config;
         this.client = client;
-        this.nodes = nodes;
-        this.installation = new Installation(client, config.namespace());
+        this.redisClient = redisClient;
+        this.installationRecord = new InstallationRecord(client, config.namespace());
         this.webhook = new WebhookServer(
                 vertx,
                 config.webhookPort(),
                 new AdmissionHandler(
                         config.injection(),
-                        new ApiLookup(client, this::hasPodsOnClusterRedis, installation::isUpgraded, this::isOpenShift),
+                        new ApiLookup(client, this::hasPodsOnClusterRedis, installationRecord::isUpgraded, this::isOpenShift),
                         metrics::countAdmission));
-        this.certificate = certificate(served -> webhook.present(served.chain(), served.key()));
-        this.leadership =
-                new LeaderElection(client, config.namespace(), config.pod() + '_' + UUID.randomUUID(), this::loops);
-        metrics.showClockRecoveries(nodes);
-        metrics.showLeading(leadership::isLeading);
-        metrics.showLoops(() -> newestLoops, leadership::isLeading);
-        this.health = HttpPort.forProbes(vertx, this::serveProbesAndMetrics);
+        this.certificate = createServingCertificate(served -> webhook.present(served.chain(), served.key()));
+        this.leaderElection =
+                new LeaderElection(client, config.namespace(), config.podName() + '_' + UUID.randomUUID(), this::createLoops);
+        metrics.registerClockRecoveryCounter(redisClient);
+        metrics.registerLeaderGauge(leaderElection::isLeading);
+        metrics.registerLoopGauges(() -> currentLoops, leaderElection::isLeading);
+        this.healthServer = HttpPort.forProbes(vertx, this::serveProbesAndMetrics);
     }
 
     private boolean hasPodsOnClusterRedis(String namespace, String lock) {
-        Reconciliation loops = newestLoops;
+        ReconcileLoops loops = currentLoops;
         return loops != null && loops.hasPodsOnClusterRedis(namespace, lock);
     }
 
     /** Whether the cluster runs OpenShift. False until the first loops exist, but the webhook gets no requests then. */
     private boolean isOpenShift() {
-        Reconciliation loops = newestLoops;
-        return loops != null && loops.setReconciler.isOpenShift();
+        ReconcileLoops loops = currentLoops;
+        return loops != null && loops.nodeSetReconciler.isOpenShift();
     }
 
-    private ServingCertificate certificate(Consumer<ChainAndKey> server) {
+    private ServingCertificate createServingCertificate(Consumer<ChainAndKey> server) {
         // The chart gives the Service and the MutatingWebhookConfiguration these names.
-        WebhookCertificate.Place place =
+        WebhookCertificate.Place location =
                 new WebhookCertificate.Place(config.namespace(), "holdfast-webhook", "holdfast");
-        return config.webhookCertificate().isEmpty()
-                ? new WebhookCertificate(client, place, Clock.systemUTC(), server)
-                : new MountedCertificate(Path.of(config.webhookCertificate()), place.name(), Clock.systemUTC(), server);
+        return config.webhookCertificateDirectory().isEmpty()
+                ? new WebhookCertificate(client, location, Clock.systemUTC(), server)
+                : new MountedCertificate(Path.of(config.webhookCertificateDirectory()), location.name(), Clock.systemUTC(), server);
     }
 
-    private Reconciliation loops(KubernetesClient impatient) {
-        if (installation.load()
-                && installation.isUpgraded()
+    private ReconcileLoops createLoops(KubernetesClient shortTimeoutClient) {
+        if (installationRecord.load()
+                && installationRecord.isUpgraded()
                 && config.injection().autoCpu() == AutoCpu.UNLESS_UPGRADED) {
             log.info(
                     "sidecars keep a CPU request of 10m, because Holdfast was upgraded, and can starve on a full Kubernetes node;"
                             + " set the chart's sidecar.resources.requests.cpu to auto, so that the request depends on the pod");
         }
-        Reconciliation loops = new Reconciliation(
+        ReconcileLoops loops = new ReconcileLoops(
                 OperatorClient.builder()
-                        .withConfig(impatient.getConfiguration())
-                        .withKubernetesSerialization(impatient.getKubernetesSerialization()),
-                nodes,
+                        .withConfig(shortTimeoutClient.getConfiguration())
+                        .withKubernetesSerialization(shortTimeoutClient.getKubernetesSerialization()),
+                redisClient,
                 config.injection().namespaces(),
                 new NodeSetSettings(
                         config.namespace(),
                         config.secretPropagationTimeout(),
-                        config.clusterNodeSet(),
+                        config.clusterNodeSetSpec(),
                         config.clusterName(),
-                        config.trustsWallClocks().orElse(!installation.isUpgraded()),
+                        config.trustsWallClocks().orElse(!installationRecord.isUpgraded()),
                         config.injection().sidecarImage(),
                         config.hostNetworkCidrs()),
-                config.ownNodeSet(),
-                metrics.forNewLoops());
-        newestLoops = loops;
+                config.ownNodeSetSpec(),
+                metrics.newReconcileMetrics());
+        currentLoops = loops;
         return loops;
     }
 
     /**
      * Returns the reasons why this replica is not ready to serve the webhook. Not being the leader is not one of them.
      */
-    List<String> obstacles() {
-        List<String> obstacles = new ArrayList<>();
-        if (leaving) {
-            obstacles.add("this replica is shutting down");
+    List<String> notReadyReasons() {
+        List<String> notReadyReasons = new ArrayList<>();
+        if (shuttingDown) {
+            notReadyReasons.add("this replica is shutting down");
         }
-        webhook.listenFailure().or(certificate::obstacle).ifPresent(obstacles::add);
-        leadership.refusal().ifPresent(obstacles::add);
+        webhook.listenFailure().or(certificate::obstacle).ifPresent(notReadyReasons::add);
+        leaderElection.campaignBlockedReason().ifPresent(notReadyReasons::add);
         // Failing readiness until the caches were filled once reveals a broken installation. After that, a replica
         // stays ready even without loops, because the webhook does not need them.
-        if (!leadership.hasReadLocks()) {
-            obstacles.add("the operator has not read the locks yet");
+        if (!leaderElection.hasFilledCaches()) {
+            notReadyReasons.add("the operator has not read the locks yet");
         }
-        return obstacles;
+        return notReadyReasons;
     }
 
     /**
@@ -164,9 +164,9 @@ final class OperatorApp implements AutoCloseable {
             // Liveness checks nothing else, so that an outage of a dependency does not restart the operator.
             case "/livez", "/livez/" -> response.end("ok\n");
             case "/readyz", "/readyz/" -> {
-                List<String> obstacles = obstacles();
-                response.setStatusCode(obstacles.isEmpty() ? 200 : 503)
-                        .end(obstacles.isEmpty() ? "ok\n" : "not ready: " + String.join("; ", obstacles) + '\n');
+                List<String> notReadyReasons = notReadyReasons();
+                response.setStatusCode(notReadyReasons.isEmpty() ? 200 : 503)
+                        .end(notReadyReasons.isEmpty() ? "ok\n" : "not ready: " + String.join("; ", notReadyReasons) + '\n');
             }
             case "/metrics", "/metrics/" ->
                 response.putHeader("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
@@ -182,10 +182,10 @@ final class OperatorApp implements AutoCloseable {
      */
     void start() throws InterruptedException {
         try {
-            health.listen(config.healthPort(), "0.0.0.0")
+            healthServer.listen(config.healthPort(), "0.0.0.0")
                     .toCompletionStage()
                     .toCompletableFuture()
-                    .get(PATIENCE_SECONDS, TimeUnit.SECONDS);
+                    .get(LISTEN_TIMEOUT_SECONDS, TimeUnit.SECONDS);
         } catch (ExecutionException | TimeoutException e) {
             throw new IllegalArgumentException(
                     "cannot listen on port " + config.healthPort() + ": " + e
@@ -193,11 +193,11 @@ final class OperatorApp implements AutoCloseable {
                     e);
         }
         certificate.start();
-        leadership.start();
+        leaderElection.start();
     }
 
     int healthPort() {
-        return health.actualPort();
+        return healthServer.actualPort();
     }
 
     /** Returns the port on which the webhook listens, or 0 until it has a certificate. */
@@ -206,22 +206,22 @@ final class OperatorApp implements AutoCloseable {
     }
 
     boolean isLeading() {
-        return leadership.isLeading();
+        return leaderElection.isLeading();
     }
 
-    boolean awaitsQuorum() {
-        return leadership.awaitsQuorum();
+    boolean isLeadingWithoutRedisQuorum() {
+        return leaderElection.isLeadingWithoutRedisQuorum();
     }
 
     /** Begins the shutdown by failing the readiness probe. Everything else keeps running. */
-    void leave() {
-        leaving = true;
+    void beginShutdown() {
+        shuttingDown = true;
     }
 
     @Override
     public void close() {
-        leave();
-        leadership.close();
+        beginShutdown();
+        leaderElection.close();
         certificate.close();
         webhook.close();
         vertx.close();

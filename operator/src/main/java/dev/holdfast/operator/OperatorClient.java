@@ -35,11 +35,11 @@ final class OperatorClient {
                 .addModule(UnknownValues.module())
                 .addHandler(new UnknownValues.AsAbsent())
                 .build();
-        return new Trimming().withKubernetesSerialization(new KubernetesSerialization(json, true));
+        return new TrimmingClientBuilder().withKubernetesSerialization(new KubernetesSerialization(json, true));
     }
 
     /** A client builder that enables response trimming in whatever configuration it is given. */
-    private static final class Trimming extends KubernetesClientBuilder {
+    private static final class TrimmingClientBuilder extends KubernetesClientBuilder {
 
         private boolean isConfigured;
 

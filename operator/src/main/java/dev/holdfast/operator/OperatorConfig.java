@@ -20,40 +20,40 @@ import java.util.Set;
  * The operator's settings, read from environment variables.
  *
  * @param namespace the operator's namespace
- * @param pod the name of this replica's pod
+ * @param podName the name of this replica's pod
  * @param injection settings of the webhook; the operator reconciles locks in the same namespaces
- * @param clusterNodeSet the spec of the cluster's RedisNodeSet, from the chart; empty if there is none
- * @param webhookCertificate the directory with an externally issued {@code tls.crt} and {@code tls.key}; empty if the
+ * @param clusterNodeSetSpec the spec of the cluster's RedisNodeSet, from the chart; empty if there is none
+ * @param webhookCertificateDirectory the directory with an externally issued {@code tls.crt} and {@code tls.key}; empty if the
  *     operator issues the certificate
  * @param webhookPort the webhook's port; 0 picks any free port, in tests only
  * @param healthPort the port for probes and metrics; 0 picks any free port, in tests only
  * @param secretPropagationTimeout how long kubelets may take to propagate a changed Secret to pods
- * @param ownNodeSet the spec of the RedisNodeSet for a namespace that requests its own Redis nodes, from the chart
+ * @param ownNodeSetSpec the spec of the RedisNodeSet for a namespace that requests its own Redis nodes, from the chart
  * @param clusterName this cluster's name in node sets that several clusters share; empty if it has no name
  * @param trustsWallClocks see {@link NodeSetSettings}; if empty, it is true unless the installation was upgraded
  * @param hostNetworkCidrs the source addresses of the replicas if they run on the host's network; otherwise empty
  */
 record OperatorConfig(
         String namespace,
-        String pod,
+        String podName,
         InjectionSettings injection,
-        Optional<Map<String, Object>> clusterNodeSet,
-        String webhookCertificate,
+        Optional<Map<String, Object>> clusterNodeSetSpec,
+        String webhookCertificateDirectory,
         int webhookPort,
         int healthPort,
         Duration secretPropagationTimeout,
-        Map<String, Object> ownNodeSet,
+        Map<String, Object> ownNodeSetSpec,
         String clusterName,
         Optional<Boolean> trustsWallClocks,
         List<String> hostNetworkCidrs) {
 
-    private static final int WEBHOOK_PORT = 9443;
-    private static final int HEALTH_PORT = 8080;
+    private static final int DEFAULT_WEBHOOK_PORT = 9443;
+    private static final int DEFAULT_HEALTH_PORT = 8080;
     /**
      * Default time for a changed Secret to reach all pods. The kubelet syncs a pod's files every minute, from a cache
      * that may be a minute old. The rest is a safety margin.
      */
-    private static final Duration SECRET_PROPAGATION_TIMEOUT = Duration.ofMinutes(5);
+    private static final Duration DEFAULT_SECRET_PROPAGATION_TIMEOUT = Duration.ofMinutes(5);
 
     private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -63,55 +63,55 @@ record OperatorConfig(
      * @throws IllegalArgumentException if a variable is missing or invalid; the message says what to set
      */
     static OperatorConfig read(Map<String, String> environment) {
-        Variables variables = new Variables(environment);
+        EnvironmentVariables variables = new EnvironmentVariables(environment);
         Optional<Map<String, Object>> clusterNodeSet = variables.parse(
-                "HOLDFAST_CLUSTER_NODE_SET", Optional.empty(), "a JSON object", text -> Optional.of(object(text)));
+                "HOLDFAST_CLUSTER_NODE_SET", Optional.empty(), "a JSON object", text -> Optional.of(parseJsonObject(text)));
         return new OperatorConfig(
                 variables.require("HOLDFAST_NAMESPACE", "the operator's own namespace"),
                 variables.require("HOLDFAST_POD", "the name of the operator's own pod"),
                 new InjectionSettings(
                         variables.require("HOLDFAST_SIDECAR_IMAGE", "the image of the injected sidecar"),
-                        variables.text("HOLDFAST_SIDECAR_PULL_POLICY", "IfNotPresent"),
-                        variables.text("HOLDFAST_SIDECAR_LOG_LEVEL", ""),
+                        variables.getOrDefault("HOLDFAST_SIDECAR_PULL_POLICY", "IfNotPresent"),
+                        variables.getOrDefault("HOLDFAST_SIDECAR_LOG_LEVEL", ""),
                         variables.parse(
                                 "HOLDFAST_SIDECAR_RESOURCES",
                                 new ResourceRequirements(),
                                 "JSON such as {\"requests\":{\"memory\":\"96Mi\"},\"limits\":{\"memory\":\"160Mi\"}}",
                                 text -> JSON.readValue(text, ResourceRequirements.class)),
-                        Set.copyOf(items(variables.text("HOLDFAST_WATCH_NAMESPACES", ""))),
+                        Set.copyOf(splitCommaSeparated(variables.getOrDefault("HOLDFAST_WATCH_NAMESPACES", ""))),
                         clusterNodeSet.isPresent(),
-                        variables.parse("HOLDFAST_SIDECAR_RESUME", true, "true or false", OperatorConfig::truth),
+                        variables.parse("HOLDFAST_SIDECAR_RESUME", true, "true or false", OperatorConfig::parseBoolean),
                         variables.parse(
                                 "HOLDFAST_SIDECAR_AUTO_CPU",
                                 AutoCpu.NEVER,
                                 "NEVER, UNLESS_UPGRADED or ALWAYS",
                                 AutoCpu::valueOf),
-                        variables.parse("HOLDFAST_WAIT_CONTAINER", true, "true or false", OperatorConfig::truth),
-                        items(variables.text("HOLDFAST_SIDECAR_PULL_SECRETS", ""))),
+                        variables.parse("HOLDFAST_WAIT_CONTAINER", true, "true or false", OperatorConfig::parseBoolean),
+                        splitCommaSeparated(variables.getOrDefault("HOLDFAST_SIDECAR_PULL_SECRETS", ""))),
                 clusterNodeSet,
-                variables.text("HOLDFAST_WEBHOOK_CERTIFICATE", ""),
-                variables.parse("HOLDFAST_WEBHOOK_PORT", WEBHOOK_PORT, "a free port", Integer::parseInt),
-                variables.parse("HOLDFAST_HEALTH_PORT", HEALTH_PORT, "a free port", Integer::parseInt),
+                variables.getOrDefault("HOLDFAST_WEBHOOK_CERTIFICATE", ""),
+                variables.parse("HOLDFAST_WEBHOOK_PORT", DEFAULT_WEBHOOK_PORT, "a free port", Integer::parseInt),
+                variables.parse("HOLDFAST_HEALTH_PORT", DEFAULT_HEALTH_PORT, "a free port", Integer::parseInt),
                 variables.parse(
                         "HOLDFAST_SECRET_PROPAGATION_TIMEOUT",
-                        SECRET_PROPAGATION_TIMEOUT,
+                        DEFAULT_SECRET_PROPAGATION_TIMEOUT,
                         "a duration such as 90s or 5m",
                         text -> DurationText.ofResource(text).orElseThrow()),
-                variables.parse("HOLDFAST_OWN_NODE_SET", Map.of(), "a JSON object", OperatorConfig::object),
-                variables.text("HOLDFAST_CLUSTER_NAME", ""),
+                variables.parse("HOLDFAST_OWN_NODE_SET", Map.of(), "a JSON object", OperatorConfig::parseJsonObject),
+                variables.getOrDefault("HOLDFAST_CLUSTER_NAME", ""),
                 variables.parse(
                         "HOLDFAST_TRUST_WALL_CLOCKS",
                         Optional.empty(),
                         "true or false",
-                        text -> Optional.of(truth(text))),
-                items(variables.text("HOLDFAST_HOST_NETWORK_CIDRS", "")));
+                        text -> Optional.of(parseBoolean(text))),
+                splitCommaSeparated(variables.getOrDefault("HOLDFAST_HOST_NETWORK_CIDRS", "")));
     }
 
-    private static Map<String, Object> object(String text) throws JsonProcessingException {
+    private static Map<String, Object> parseJsonObject(String text) throws JsonProcessingException {
         return JSON.readValue(text, new TypeReference<Map<String, Object>>() {});
     }
 
-    private static boolean truth(String text) {
+    private static boolean parseBoolean(String text) {
         return switch (text) {
             case "true" -> true;
             case "false" -> false;
@@ -120,7 +120,7 @@ record OperatorConfig(
     }
 
     /** Splits a comma-separated list into its distinct, non-empty items, in their order. */
-    private static List<String> items(String list) {
+    private static List<String> splitCommaSeparated(String list) {
         return Arrays.stream(list.split(",", -1))
                 .map(String::strip)
                 .filter(item -> !item.isEmpty())
@@ -134,22 +134,22 @@ record OperatorConfig(
     }
 
     /** Typed access to environment variables. A blank variable counts as not set. */
-    private record Variables(Map<String, String> environment) {
+    private record EnvironmentVariables(Map<String, String> environment) {
 
-        String text(String variable, String otherwise) {
+        String getOrDefault(String variable, String defaultValue) {
             String text = environment.getOrDefault(variable, "").strip();
-            return text.isEmpty() ? otherwise : text;
+            return text.isEmpty() ? defaultValue : text;
         }
 
         /**
          * Returns the value of a mandatory variable.
          *
-         * @param wanted describes a valid value, for the error message
+         * @param expected describes a valid value, for the error message
          */
-        String require(String variable, String wanted) {
-            String text = text(variable, "");
+        String require(String variable, String expected) {
+            String text = getOrDefault(variable, "");
             if (text.isEmpty()) {
-                throw new IllegalArgumentException(variable + " is not set; set it to " + wanted);
+                throw new IllegalArgumentException(variable + " is not set; set it to " + expected);
             }
             return text;
         }
@@ -157,14 +157,14 @@ record OperatorConfig(
         /**
          * Parses an optional variable, or returns the default if it is not set.
          *
-         * @param wanted describes a valid value, for the error message
+         * @param expected describes a valid value, for the error message
          */
-        <T> T parse(String variable, T otherwise, String wanted, Parser<T> parser) {
-            String text = text(variable, "");
+        <T> T parse(String variable, T defaultValue, String expected, Parser<T> parser) {
+            String text = getOrDefault(variable, "");
             try {
-                return text.isEmpty() ? otherwise : Objects.requireNonNull(parser.parse(text));
+                return text.isEmpty() ? defaultValue : Objects.requireNonNull(parser.parse(text));
             } catch (JsonProcessingException | RuntimeException e) {
-                throw new IllegalArgumentException(variable + " is \"" + text + "\"; set it to " + wanted, e);
+                throw new IllegalArgumentException(variable + " is \"" + text + "\"; set it to " + expected, e);
             }
         }
     }

@@ -18,20 +18,20 @@ public final class OperatorMain {
 
     private static final Logger log = LoggerFactory.getLogger(OperatorMain.class);
 
-    private static final int CANNOT_START = 1;
-    private static final int BAD_CONFIGURATION = 2;
+    private static final int EXIT_CANNOT_START = 1;
+    private static final int EXIT_BAD_CONFIGURATION = 2;
     /**
      * How long the webhook keeps serving after SIGTERM, because the API server may still send requests to this replica.
      */
-    private static final Duration LINGER = Duration.ofSeconds(3);
+    private static final Duration SHUTDOWN_DRAIN_DELAY = Duration.ofSeconds(3);
 
     /**
      * How long a leader that shuts down waits for the cluster's Redis to regain its quorum. This is enough for new
      * Redis pods and the quarantine of a default lease, and leaves time to close within the termination grace period.
      */
-    private static final Duration LONGEST_WAIT_FOR_QUORUM = Duration.ofSeconds(17);
+    private static final Duration QUORUM_WAIT_TIMEOUT = Duration.ofSeconds(17);
 
-    private static final Duration POLL = Duration.ofMillis(200);
+    private static final Duration QUORUM_POLL_INTERVAL = Duration.ofMillis(200);
 
     private OperatorMain() {}
 
@@ -57,20 +57,20 @@ public final class OperatorMain {
             replica.start();
         } catch (IllegalArgumentException e) {
             log.error(e.getMessage());
-            Runtime.getRuntime().halt(BAD_CONFIGURATION);
+            Runtime.getRuntime().halt(EXIT_BAD_CONFIGURATION);
         } catch (RuntimeException e) {
             // Exit, because a replica that serves the webhook but never reconciles would look healthy.
             log.atError().setCause(e).log("cannot start; check that the whole chart is installed, with CRDs and roles");
-            Runtime.getRuntime().halt(CANNOT_START);
+            Runtime.getRuntime().halt(EXIT_CANNOT_START);
         }
     }
 
     /** Shuts down gracefully. The webhook keeps serving for a moment, because the API server may still call it. */
     private static void stop(OperatorApp replica) {
-        replica.leave();
+        replica.beginShutdown();
         try {
-            Thread.sleep(LINGER);
-            awaitQuorum(replica::awaitsQuorum, LONGEST_WAIT_FOR_QUORUM);
+            Thread.sleep(SHUTDOWN_DRAIN_DELAY);
+            awaitQuorum(replica::isLeadingWithoutRedisQuorum, QUORUM_WAIT_TIMEOUT);
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         }
@@ -82,13 +82,13 @@ public final class OperatorMain {
      * Delays the shutdown while the cluster's Redis has no quorum, up to a timeout. If the Redis pods were deleted
      * together with the operator, their quarantine would otherwise begin only after the next leader has started.
      */
-    static void awaitQuorum(BooleanSupplier isMissing, Duration longest) throws InterruptedException {
-        if (isMissing.getAsBoolean()) {
+    static void awaitQuorum(BooleanSupplier isQuorumMissing, Duration timeout) throws InterruptedException {
+        if (isQuorumMissing.getAsBoolean()) {
             log.info("this replica ends when the cluster's Redis has a quorum again, or in some seconds");
         }
         long began = System.nanoTime();
-        while (isMissing.getAsBoolean() && System.nanoTime() - began < longest.toNanos()) {
-            Thread.sleep(POLL);
+        while (isQuorumMissing.getAsBoolean() && System.nanoTime() - began < timeout.toNanos()) {
+            Thread.sleep(QUORUM_POLL_INTERVAL);
         }
     }
 

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import dev.holdfast.operator.Faults.Subject;
+import dev.holdfast.operator.Faults.FaultyResource;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import io.javaoperatorsdk.operator.api.monitoring.Metrics;
 import io.micrometer.core.instrument.FunctionCounter;
@@ -21,12 +21,12 @@ import org.jspecify.annotations.Nullable;
 final class OperatorMetrics {
 
     private final PrometheusMeterRegistry registry = new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
-    private final List<FaultGauge> faults = new ArrayList<>();
+    private final List<FaultGauge> faultGauges = new ArrayList<>();
 
     OperatorMetrics() {
         Runtime runtime = Runtime.getRuntime();
-        heap("jvm.memory.used", "Heap in use", runtime, it -> it.totalMemory() - it.freeMemory());
-        heap("jvm.memory.max", "Maximum heap size", runtime, Runtime::maxMemory);
+        registerHeapGauge("jvm.memory.used", "Heap in use", runtime, it -> it.totalMemory() - it.freeMemory());
+        registerHeapGauge("jvm.memory.max", "Maximum heap size", runtime, Runtime::maxMemory);
         ProcessHandle.current()
                 .info()
                 .startInstant()
@@ -36,7 +36,7 @@ final class OperatorMetrics {
                         .register(registry));
     }
 
-    private void heap(String name, String description, Runtime runtime, ToDoubleFunction<Runtime> bytes) {
+    private void registerHeapGauge(String name, String description, Runtime runtime, ToDoubleFunction<Runtime> bytes) {
         Gauge.builder(name, runtime, bytes)
                 .baseUnit("bytes")
                 .tag("area", "heap")
@@ -56,13 +56,13 @@ final class OperatorMetrics {
      * Registers the counter of quarantines that were ended by relying on wall clocks. It has no labels, so that its
      * series exists before the first increment, which Prometheus would otherwise miss.
      */
-    void showClockRecoveries(NodeClient nodes) {
+    void registerClockRecoveryCounter(NodeClient nodes) {
         FunctionCounter.builder("holdfast.operator.clock.recoveries", nodes, NodeClient::clockRecoveries)
                 .description("How often this replica ended a quarantine while too few other Redis nodes could be read")
                 .register(registry);
     }
 
-    void showLeading(BooleanSupplier leading) {
+    void registerLeaderGauge(BooleanSupplier leading) {
         Gauge.builder("holdfast.operator.leading", leading, it -> it.getAsBoolean() ? 1 : 0)
                 .description("1 if this replica reconciles")
                 .strongReference(true)
@@ -72,108 +72,108 @@ final class OperatorMetrics {
     /**
      * Registers the gauges that are computed from the reconcile loops and their caches.
      *
-     * @param newest supplies the current loops, or null before the first ones exist
+     * @param currentLoops supplies the current loops, or null before the first ones exist
      */
-    void showLoops(Supplier<@Nullable Reconciliation> newest, BooleanSupplier isLeading) {
+    void registerLoopGauges(Supplier<@Nullable ReconcileLoops> currentLoops, BooleanSupplier isLeading) {
         // Some gauges are reported by the leader only, because a former leader keeps its stale caches until it reaches
         // the API server again.
-        Supplier<@Nullable Reconciliation> leading = () -> isLeading.getAsBoolean() ? newest.get() : null;
-        count(
+        Supplier<@Nullable ReconcileLoops> leaderLoops = () -> isLeading.getAsBoolean() ? currentLoops.get() : null;
+        registerCountGauge(
                 "holdfast.operator.caches.current",
                 "1 if all watches of this replica have responded within the last six seconds",
-                newest,
+                currentLoops,
                 loops -> loops.hasCurrentCaches() ? 1 : 0);
-        count(
+        registerCountGauge(
                 "holdfast.crowded.node.sets",
                 "Node sets with a majority of their Redis nodes on one Kubernetes node",
-                leading,
-                loops -> loops.setReconciler.crowdedSets());
-        count(
+                leaderLoops,
+                loops -> loops.nodeSetReconciler.crowdedSets());
+        registerCountGauge(
                 "holdfast.exhausted.node.sets",
                 "Node sets whose memory or connections are used up",
-                leading,
-                loops -> loops.setReconciler.exhaustedSets());
-        count(
+                leaderLoops,
+                loops -> loops.nodeSetReconciler.exhaustedSets());
+        registerCountGauge(
                 "holdfast.locks.without.worker",
                 "Locks with a holder whose workers have all ended or are silent",
-                newest,
+                currentLoops,
                 loops -> loops.hasCurrentCaches() ? loops.lockReconciler.locksWithoutWorker() : 0);
-        count(
+        registerCountGauge(
                 "holdfast.locks.with.unguarded.pods",
                 "Locks with a WhenHeld pod that runs without holding them",
-                newest,
+                currentLoops,
                 loops -> loops.hasCurrentCaches() ? loops.lockReconciler.locksWithUnguardedPods() : 0);
-        count(
+        registerCountGauge(
                 "holdfast.pods.without.sidecar",
                 "Pods that name locks, and run while their sidecar is missing or down",
-                newest,
+                currentLoops,
                 loops -> loops.hasCurrentCaches() ? loops.lockReconciler.podsWithoutSidecar() : 0);
-        list(
+        registerFaultGauge(
                 "holdfast.lock.not.ready",
                 "1 for a lock that is not Ready",
                 "lock",
-                leading,
-                Reconciliation::locksNotReady);
-        list(
+                leaderLoops,
+                ReconcileLoops::locksNotReady);
+        registerFaultGauge(
                 "holdfast.lock.pods.pending",
                 "1 for a lock that has pods, none of which starts",
                 "lock",
-                leading,
-                Reconciliation::locksWithOnlyPendingPods);
-        list(
+                leaderLoops,
+                ReconcileLoops::locksWithOnlyPendingPods);
+        registerFaultGauge(
                 "holdfast.node.set.not.ready",
                 "1 for a node set that is not Ready",
                 "node_set",
-                leading,
-                Reconciliation::setsNotReady);
-        list(
+                leaderLoops,
+                ReconcileLoops::setsNotReady);
+        registerFaultGauge(
                 "holdfast.node.set.configuration.refused",
                 "1 for a node set that has refused a value of the chart, or whose objects are refused",
                 "node_set",
-                leading,
-                Reconciliation::setsWithRefusedConfiguration);
-        list(
+                leaderLoops,
+                ReconcileLoops::setsWithRefusedConfiguration);
+        registerFaultGauge(
                 "holdfast.workload.pods.refused",
                 "1 for a workload with locks whose new pods are refused",
                 "workload",
-                leading,
-                Reconciliation::refusedWorkloads);
+                leaderLoops,
+                ReconcileLoops::refusedWorkloads);
     }
 
-    private synchronized void list(
+    private synchronized void registerFaultGauge(
             String name,
             String description,
             String label,
-            Supplier<@Nullable Reconciliation> leading,
-            Function<Reconciliation, Stream<Subject>> subjects) {
-        faults.add(new FaultGauge(
+            Supplier<@Nullable ReconcileLoops> leaderLoops,
+            Function<ReconcileLoops, Stream<FaultyResource>> subjects) {
+        faultGauges.add(new FaultGauge(
                 registry,
                 name,
                 description,
                 label,
-                () -> Stream.ofNullable(leading.get()).flatMap(subjects)));
+                () -> Stream.ofNullable(leaderLoops.get()).flatMap(subjects)));
     }
 
-    private void count(
+    private void registerCountGauge(
             String name,
             String description,
-            Supplier<@Nullable Reconciliation> newest,
-            ToIntFunction<Reconciliation> count) {
+            Supplier<@Nullable ReconcileLoops> currentLoops,
+            ToIntFunction<ReconcileLoops> count) {
         Gauge.builder(name, () -> {
-                    Reconciliation loops = newest.get();
+                    ReconcileLoops loops = currentLoops.get();
                     return loops == null ? 0 : count.applyAsInt(loops);
                 })
                 .description(description)
                 .register(registry);
     }
 
-    Metrics forNewLoops() {
+    Metrics newReconcileMetrics() {
         return new ReconcileMetrics(registry);
     }
 
     /** Returns all metrics in the Prometheus text format. */
     synchronized String scrape() {
-        faults.forEach(FaultGauge::refresh);
+        faultGauges.forEach(FaultGauge::refresh);
         return registry.scrape();
     }
 }

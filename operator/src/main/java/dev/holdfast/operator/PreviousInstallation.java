@@ -27,7 +27,7 @@ final class PreviousInstallation {
      *
      * @param pods the injected pods that have not terminated
      */
-    static Optional<String> conflict(String operatorNamespace, Stream<RedisNodeSet> sets, Stream<Pod> pods) {
+    static Optional<String> findConflict(String operatorNamespace, Stream<RedisNodeSet> sets, Stream<Pod> pods) {
         List<String> namespaces = sets.filter(Capacity::isShownBy)
                 .map(set -> set.getMetadata().getNamespace())
                 .toList();

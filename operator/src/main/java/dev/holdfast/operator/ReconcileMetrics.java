@@ -26,18 +26,18 @@ import java.util.stream.LongStream;
  */
 final class ReconcileMetrics implements Metrics {
 
-    private static final String PREFIX = "operator.sdk.";
-    private static final String RUNNING = "reconciliations.executions.";
-    private static final String QUEUED = "reconciliations.queue.size.";
+    private static final String METRIC_PREFIX = "operator.sdk.";
+    private static final String RUNNING_GAUGE_PREFIX = "reconciliations.executions.";
+    private static final String QUEUE_SIZE_GAUGE_PREFIX = "reconciliations.queue.size.";
 
     private final MeterRegistry registry;
-    private final Map<String, AtomicInteger> executions = new ConcurrentHashMap<>();
+    private final Map<String, AtomicInteger> runningByController = new ConcurrentHashMap<>();
 
     /**
      * The queued resources, by controller name. A plain counter would drift, because SDK versions differ in what they
      * report for a resource that is deleted while it is queued.
      */
-    private final Map<String, Set<ResourceID>> queues = new ConcurrentHashMap<>();
+    private final Map<String, Set<ResourceID>> queuedByController = new ConcurrentHashMap<>();
 
     ReconcileMetrics(MeterRegistry registry) {
         this.registry = registry;
@@ -47,58 +47,58 @@ final class ReconcileMetrics implements Metrics {
     public void controllerRegistered(Controller<? extends HasMetadata> controller) {
         Tags kind = Tags.of("kind", controller.getAssociatedGroupVersionKind().getKind());
         String name = controller.getConfiguration().getName();
-        for (String prefix : new String[] {RUNNING, QUEUED}) {
+        for (String prefix : new String[] {RUNNING_GAUGE_PREFIX, QUEUE_SIZE_GAUGE_PREFIX}) {
             // Remove the gauge of earlier loops, which would otherwise stay at its last value.
-            registry.find(PREFIX + prefix + name).gauges().forEach(registry::remove);
+            registry.find(METRIC_PREFIX + prefix + name).gauges().forEach(registry::remove);
         }
-        registry.gauge(PREFIX + RUNNING + name, kind, running(name));
-        registry.gaugeCollectionSize(PREFIX + QUEUED + name, kind, queue(name));
+        registry.gauge(METRIC_PREFIX + RUNNING_GAUGE_PREFIX + name, kind, runningCount(name));
+        registry.gaugeCollectionSize(METRIC_PREFIX + QUEUE_SIZE_GAUGE_PREFIX + name, kind, queuedResources(name));
     }
 
     @Override
     public void eventReceived(Event event, Map<String, Object> metadata) {
         String action =
                 event instanceof ResourceEvent change ? change.getAction().name() : "UNKNOWN";
-        count("events.received", metadata, "event", event.getClass().getSimpleName(), "action", action);
+        incrementCounter("events.received", metadata, "event", event.getClass().getSimpleName(), "action", action);
     }
 
     @Override
     public void cleanupDone(ResourceID resource, Map<String, Object> metadata) {
-        count("events.delete", metadata);
-        queue(metadata).remove(resource);
+        incrementCounter("events.delete", metadata);
+        queuedResources(metadata).remove(resource);
     }
 
     @Override
     public void reconciliationSubmitted(HasMetadata resource, RetryInfo retry, Map<String, Object> metadata) {
-        count("reconciliations.started", metadata);
-        queue(metadata).add(ResourceID.fromResource(resource));
+        incrementCounter("reconciliations.started", metadata);
+        queuedResources(metadata).add(ResourceID.fromResource(resource));
     }
 
     @Override
     public void reconciliationSucceeded(HasMetadata resource, Map<String, Object> metadata) {
-        count("reconciliations.success", metadata);
-        queue(metadata).remove(ResourceID.fromResource(resource));
+        incrementCounter("reconciliations.success", metadata);
+        queuedResources(metadata).remove(ResourceID.fromResource(resource));
     }
 
     @Override
     public void reconciliationFailed(
             HasMetadata resource, RetryInfo retry, Exception failure, Map<String, Object> metadata) {
-        count(
+        incrementCounter(
                 "reconciliations.failed",
                 metadata,
                 "exception",
-                cause(failure).getClass().getSimpleName());
-        queue(metadata).remove(ResourceID.fromResource(resource));
+                unwrapCause(failure).getClass().getSimpleName());
+        queuedResources(metadata).remove(ResourceID.fromResource(resource));
     }
 
     /** Returns the direct cause, if there is one, because Fabric8 wraps all network failures in one exception class. */
-    private static Throwable cause(Throwable failure) {
+    private static Throwable unwrapCause(Throwable failure) {
         return Objects.requireNonNullElse(failure.getCause(), failure);
     }
 
     @Override
     public <T> T timeControllerExecution(ControllerExecution<T> execution) throws Exception {
-        String name = PREFIX + "controllers.execution." + execution.name();
+        String name = METRIC_PREFIX + "controllers.execution." + execution.name();
         Tags controller = Tags.of("controller", execution.controllerName());
         Timer timer = Timer.builder(name)
                 .tags(controller)
@@ -106,7 +106,7 @@ final class ReconcileMetrics implements Metrics {
                         .mapToObj(Duration::ofMillis)
                         .toArray(Duration[]::new))
                 .register(registry);
-        AtomicInteger running = running(execution.controllerName());
+        AtomicInteger running = runningCount(execution.controllerName());
         running.incrementAndGet();
         try {
             T result = timer.recordCallable(execution::execute);
@@ -116,7 +116,7 @@ final class ReconcileMetrics implements Metrics {
         } catch (Exception e) {
             registry.counter(
                             name + ".failure",
-                            controller.and("exception", cause(e).getClass().getSimpleName()))
+                            controller.and("exception", unwrapCause(e).getClass().getSimpleName()))
                     .increment();
             throw e;
         } finally {
@@ -124,21 +124,21 @@ final class ReconcileMetrics implements Metrics {
         }
     }
 
-    private AtomicInteger running(String controller) {
-        return executions.computeIfAbsent(controller, _ -> new AtomicInteger());
+    private AtomicInteger runningCount(String controller) {
+        return runningByController.computeIfAbsent(controller, _ -> new AtomicInteger());
     }
 
-    private Set<ResourceID> queue(Map<String, Object> metadata) {
-        return queue(String.valueOf(metadata.get(Constants.CONTROLLER_NAME)));
+    private Set<ResourceID> queuedResources(Map<String, Object> metadata) {
+        return queuedResources(String.valueOf(metadata.get(Constants.CONTROLLER_NAME)));
     }
 
-    private Set<ResourceID> queue(String controller) {
-        return queues.computeIfAbsent(controller, _ -> ConcurrentHashMap.newKeySet());
+    private Set<ResourceID> queuedResources(String controller) {
+        return queuedByController.computeIfAbsent(controller, _ -> ConcurrentHashMap.newKeySet());
     }
 
-    private void count(String name, Map<String, Object> metadata, String... tags) {
+    private void incrementCounter(String name, Map<String, Object> metadata, String... tags) {
         var type = (GroupVersionKind) Objects.requireNonNull(metadata.get(Constants.RESOURCE_GVK_KEY));
-        registry.counter(PREFIX + name, Tags.of(tags).and("kind", type.getKind()))
+        registry.counter(METRIC_PREFIX + name, Tags.of(tags).and("kind", type.getKind()))
                 .increment();
     }
 }

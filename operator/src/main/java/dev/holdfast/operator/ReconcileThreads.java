@@ -19,32 +19,32 @@ final class ReconcileThreads implements Yielding {
      * Creates threads that inherit no thread-locals. An informer starts them, and the log fields of its event do not
      * belong to the reconciliation.
      */
-    private final ThreadFactory threads = Thread.ofVirtual()
+    private final ThreadFactory threadFactory = Thread.ofVirtual()
             .name("reconcile-", 0)
             .inheritInheritableThreadLocals(false)
             .factory();
 
     private final Semaphore permits;
-    private final BooleanSupplier mayRun;
+    private final BooleanSupplier awaitPermissionToRun;
 
     final ExecutorService executor =
-            Executors.newThreadPerTaskExecutor(task -> threads.newThread(() -> runWithPermit(task)));
+            Executors.newThreadPerTaskExecutor(task -> threadFactory.newThread(() -> runWithPermit(task)));
 
     /**
      * Creates the executor.
      *
-     * @param atATime how many reconciliations may run concurrently
-     * @param mayRun blocks until a reconciliation may begin, or returns false if no more will run
+     * @param maxConcurrency how many reconciliations may run concurrently
+     * @param awaitPermissionToRun blocks until a reconciliation may begin, or returns false if no more will run
      */
-    ReconcileThreads(int atATime, BooleanSupplier mayRun) {
-        this.mayRun = mayRun;
-        this.permits = new Semaphore(atATime);
+    ReconcileThreads(int maxConcurrency, BooleanSupplier awaitPermissionToRun) {
+        this.awaitPermissionToRun = awaitPermissionToRun;
+        this.permits = new Semaphore(maxConcurrency);
     }
 
     private void runWithPermit(Runnable reconciliation) {
         permits.acquireUninterruptibly();
         try {
-            if (mayRun.getAsBoolean()) {
+            if (awaitPermissionToRun.getAsBoolean()) {
                 reconciliation.run();
             }
         } finally {

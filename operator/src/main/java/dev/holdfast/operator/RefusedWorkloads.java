@@ -1,7 +1,7 @@
 package dev.holdfast.operator;
 
 import dev.holdfast.contract.PodContract;
-import dev.holdfast.operator.Faults.Subject;
+import dev.holdfast.operator.Faults.FaultyResource;
 import dev.holdfast.operator.api.ManagedResources;
 import io.fabric8.kubernetes.api.model.Event;
 import io.fabric8.kubernetes.api.model.EventList;
@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Finds the workloads with locks whose new pods the API server rejects, as {@code kubectl holdfast check} does. A quota
- * or an admission policy rejects a pod without notifying the operator, so only the workload's {@code FailedCreate}
+ * or an admission policy rejects a pod without notifying the operator, so only the workload's {@code FailedCreateEvent}
  * Event shows it. An Event outlives its cause by an hour, so each one is verified against the workload's current state.
  *
  * <p>One thread polls, and any thread may read the result.
@@ -56,25 +56,25 @@ final class RefusedWorkloads {
     /**
      * Validates a workload's name, because users can write any text into an Event, and the name becomes part of a URL.
      */
-    private static final Pattern NAME = Pattern.compile("[a-z0-9][a-z0-9.-]{0,252}");
+    private static final Pattern VALID_NAME_PATTERN = Pattern.compile("[a-z0-9][a-z0-9.-]{0,252}");
 
     /**
      * Matches the message of a rejection by Holdfast's webhook or admission policies. Those also reject pods with a
      * misspelled label.
      */
-    private static final Pattern REFUSED_BY_HOLDFAST =
+    private static final Pattern HOLDFAST_REFUSAL_PATTERN =
             Pattern.compile("webhook \"[\\w.-]*holdfast\\.dev\"|ValidatingAdmissionPolicy 'holdfast-");
 
-    /** The fields that are kept of a {@code FailedCreate} Event. Kind, name and uid identify the workload. */
-    private record FailedCreate(
-            String namespace, String kind, String name, String uid, String time, boolean isByHoldfast) {}
+    /** The fields that are kept of a {@code FailedCreateEvent} Event. Kind, name and uid identify the workload. */
+    private record FailedCreateEvent(
+            String namespace, String kind, String name, String uid, String lastTimestamp, boolean isRefusedByHoldfast) {}
 
     private final KubernetesClient client;
     private final Set<String> namespaces;
     private final Supplier<Stream<Pod>> cachedPods;
     private final LongSupplier nanoClock;
     private long nextPollNanos;
-    private volatile List<Subject> refused = List.of();
+    private volatile List<FaultyResource> lastResult = List.of();
 
     /**
      * @param namespaces the namespaces to poll; empty for all
@@ -91,8 +91,8 @@ final class RefusedWorkloads {
     /**
      * Returns the workloads that the last poll found, named like {@code Deployment/reports}. Empty if that poll failed.
      */
-    Stream<Subject> list() {
-        return refused.stream();
+    Stream<FaultyResource> list() {
+        return lastResult.stream();
     }
 
     /**
@@ -103,27 +103,27 @@ final class RefusedWorkloads {
         if (start - nextPollNanos < 0) {
             return;
         }
-        List<Subject> found = List.of();
+        List<FaultyResource> found = List.of();
         try {
             found = lastRefusals().values().stream()
-                    .flatMap(refusal -> confirm(refusal).stream())
+                    .flatMap(refusal -> workloadIfStillRefused(refusal).stream())
                     .toList();
         } finally {
-            refused = found;
+            lastResult = found;
             long end = nanoClock.getAsLong();
             nextPollNanos = end + Math.min((end - start) * BACKOFF_FACTOR, MAX_BACKOFF.toNanos());
         }
     }
 
-    /** Returns the latest {@code FailedCreate} Event of each workload, by the workload's uid. */
-    private Map<String, FailedCreate> lastRefusals() {
-        Map<String, FailedCreate> last = new HashMap<>();
+    /** Returns the latest {@code FailedCreateEvent} Event of each workload, by the workload's uid. */
+    private Map<String, FailedCreateEvent> lastRefusals() {
+        Map<String, FailedCreateEvent> last = new HashMap<>();
         if (namespaces.isEmpty()) {
-            collect(null, last);
+            collectRefusals(null, last);
         }
         for (String namespace : namespaces) {
             try {
-                collect(namespace, last);
+                collectRefusals(namespace, last);
             } catch (KubernetesClientException e) {
                 // Tolerate 403: deleting a namespace also deletes the operator's permissions in it.
                 throwUnlessForbidden(e);
@@ -132,7 +132,7 @@ final class RefusedWorkloads {
         return last;
     }
 
-    private void collect(@Nullable String namespace, Map<String, FailedCreate> last) {
+    private void collectRefusals(@Nullable String namespace, Map<String, FailedCreateEvent> last) {
         var events = client.v1().events();
         var failures = (namespace == null ? events.inAnyNamespace() : events.inNamespace(namespace))
                 .withField("reason", "FailedCreate");
@@ -144,41 +144,41 @@ final class RefusedWorkloads {
                     .build());
             page.getItems().stream()
                     .flatMap(event -> parse(event).stream())
-                    .forEach(it -> last.merge(it.uid, it, (a, b) -> a.time.compareTo(b.time) > 0 ? a : b));
+                    .forEach(it -> last.merge(it.uid, it, (a, b) -> a.lastTimestamp.compareTo(b.lastTimestamp) > 0 ? a : b));
             next = page.getMetadata().getContinue();
         } while (next != null && !next.isEmpty() && last.size() < MAX_WORKLOADS);
     }
 
-    private static Optional<FailedCreate> parse(Event event) {
-        ObjectReference about = event.getInvolvedObject();
-        if (about == null
-                || about.getUid() == null
+    private static Optional<FailedCreateEvent> parse(Event event) {
+        ObjectReference involved = event.getInvolvedObject();
+        if (involved == null
+                || involved.getUid() == null
                 || event.getLastTimestamp() == null
-                || !GROUP_BY_KIND.containsKey(Objects.toString(about.getKind(), ""))
-                || !NAME.matcher(Objects.toString(about.getName(), "")).matches()) {
+                || !GROUP_BY_KIND.containsKey(Objects.toString(involved.getKind(), ""))
+                || !VALID_NAME_PATTERN.matcher(Objects.toString(involved.getName(), "")).matches()) {
             return Optional.empty();
         }
-        return Optional.of(new FailedCreate(
+        return Optional.of(new FailedCreateEvent(
                 event.getMetadata().getNamespace(),
-                about.getKind(),
-                about.getName(),
-                about.getUid(),
+                involved.getKind(),
+                involved.getName(),
+                involved.getUid(),
                 event.getLastTimestamp(),
-                REFUSED_BY_HOLDFAST
+                HOLDFAST_REFUSAL_PATTERN
                         .matcher(Objects.toString(event.getMessage(), ""))
                         .find()));
     }
 
     /** Returns the Event's workload if it uses Holdfast and still lacks the pod that was rejected. */
-    private Optional<Subject> confirm(FailedCreate refusal) {
-        return read(refusal)
+    private Optional<FaultyResource> workloadIfStillRefused(FailedCreateEvent refusal) {
+        return readWorkload(refusal)
                 .filter(it -> it.getMetadata().getUid().equals(refusal.uid) && !it.isMarkedForDeletion())
-                .filter(it -> refusal.isByHoldfast || namesLocks(it))
+                .filter(it -> refusal.isRefusedByHoldfast || hasLocksAnnotation(it))
                 .filter(it -> lacksPods(refusal.kind, it) && !hasNewerPod(refusal))
-                .map(it -> new Subject(refusal.namespace, displayName(refusal, it)));
+                .map(it -> new FaultyResource(refusal.namespace, displayName(refusal, it)));
     }
 
-    private Optional<GenericKubernetesResource> read(FailedCreate refusal) {
+    private Optional<GenericKubernetesResource> readWorkload(FailedCreateEvent refusal) {
         ResourceDefinitionContext type = new ResourceDefinitionContext.Builder()
                 .withGroup(GROUP_BY_KIND.get(refusal.kind))
                 .withVersion("v1")
@@ -204,28 +204,28 @@ final class RefusedWorkloads {
         }
     }
 
-    private static boolean namesLocks(GenericKubernetesResource workload) {
+    private static boolean hasLocksAnnotation(GenericKubernetesResource workload) {
         return workload.get("spec", "template", "metadata", "annotations", PodContract.LOCKS_ANNOTATION) != null;
     }
 
     /** Whether the workload has fewer pods than it wants, so that its controller still tries to create some. */
     private static boolean lacksPods(String kind, GenericKubernetesResource workload) {
         return switch (kind) {
-            case "Job" -> number(workload, "status", "active") == 0 && !isOverOrSuspended(workload);
+            case "Job" -> longField(workload, "status", "active") == 0 && !isFinishedOrSuspended(workload);
             case "DaemonSet" ->
-                number(workload, "status", "currentNumberScheduled")
-                        < number(workload, "status", "desiredNumberScheduled");
-            default -> number(workload, "status", "replicas") < number(workload, "spec", "replicas");
+                longField(workload, "status", "currentNumberScheduled")
+                        < longField(workload, "status", "desiredNumberScheduled");
+            default -> longField(workload, "status", "replicas") < longField(workload, "spec", "replicas");
         };
     }
 
     /** Whether a Job has finished or is suspended. Any condition with status True means one of the two. */
-    private static boolean isOverOrSuspended(GenericKubernetesResource job) {
+    private static boolean isFinishedOrSuspended(GenericKubernetesResource job) {
         List<Map<String, Object>> conditions = job.get("status", "conditions");
         return conditions != null && conditions.stream().anyMatch(it -> "True".equals(it.get("status")));
     }
 
-    private static long number(GenericKubernetesResource workload, String part, String field) {
+    private static long longField(GenericKubernetesResource workload, String part, String field) {
         Object value = workload.get(part, field);
         return value instanceof Number number ? number.longValue() : 0;
     }
@@ -234,18 +234,18 @@ final class RefusedWorkloads {
      * Whether a pod of the workload was created after the rejection. If so, the workload lacks pods for another reason,
      * such as a rollout.
      */
-    private boolean hasNewerPod(FailedCreate refusal) {
+    private boolean hasNewerPod(FailedCreateEvent refusal) {
         return cachedPods
                 .get()
                 .anyMatch(pod -> pod.hasOwnerReferenceFor(refusal.uid)
-                        && pod.getMetadata().getCreationTimestamp().compareTo(refusal.time) > 0);
+                        && pod.getMetadata().getCreationTimestamp().compareTo(refusal.lastTimestamp) > 0);
     }
 
     /**
      * Returns {@code Kind/name} of the workload's controller, if it has one, or else of the workload. The name of a
      * Deployment or CronJob is stable, unlike those of its ReplicaSets or Jobs.
      */
-    private static String displayName(FailedCreate refusal, HasMetadata workload) {
+    private static String displayName(FailedCreateEvent refusal, HasMetadata workload) {
         return workload.getMetadata().getOwnerReferences().stream()
                 .filter(owner -> Boolean.TRUE.equals(owner.getController()))
                 .map(owner -> owner.getKind() + '/' + owner.getName())

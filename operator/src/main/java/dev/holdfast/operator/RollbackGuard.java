@@ -22,13 +22,13 @@ import org.jspecify.annotations.Nullable;
  * resource per category in the annotations of an empty Secret. Not thread-safe.
  */
 final class RollbackGuard implements Runnable {
-    private static final String NAME = "holdfast-rollback";
+    private static final String SECRET_NAME = "holdfast-rollback";
 
     private final KubernetesClient client;
     private final String namespace;
     private final Supplier<Stream<DistributedLock>> locks;
     private final Supplier<Stream<RedisNodeSet>> sets;
-    private @Nullable Map<String, String> written;
+    private @Nullable Map<String, String> lastWrittenAnnotations;
 
     RollbackGuard(
             KubernetesClient client,
@@ -44,38 +44,38 @@ final class RollbackGuard implements Runnable {
     @Override
     public void run() {
         Map<String, String> wanted = new TreeMap<>();
-        first(sets.get().filter(set -> !NodeSetNames.clusters(set).isEmpty()))
+        firstQualifiedName(sets.get().filter(set -> !NodeSetNames.clusters(set).isEmpty()))
                 .ifPresent(set -> wanted.put("holdfast.dev/shared-set", set));
-        first(paused()).ifPresent(lock -> wanted.put("holdfast.dev/paused-lock", lock));
-        first(paused().filter(lock -> lock.getSpec().mode() == DistributedLockSpec.Mode.Shards))
+        firstQualifiedName(pausedLocks()).ifPresent(lock -> wanted.put("holdfast.dev/paused-lock", lock));
+        firstQualifiedName(pausedLocks().filter(lock -> lock.getSpec().mode() == DistributedLockSpec.Mode.Shards))
                 .ifPresent(lock -> wanted.put("holdfast.dev/paused-shards", lock));
-        if (!wanted.equals(written)) {
-            write(wanted);
-            written = wanted;
+        if (!wanted.equals(lastWrittenAnnotations)) {
+            writeAnnotations(wanted);
+            lastWrittenAnnotations = wanted;
         }
     }
 
-    private Stream<DistributedLock> paused() {
+    private Stream<DistributedLock> pausedLocks() {
         return locks.get()
                 .filter(lock -> lock.getSpec().suspends()
                         || (lock.getStatus() != null
                                 && Boolean.TRUE.equals(lock.getStatus().barred())));
     }
 
-    private static Optional<String> first(Stream<? extends HasMetadata> resources) {
+    private static Optional<String> firstQualifiedName(Stream<? extends HasMetadata> resources) {
         return resources
                 .map(it ->
                         it.getMetadata().getNamespace() + '/' + it.getMetadata().getName())
                 .min(Comparator.naturalOrder());
     }
 
-    private void write(Map<String, String> annotations) {
-        Secret found = client.secrets().inNamespace(namespace).withName(NAME).get();
+    private void writeAnnotations(Map<String, String> annotations) {
+        Secret found = client.secrets().inNamespace(namespace).withName(SECRET_NAME).get();
         if (found == null && !annotations.isEmpty()) {
             client.resource(new SecretBuilder()
                             .withNewMetadata()
                             .withNamespace(namespace)
-                            .withName(NAME)
+                            .withName(SECRET_NAME)
                             .withAnnotations(annotations)
                             .endMetadata()
                             .build())

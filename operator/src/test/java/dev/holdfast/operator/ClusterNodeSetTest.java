@@ -24,7 +24,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
-/** How the chart's {@code clusterNodeSet} reaches the set {@code cluster}. Each {@link Reconciliation} is a new leader. */
+/** How the chart's {@code clusterNodeSet} reaches the set {@code cluster}. Each {@link ReconcileLoops} is a new leader. */
 @Tag("slice-redis-nodes")
 @ExtendWith(RealApiServer.class)
 class ClusterNodeSetTest {
@@ -60,7 +60,7 @@ class ClusterNodeSetTest {
                 .extracting(Event::getMessage)
                 .containsExactly(refused.getMessage());
 
-        try (Reconciliation reverted = leader("{image: two}")) {
+        try (ReconcileLoops reverted = leader("{image: two}")) {
             reverted.start();
             edit("{'pods': 7}");
             assertThat(awaitCondition().getLastTransitionTime()).isEqualTo(refused.getLastTransitionTime());
@@ -99,7 +99,7 @@ class ClusterNodeSetTest {
 
     @Test
     void noSetIsCreatedWithoutAValueThatCannotBeAddedLater() {
-        try (Reconciliation leader = leader("{storage: {size: big}}")) {
+        try (ReconcileLoops leader = leader("{storage: {size: big}}")) {
             leader.applyClusterNodeSet();
         }
 
@@ -109,7 +109,7 @@ class ClusterNodeSetTest {
     @Test
     void aRefusalWritesNoStatusKeepsLaterEditsAndEndsWithTheSet() {
         system.createNodeSet("cluster", "{}");
-        try (Reconciliation leader = leader("{image: one, tls: Enabled}")) {
+        try (ReconcileLoops leader = leader("{image: one, tls: Enabled}")) {
             leader.applyClusterNodeSet();
             assertThat(spec().image()).isEqualTo("one");
             assertThat(system.nodeSet("cluster").getStatus()).isNull();
@@ -148,7 +148,7 @@ class ClusterNodeSetTest {
         await().atMost(SOON)
                 .untilAsserted(() -> assertThatThrownBy(() -> edit("{}")).hasMessageContaining("frozen"));
 
-        try (Reconciliation leader = leader("{image: two}")) {
+        try (ReconcileLoops leader = leader("{image: two}")) {
             leader.start();
             leader.applyClusterNodeSet();
 
@@ -159,7 +159,7 @@ class ClusterNodeSetTest {
 
     /** Runs an operator with these values until the status describes the result. */
     private Condition upgrade(String values) {
-        try (Reconciliation leader = leader(values)) {
+        try (ReconcileLoops leader = leader(values)) {
             leader.applyClusterNodeSet();
             leader.start();
             return awaitCondition();
@@ -174,9 +174,9 @@ class ClusterNodeSetTest {
                         condition -> condition.getObservedGeneration() == generation);
     }
 
-    private Reconciliation leader(String values) {
+    private ReconcileLoops leader(String values) {
         Map<String, Object> spec = Serialization.unmarshal("---\n" + values, new TypeReference<>() {});
-        return new Reconciliation(
+        return new ReconcileLoops(
                 server.operatorClients(system.name()),
                 new FakeNodes(_ -> ""),
                 Set.of(system.name()),

@@ -107,7 +107,7 @@ class EtcdRestoreTest {
     }
 
     private static Resource<Lease> lease(ApiServer server) {
-        return server.client().leases().inNamespace(Chart.NAMESPACE).withName(LeaderElection.LEASE);
+        return server.client().leases().inNamespace(Chart.NAMESPACE).withName(LeaderElection.LEASE_NAME);
     }
 
     private static Endpoint endpoint(ApiServer server) {
@@ -127,7 +127,7 @@ class EtcdRestoreTest {
                 .resource(new LeaseBuilder()
                         .withNewMetadata()
                         .withNamespace(Chart.NAMESPACE)
-                        .withName(LeaderElection.LEASE)
+                        .withName(LeaderElection.LEASE_NAME)
                         .endMetadata()
                         .withNewSpec()
                         .withHolderIdentity("another")

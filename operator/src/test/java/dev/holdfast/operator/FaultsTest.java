@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
-import dev.holdfast.operator.Faults.Subject;
+import dev.holdfast.operator.Faults.FaultyResource;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.client.utils.KubernetesSerialization;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
@@ -154,14 +154,14 @@ class FaultsTest {
     @Test
     void seriesAreLimitedForEachNamespaceAndInAllAndEndWithTheirFault() {
         SimpleMeterRegistry registry = new SimpleMeterRegistry();
-        List<Subject> subjects = new ArrayList<>(List.of(new Subject("shop", "payments")));
-        IntStream.range(0, 1000).forEach(i -> subjects.add(new Subject("flood", "lock-" + i)));
+        List<FaultyResource> subjects = new ArrayList<>(List.of(new FaultyResource("shop", "payments")));
+        IntStream.range(0, 1000).forEach(i -> subjects.add(new FaultyResource("flood", "lock-" + i)));
         FaultGauge gauge = new FaultGauge(registry, "fault", "", "lock", subjects::stream);
 
         gauge.refresh();
         assertThat(registry.getMeters()).hasSize(21);
 
-        IntStream.range(0, 1000).forEach(i -> subjects.add(new Subject("team-" + i, "lock")));
+        IntStream.range(0, 1000).forEach(i -> subjects.add(new FaultyResource("team-" + i, "lock")));
         gauge.refresh();
         assertThat(registry.getMeters()).hasSize(500);
 

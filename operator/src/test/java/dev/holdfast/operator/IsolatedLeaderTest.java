@@ -57,7 +57,7 @@ class IsolatedLeaderTest {
             isCutOff.set(true);
 
             await().atMost(SOON.multipliedBy(2)).until(() -> voting(admin) == 0);
-            await().atMost(RedisIsolation.GRACE.plus(SOON)).until(second::isLeading);
+            await().atMost(RedisIsolationDetector.GRACE_PERIOD.plus(SOON)).until(second::isLeading);
             await().atMost(SOON).until(() -> voting(admin) == 1);
             assertThat(first.isLeading()).isFalse();
         } finally {

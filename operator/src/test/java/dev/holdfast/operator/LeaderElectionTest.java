@@ -118,13 +118,13 @@ class LeaderElectionTest {
 
             answer = 401;
             await().atMost(Duration.ofSeconds(30))
-                    .until(() -> replica.obstacles()
+                    .until(() -> replica.notReadyReasons()
                             .toString()
                             .contains("ServiceAccount was created again; run kubectl rollout restart"));
 
             answer = 404;
             await().atMost(Duration.ofSeconds(30))
-                    .until(() -> !replica.obstacles().toString().contains("token"));
+                    .until(() -> !replica.notReadyReasons().toString().contains("token"));
         }
     }
 

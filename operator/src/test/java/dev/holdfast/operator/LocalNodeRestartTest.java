@@ -60,7 +60,7 @@ class LocalNodeRestartTest {
     private final LoginSecret login;
     private final OpensslAuthority authority;
     private final RedisNodeClient nodes = new RedisNodeClient();
-    private final Reconciliation operator;
+    private final ReconcileLoops operator;
     private final List<Integer> ports = List.of(FreePorts.pair(), FreePorts.pair(), FreePorts.pair());
     private final List<ConfiguredRedis> servers = new ArrayList<>();
 
@@ -70,7 +70,7 @@ class LocalNodeRestartTest {
         this.login = new LoginSecret(namespace);
         this.authority = OpensslAuthority.create(scratch, "genrsa 2048", "");
         var settings = new NodeSetSettings("holdfast-system", Duration.ZERO, Optional.empty(), "ams", false, "sidecar");
-        this.operator = new Reconciliation(
+        this.operator = new ReconcileLoops(
                 server.operatorClients(Chart.NAMESPACE),
                 nodes,
                 Set.of(namespace.name()),

@@ -67,7 +67,7 @@ class MetricsTest {
         nodes.runs = namespace::isReady;
         RefusedWorkload.create(namespace, "ReplicaSet", "refused");
         replica = new OperatorApp(Replicas.config(Set.of(namespace.name())), server.operatorClient(), nodes);
-        assertThat(replica.obstacles()).isNotEmpty();
+        assertThat(replica.notReadyReasons()).isNotEmpty();
         replica.start();
         assertThat(get("/livez").statusCode()).isEqualTo(200);
         await().atMost(SOON).until(() -> get("/readyz").statusCode() == 200);
@@ -153,7 +153,7 @@ class MetricsTest {
         try (Loops loops = Loops.start(server, other)) {
             AtomicBoolean isLeading = new AtomicBoolean(true);
             OperatorMetrics metrics = new OperatorMetrics();
-            metrics.showLoops(() -> loops.reconciliation, isLeading::get);
+            metrics.registerLoopGauges(() -> loops.reconcileLoops, isLeading::get);
             assertThat(metrics.scrape()).contains("broken");
 
             isLeading.set(false);

@@ -77,7 +77,7 @@ class NamespaceNodeSetsTest {
     private Map<String, Object> spec = Map.of("maxLeaseDuration", "1s");
     private KubernetesClientBuilder clients;
     private ClusterRedis redis;
-    private Reconciliation loops;
+    private ReconcileLoops loops;
     private long lastWrites;
 
     @BeforeEach
@@ -100,8 +100,8 @@ class NamespaceNodeSetsTest {
         operator.awaitNodeSet("cluster", "Ready", "Ready");
     }
 
-    private Reconciliation loops(NodeClient nodes) {
-        Reconciliation started = new Reconciliation(
+    private ReconcileLoops loops(NodeClient nodes) {
+        ReconcileLoops started = new ReconcileLoops(
                 clients,
                 nodes,
                 Set.of(shop.name(), bank.name()),
@@ -122,7 +122,7 @@ class NamespaceNodeSetsTest {
     private Ready provide(TestNamespace namespace) {
         return await().atMost(SOON)
                 .until(
-                        () -> loops.namespaces.provide(namespace.name()) instanceof Ready ready
+                        () -> loops.namespaceNodeSets.provide(namespace.name()) instanceof Ready ready
                                 ? Optional.of(ready)
                                 : Optional.<Ready>empty(),
                         Optional::isPresent)
@@ -350,7 +350,7 @@ class NamespaceNodeSetsTest {
         CountDownLatch answered = new CountDownLatch(100);
         for (int i = 0; i < 100; i++) {
             loops.threads.executor.execute(() -> {
-                answers.add(loops.namespaces.provide(shop.name()));
+                answers.add(loops.namespaceNodeSets.provide(shop.name()));
                 answered.countDown();
             });
         }
@@ -443,7 +443,7 @@ class NamespaceNodeSetsTest {
         assertThat(answer.quorum()).isTrue();
         assertThat(answer.summary()).isEqualTo("2 of 3 Redis nodes vote");
         redis.stop(NODES.getLast());
-        assertThat(loops.namespaces.provide(bank.name()))
+        assertThat(loops.namespaceNodeSets.provide(bank.name()))
                 .isInstanceOfSatisfying(
                         LockNodes.Waiting.class,
                         waiting -> assertThat(waiting.reason()).isEqualTo("NoQuorum"));
@@ -453,7 +453,7 @@ class NamespaceNodeSetsTest {
     /** Its cache is older than the last namespaces. */
     @Test
     void aNewLeaderWithAStaleCacheKeepsAllNamespaces() throws Exception {
-        Reconciliation before = loops;
+        ReconcileLoops before = loops;
         clients = server.operatorClients(operator.name())
                 .withHttpClientBuilderConsumer(http -> http.addOrReplaceInterceptor("stale", new NoEvents("secrets")));
         AtomicInteger calls = new AtomicInteger();
@@ -466,8 +466,8 @@ class NamespaceNodeSetsTest {
             }
         }));
         await().atMost(SOON).until(() -> calls.get() > 0);
-        Ready ofShop = (Ready) before.namespaces.provide(shop.name());
-        Ready ofBank = (Ready) before.namespaces.provide(bank.name());
+        Ready ofShop = (Ready) before.namespaceNodeSets.provide(shop.name());
+        Ready ofBank = (Ready) before.namespaceNodeSets.provide(bank.name());
         before.close();
 
         assertThat(provide(shop)).isEqualTo(ofShop);

@@ -39,7 +39,7 @@ class NodeUsersTest {
         TestNamespace namespace = TestNamespace.create(server.client());
         try (ClusterRedis redis = new ClusterRedis(server.client(), namespace.name());
                 RedisNodeClient nodes = redis.nodes();
-                Reconciliation loops = new Reconciliation(
+                ReconcileLoops loops = new ReconcileLoops(
                         server.operatorClients(Chart.NAMESPACE),
                         nodes,
                         Set.of(namespace.name()),

@@ -75,7 +75,7 @@ class OutagesTest {
                 proxy.cut();
             }
             await().atMost(LONG).until(() -> !replica.isLeading());
-            assertThat(replica.obstacles()).isEmpty();
+            assertThat(replica.notReadyReasons()).isEmpty();
             pods.delete("app-1");
             pods.hold("app-2", "payments", 200);
             namespace.createLock("orders", "{nodeSet: absent}");
@@ -86,7 +86,7 @@ class OutagesTest {
             await().atMost(LONG).until(replica::isLeading);
             await().atMost(LONG).until(() -> namespace.holderOf("payments"), "app-2:200"::equals);
             namespace.awaitLock("orders", "Ready", "NodeSetMissing");
-            assertThat(replica.obstacles()).isEmpty();
+            assertThat(replica.notReadyReasons()).isEmpty();
         } finally {
             chart.uninstall(server.client());
         }

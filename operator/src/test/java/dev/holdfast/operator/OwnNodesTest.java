@@ -110,7 +110,7 @@ class OwnNodesTest {
     void start() throws Exception {
         server.client().resource(Webhooks.localService()).serverSideApply();
         replica.start();
-        await().atMost(SOON.multipliedBy(2)).until(() -> replica.obstacles().isEmpty() && replica.isLeading());
+        await().atMost(SOON.multipliedBy(2)).until(() -> replica.notReadyReasons().isEmpty() && replica.isLeading());
         editWebhooks(this::pointAtTheReplica);
         // The API server loads webhooks and policies with a delay.
         await().atMost(SOON).untilAsserted(() -> {

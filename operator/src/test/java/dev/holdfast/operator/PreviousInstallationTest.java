@@ -115,13 +115,13 @@ class PreviousInstallationTest {
         server.client().resource(old).updateStatus();
         try (OperatorApp operator = operatorIn("moved")) {
             operator.start();
-            await().atMost(SOON).until(() -> operator.obstacles().toString(), it -> it.contains("pod team/app-1"));
+            await().atMost(SOON).until(() -> operator.notReadyReasons().toString(), it -> it.contains("pod team/app-1"));
             assertThat(operator.isLeading()).isFalse();
 
             deletePod();
 
             await().atMost(SOON).until(operator::isLeading);
-            assertThat(operator.obstacles().toString()).doesNotContain("team/app-1");
+            assertThat(operator.notReadyReasons().toString()).doesNotContain("team/app-1");
             // From now on, the old set stops no replica.
             await().atMost(SOON)
                     .until(() ->

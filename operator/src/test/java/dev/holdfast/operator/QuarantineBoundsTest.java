@@ -55,7 +55,7 @@ class QuarantineBoundsTest {
     private static final String NODES = "holdfast-cluster-nodes";
     private static final String BOUNDS = "lease-bounds";
 
-    private final List<Reconciliation> leaders = new ArrayList<>();
+    private final List<ReconcileLoops> leaders = new ArrayList<>();
     private final List<RedisNodeClient> connections = new ArrayList<>();
     /** How long each quarantine had lasted when it was to end early. */
     private final List<Duration> quarantines = new CopyOnWriteArrayList<>();
@@ -92,13 +92,13 @@ class QuarantineBoundsTest {
     }
 
     private void startLeader() {
-        Reconciliation leader = newReplica();
+        ReconcileLoops leader = newReplica();
         leader.start();
         leader.applyClusterNodeSet();
     }
 
     @SuppressWarnings("unchecked")
-    private Reconciliation newReplica() {
+    private ReconcileLoops newReplica() {
         RedisNodeClient nodes = redis.nodes();
         connections.add(nodes);
         NodeClient observed = (NodeClient) Proxy.newProxyInstance(
@@ -116,7 +116,7 @@ class QuarantineBoundsTest {
                 "",
                 true,
                 "sidecar");
-        var leader = new Reconciliation(clients, observed, Set.of(shop.name()), settings, Map.of(), Metrics.NOOP);
+        var leader = new ReconcileLoops(clients, observed, Set.of(shop.name()), settings, Map.of(), Metrics.NOOP);
         leaders.add(leader);
         return leader;
     }
@@ -137,7 +137,7 @@ class QuarantineBoundsTest {
     }
 
     private void stopLeaders() {
-        leaders.forEach(Reconciliation::close);
+        leaders.forEach(ReconcileLoops::close);
         leaders.clear();
     }
 
@@ -393,10 +393,10 @@ class QuarantineBoundsTest {
         for (int slot = 0; slot < 3; slot++) {
             redis.replace("holdfast-cluster-" + slot);
         }
-        Reconciliation standby = newReplica();
-        standby.standBy(true);
+        ReconcileLoops standby = newReplica();
+        standby.pollRedisAsStandby(true);
         await().during(ofSeconds(5)).atMost(SOON).until(() -> {
-            standby.standBy(true);
+            standby.pollRedisAsStandby(true);
             return quarantines.isEmpty();
         });
 

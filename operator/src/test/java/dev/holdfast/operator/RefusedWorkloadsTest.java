@@ -2,7 +2,7 @@ package dev.holdfast.operator;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.operator.Faults.Subject;
+import dev.holdfast.operator.Faults.FaultyResource;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodBuilder;
 import io.fabric8.kubernetes.client.KubernetesClient;
@@ -40,7 +40,7 @@ class RefusedWorkloadsTest {
         return workloads
                 .list()
                 .filter(it -> it.namespace().equals(namespace.name()))
-                .map(Subject::name)
+                .map(FaultyResource::name)
                 .toList();
     }
 

@@ -56,7 +56,7 @@ class RightsTest {
                 OperatorApp replica =
                         new OperatorApp(Replicas.withClusterRedis(Set.of()), account.client(), nodes(redis))) {
             replica.start();
-            await().atMost(SOON).until(() -> replica.obstacles().isEmpty());
+            await().atMost(SOON).until(() -> replica.notReadyReasons().isEmpty());
             Scenario.run(server, TestNamespace.create(server.client()), replica, redis);
 
             assertThat(account.calls()).noneMatch(call -> call.status() == FORBIDDEN);
@@ -114,7 +114,7 @@ class RightsTest {
                 ClusterRedis redis = new ClusterRedis(server.client(), Chart.NAMESPACE)) {
             try (OperatorApp first = new OperatorApp(config, account.client(), nodes(redis))) {
                 first.start();
-                await().atMost(SOON).until(() -> first.obstacles().isEmpty());
+                await().atMost(SOON).until(() -> first.notReadyReasons().isEmpty());
             }
             damageTheCertificate(server);
             // A new leader looks for refused pods at once.
@@ -122,7 +122,7 @@ class RightsTest {
             RefusedWorkload.create(watched, "Job", "nightly");
             try (OperatorApp next = new OperatorApp(config, account.client(), nodes(redis))) {
                 next.start();
-                await().atMost(SOON).until(() -> next.obstacles().isEmpty());
+                await().atMost(SOON).until(() -> next.notReadyReasons().isEmpty());
                 other.createLock("elsewhere", "{}");
                 Scenario.run(server, watched, next, redis);
                 askForOwnNodes(server, watched);
@@ -183,7 +183,7 @@ class RightsTest {
             }
             try (OperatorApp next = new OperatorApp(config, account.client(), nodes(redis))) {
                 next.start();
-                await().atMost(SOON).until(() -> next.obstacles().isEmpty());
+                await().atMost(SOON).until(() -> next.notReadyReasons().isEmpty());
                 kept.createLockOnCluster("payments", "{leaseDuration: 1s}");
                 kept.awaitLock("payments", "Ready", "Ready");
 

@@ -84,7 +84,7 @@ class RoutingByRedisTest {
 
     @Test
     void trafficFollowsAHolderThatDoesNotReportUntilItStopsRenewing() throws Exception {
-        Reconciliation leader = replica(new Interceptor() {});
+        ReconcileLoops leader = replica(new Interceptor() {});
         leader.start();
         createLockAndPods(2);
         Lease reported = acquire(engine("web-1"), WEB.withHolders(2));
@@ -100,12 +100,12 @@ class RoutingByRedisTest {
         List<List<String>> endpoints = new CopyOnWriteArrayList<>();
         try (var _ = namespace.observeEndpoints("web", endpoints::add)) {
             leader.close();
-            Reconciliation standby = replica(new Interceptor() {});
+            ReconcileLoops standby = replica(new Interceptor() {});
             standby.fillCaches();
-            assertThat(standby.newSweep().showChanges()).isTrue();
+            assertThat(standby.newEndpointSync().showChanges()).isTrue();
             assertTraffic(1, 2);
 
-            standby.reconcile();
+            standby.startReconciling();
             await().during(ROUTE_LIFETIME).atMost(SOON).untilAsserted(() -> assertTraffic(1, 2));
         }
         assertThat(endpoints).isNotEmpty().allSatisfy(it -> assertThat(it).hasSize(2));
@@ -120,7 +120,7 @@ class RoutingByRedisTest {
     void trafficFollowsWhileSecretsCannotBeRead() throws Exception {
         BrokenSecrets secrets = new BrokenSecrets();
         started.add(secrets);
-        Reconciliation leader = replica(secrets);
+        ReconcileLoops leader = replica(secrets);
         leader.start();
         createLockAndPods(1);
         // The withdrawal of this false claim shows that the operator has read Redis with the password.
@@ -141,7 +141,7 @@ class RoutingByRedisTest {
 
         RedisNodeSet recreated = namespace.nodeSet("own");
         recreated.getMetadata().setUid("another");
-        assertThatThrownBy(() -> leader.setReconciler.credentials(recreated), "a new set must not get the old password")
+        assertThatThrownBy(() -> leader.nodeSetReconciler.credentials(recreated), "a new set must not get the old password")
                 .hasMessageContaining("cannot be read now");
 
         unreported.release().get();
@@ -156,7 +156,7 @@ class RoutingByRedisTest {
         secrets.areBroken = false;
 
         await().atMost(SOON).until(() -> namespace.configuration("later") != null);
-        assertThat(leader.failure).isNotDone();
+        assertThat(leader.informerFailure).isNotDone();
     }
 
     /** Leads new requests for Secrets to a server that fails, like an API server that cannot decrypt them. */
@@ -190,8 +190,8 @@ class RoutingByRedisTest {
     }
 
     /** The loops of one replica, which have not started yet. */
-    private Reconciliation replica(Interceptor interceptor) {
-        Reconciliation loops = new Reconciliation(
+    private ReconcileLoops replica(Interceptor interceptor) {
+        ReconcileLoops loops = new ReconcileLoops(
                 OperatorClient.builder()
                         .withConfig(server.operatorConfig(Chart.NAMESPACE)
                                 .withMasterUrl("https://" + proxy.endpoint())

@@ -97,7 +97,7 @@ class SilentConnectionsTest {
         server.client()
                 .leases()
                 .inNamespace(Chart.NAMESPACE)
-                .withName(LeaderElection.LEASE)
+                .withName(LeaderElection.LEASE_NAME)
                 .delete();
 
         await().atMost(SOON).until(() -> !hasCurrentCaches(standby));
@@ -125,17 +125,17 @@ class SilentConnectionsTest {
                 .withRequestTimeout(2000);
         try (Loops loops = Loops.start(server, namespace, config, new Interceptor() {})) {
             awaitEndpoint("10.1.1.1");
-            await().during(Duration.ofSeconds(7)).atMost(SOON).until(loops.reconciliation::hasCurrentCaches);
+            await().during(Duration.ofSeconds(7)).atMost(SOON).until(loops.reconcileLoops::hasCurrentCaches);
 
             proxy.forget();
-            await().atMost(SOON).until(() -> !loops.reconciliation.canRoute());
-            assertThat(loops.reconciliation.hasCurrentCaches()).isFalse();
+            await().atMost(SOON).until(() -> !loops.reconcileLoops.canRoute());
+            assertThat(loops.reconcileLoops.hasCurrentCaches()).isFalse();
             List<Boolean> couldRoute = new CopyOnWriteArrayList<>();
-            loops.reconciliation.threads.executor.execute(() -> couldRoute.add(loops.reconciliation.canRoute()));
+            loops.reconcileLoops.threads.executor.execute(() -> couldRoute.add(loops.reconcileLoops.canRoute()));
 
             await().atMost(TIMEOUT).until(() -> !couldRoute.isEmpty());
             assertThat(couldRoute).containsExactly(true);
-            await().atMost(TIMEOUT).until(loops.reconciliation::hasCurrentCaches);
+            await().atMost(TIMEOUT).until(loops.reconcileLoops::hasCurrentCaches);
         }
     }
 

@@ -19,7 +19,7 @@ final class Loops implements AutoCloseable {
     static final Duration SECRET_PROPAGATION_TIMEOUT = Duration.ofSeconds(8);
 
     final FakeNodes nodes;
-    final Reconciliation reconciliation;
+    final ReconcileLoops reconcileLoops;
 
     private final ApiServer server;
     private final String agent;
@@ -35,7 +35,7 @@ final class Loops implements AutoCloseable {
         this.server = server;
         this.nodes = nodes;
         this.agent = "loops-of-" + namespace.name() + '-' + System.nanoTime();
-        this.reconciliation = new Reconciliation(
+        this.reconcileLoops = new ReconcileLoops(
                 OperatorClient.builder()
                         .withConfig(config.withUserAgent(agent).build())
                         .withHttpClientBuilderConsumer(http -> http.addOrReplaceInterceptor("test", interceptor)),
@@ -45,7 +45,7 @@ final class Loops implements AutoCloseable {
                         "holdfast-system", SECRET_PROPAGATION_TIMEOUT, Optional.empty(), cluster, false, "sidecar"),
                 Map.of(),
                 metrics);
-        reconciliation.start();
+        reconcileLoops.start();
     }
 
     private static FakeNodes nodesOf(TestNamespace namespace) {
@@ -99,6 +99,6 @@ final class Loops implements AutoCloseable {
 
     @Override
     public void close() {
-        reconciliation.close();
+        reconcileLoops.close();
     }
 }

@@ -39,7 +39,7 @@ final class NamedCluster implements AutoCloseable {
     private final RedisNodeClient nodes = new RedisNodeClient();
     private final List<Redlock> engines = new ArrayList<>();
     private final List<Election> elections = new ArrayList<>();
-    private @Nullable Reconciliation operator;
+    private @Nullable ReconcileLoops operator;
 
     NamedCluster(ApiServer server, String namespace) {
         this.shop = TestNamespace.create(server.client(), namespace);
@@ -53,7 +53,7 @@ final class NamedCluster implements AutoCloseable {
         stop();
         var settings = new NodeSetSettings(
                 "holdfast-system", Loops.SECRET_PROPAGATION_TIMEOUT, Optional.empty(), name, false, "sidecar");
-        operator = new Reconciliation(clients, nodes, Set.of(shop.name()), settings, Map.of(), Metrics.NOOP);
+        operator = new ReconcileLoops(clients, nodes, Set.of(shop.name()), settings, Map.of(), Metrics.NOOP);
         operator.start();
     }
 

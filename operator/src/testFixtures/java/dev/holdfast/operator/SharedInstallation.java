@@ -124,7 +124,7 @@ final class SharedInstallation implements AutoCloseable {
         OperatorApp replica = new OperatorApp(config, account.client(), nodes);
         endsOfOperator.addAll(List.of(account::close, nodes::close, replica::close));
         replica.start();
-        await().atMost(SOON).until(() -> replica.obstacles().isEmpty() && replica.isLeading());
+        await().atMost(SOON).until(() -> replica.notReadyReasons().isEmpty() && replica.isLeading());
     }
 
     /** Afterwards no replica runs. */

@@ -7,7 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
-/** The operator's two replicas and their Lease, as in {@code LeaderElection}, {@code StandIn} and {@code RedisIsolation}. Times are in seconds. */
+/** The operator's two replicas and their Lease, as in {@code LeaderElection}, {@code InterimReconciler} and {@code RedisIsolationDetector}. Times are in seconds. */
 final class SimulatedReplicas {
 
     static final List<String> NAMES = List.of("replica-a", "replica-b");

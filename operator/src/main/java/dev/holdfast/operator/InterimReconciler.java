@@ -19,33 +19,33 @@ import org.slf4j.LoggerFactory;
  * would list all objects again. If this class runs although there is a leader, it only writes what the leader writes
  * too.
  */
-final class StandIn implements AutoCloseable {
+final class InterimReconciler implements AutoCloseable {
 
-    private static final Logger log = LoggerFactory.getLogger(StandIn.class);
+    private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.StandIn");
 
-    private static final Duration READ = Duration.ofSeconds(1);
-    private static final Duration SWEEP = Duration.ofMillis(100);
+    private static final Duration LEASE_POLL_INTERVAL = Duration.ofSeconds(1);
+    private static final Duration SYNC_INTERVAL = Duration.ofMillis(100);
 
-    private final Supplier<@Nullable Lease> lease;
-    private final LeaderPulse pulse;
-    private final Supplier<HolderSweep> sweeps;
+    private final Supplier<@Nullable Lease> leaseReader;
+    private final LeaderLiveness leaderLiveness;
+    private final Supplier<HolderSweep> endpointSyncFactory;
     private final BooleanSupplier canRoute;
     private final Thread thread = Thread.ofVirtual().name("stand-in").unstarted(this::run);
     private volatile boolean closed;
     private volatile boolean mayLeaderBeLost = true;
     /** The task that updates Services and labels. Null while a leader does that work. */
-    private @Nullable HolderSweep sweep;
+    private @Nullable HolderSweep endpointSync;
 
     /**
      * Creates the reconciler without starting it.
      *
-     * @param lease reads the operator's Lease from the API server
-     * @param sweeps creates the task that updates Services and labels from the filled caches
+     * @param leaseReader reads the operator's Lease from the API server
+     * @param endpointSyncFactory creates the task that updates Services and labels from the filled caches
      */
-    StandIn(Supplier<@Nullable Lease> lease, String identity, Supplier<HolderSweep> sweeps, BooleanSupplier canRoute) {
-        this.lease = lease;
-        this.pulse = new LeaderPulse(identity);
-        this.sweeps = sweeps;
+    InterimReconciler(Supplier<@Nullable Lease> leaseReader, String identity, Supplier<HolderSweep> endpointSyncFactory, BooleanSupplier canRoute) {
+        this.leaseReader = leaseReader;
+        this.leaderLiveness = new LeaderLiveness(identity);
+        this.endpointSyncFactory = endpointSyncFactory;
         this.canRoute = canRoute;
     }
 
@@ -65,44 +65,44 @@ final class StandIn implements AutoCloseable {
 
     private void run() {
         try {
-            while (!closed && !pulse.hasTakenOver(System.nanoTime())) {
-                pulse.observe(read(), System.nanoTime());
-                mayLeaderBeLost = pulse.mayBeLost();
-                if (pulse.isMissed()) {
-                    sweepFor(READ);
+            while (!closed && !leaderLiveness.hasTakenOver(System.nanoTime())) {
+                leaderLiveness.observe(readLeaseOrNull(), System.nanoTime());
+                mayLeaderBeLost = leaderLiveness.mayLeaderBeLost();
+                if (leaderLiveness.isLeaderAbsent()) {
+                    syncEndpointsFor(LEASE_POLL_INTERVAL);
                 } else {
-                    sweep = null;
-                    Thread.sleep(READ);
+                    endpointSync = null;
+                    Thread.sleep(LEASE_POLL_INTERVAL);
                 }
             }
         } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         } finally {
-            sweep = null;
+            endpointSync = null;
         }
     }
 
-    private @Nullable Lease read() {
+    private @Nullable Lease readLeaseOrNull() {
         try {
-            return lease.get();
+            return leaseReader.get();
         } catch (KubernetesClientException _) {
             return null; // LeaderElection already logs this failure.
         }
     }
 
-    private void sweepFor(Duration time) throws InterruptedException {
-        HolderSweep running = sweep;
+    private void syncEndpointsFor(Duration duration) throws InterruptedException {
+        HolderSweep running = endpointSync;
         if (running == null) {
             log.info(
                     "no leading replica of the operator shows the holders of locks, so this replica shows them meanwhile");
-            running = sweeps.get();
-            sweep = running;
+            running = endpointSyncFactory.get();
+            endpointSync = running;
         }
         long began = System.nanoTime();
-        while (!closed && System.nanoTime() - began < time.toNanos()) {
+        while (!closed && System.nanoTime() - began < duration.toNanos()) {
             // Back off after a failure, so that a failing API server does not get the same requests ten times a second.
             boolean hasFailed = canRoute.getAsBoolean() && !running.showChanges();
-            Thread.sleep(hasFailed ? READ : SWEEP);
+            Thread.sleep(hasFailed ? LEASE_POLL_INTERVAL : SYNC_INTERVAL);
         }
     }
 

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 
 @ExtendWith(RealApiServer.class)
-class InstallationTest {
+class InstallationRecordTest {
     private KubernetesClient client;
     private String namespace;
 
@@ -44,10 +44,10 @@ class InstallationTest {
 
     /** Does what a replica does at its start, and returns whether it counts as upgraded. */
     private boolean startReplica() {
-        Installation installation = new Installation(client, namespace);
-        installation.load();
+        InstallationRecord installationRecord = new InstallationRecord(client, namespace);
+        installationRecord.load();
         client.resource(election()).serverSideApply();
-        return installation.isUpgraded();
+        return installationRecord.isUpgraded();
     }
 
     @Test

@@ -8,9 +8,9 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-class LeaderPulseTest {
+class LeaderLivenessTest {
 
-    private final LeaderPulse pulse = new LeaderPulse("me");
+    private final LeaderLiveness pulse = new LeaderLiveness("me");
 
     private static Lease lease(String holder, int version, int seconds) {
         return new LeaseBuilder()
@@ -30,7 +30,7 @@ class LeaderPulseTest {
 
     private boolean isMissed(int second, @Nullable Lease lease) {
         pulse.observe(lease, at(second));
-        return pulse.isMissed();
+        return pulse.isLeaderAbsent();
     }
 
     @Test
@@ -45,16 +45,16 @@ class LeaderPulseTest {
     @Test
     void newReplicaDoubtsTheLeaderUntilItsFirstRenewal() {
         pulse.observe(lease("other", 1, 15), at(0));
-        assertThat(pulse.mayBeLost()).isTrue();
+        assertThat(pulse.mayLeaderBeLost()).isTrue();
         pulse.observe(lease("other", 2, 15), at(2));
-        assertThat(pulse.mayBeLost()).isFalse();
+        assertThat(pulse.mayLeaderBeLost()).isFalse();
         pulse.observe(lease("other", 2, 15), at(5));
-        assertThat(pulse.mayBeLost()).isTrue();
+        assertThat(pulse.mayLeaderBeLost()).isTrue();
     }
 
     @Test
     void leaderThatHasLeftIsMissedAtOnce() {
-        assertThat(isMissed(0, lease("other", 1, LeaderElection.RELEASED_SECONDS)))
+        assertThat(isMissed(0, lease("other", 1, LeaderElection.RELEASED_LEASE_DURATION_SECONDS)))
                 .isTrue();
     }
 

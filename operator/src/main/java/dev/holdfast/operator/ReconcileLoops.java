@@ -3,7 +3,7 @@ package dev.holdfast.operator;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
-import dev.holdfast.operator.Faults.Subject;
+import dev.holdfast.operator.Faults.FaultyResource;
 import dev.holdfast.operator.access.NamespaceNodeSets;
 import dev.holdfast.operator.access.Quarantines;
 import dev.holdfast.operator.access.TenantDirectory;
@@ -49,34 +49,34 @@ import org.slf4j.LoggerFactory;
  * The controllers for DistributedLockAdapter and RedisNodeSets, with their informer caches and periodic tasks. Each campaign
  * for leadership creates a new instance. A standby fills the caches, but does not reconcile.
  */
-final class Reconciliation implements AutoCloseable {
+final class ReconcileLoops implements AutoCloseable {
 
-    private static final Logger log = LoggerFactory.getLogger(Reconciliation.class);
+    private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.Reconciliation");
 
-    private static final int FORBIDDEN = 403;
-    private static final int AT_A_TIME = 32;
-    private static final Duration LAST_WORDS = Duration.ofSeconds(4);
-    private static final Duration CACHE_POLL = Duration.ofMillis(100);
+    private static final int HTTP_FORBIDDEN = 403;
+    private static final int MAX_CONCURRENT_RECONCILIATIONS = 32;
+    private static final Duration TERMINATION_TIMEOUT = Duration.ofSeconds(4);
+    private static final Duration CACHE_POLL_INTERVAL = Duration.ofMillis(100);
 
-    final ReconcileThreads threads = new ReconcileThreads(AT_A_TIME, this::awaitRouting);
+    final ReconcileThreads threads = new ReconcileThreads(MAX_CONCURRENT_RECONCILIATIONS, this::awaitRoutingCaches);
     final Watches watches = new Watches(System::nanoTime);
-    final NamespaceNodeSets namespaces;
+    final NamespaceNodeSets namespaceNodeSets;
     final LockReconciler lockReconciler;
-    final NodeSetReconciler setReconciler;
+    final NodeSetReconciler nodeSetReconciler;
 
     /** Completes with the cause when an informer has stopped permanently. The loops must then be recreated. */
-    final CompletableFuture<Throwable> failure = new CompletableFuture<>();
+    final CompletableFuture<Throwable> informerFailure = new CompletableFuture<>();
 
     private final KubernetesClient client;
-    private final Set<String> leftOut;
+    private final Set<String> skippedNamespaces;
     private final NodeSetSettings settings;
     private final Operator operator;
     private final SharedSets sharedSets;
-    private final Poller rollbackGuard;
+    private final Poller rollbackGuardPoller;
     private final RefusedWorkloads refusedWorkloads;
-    private final Poller refusalPoller;
-    private final Controller<DistributedLock> locks;
-    private final Controller<RedisNodeSet> nodeSets;
+    private final Poller refusedWorkloadsPoller;
+    private final Controller<DistributedLock> lockController;
+    private final Controller<RedisNodeSet> nodeSetController;
     private final AtomicBoolean isClosed = new AtomicBoolean();
     private volatile boolean areCachesFilled;
 
@@ -84,42 +84,42 @@ final class Reconciliation implements AutoCloseable {
      * Creates the loops without starting them. Calls the API server to find the namespaces whose locks the operator may
      * not read, and skips those. Otherwise one deleted namespace would stop the operator for all others.
      *
-     * @param clients builds a separate client for these loops, so that only their watches are tracked
+     * @param clientBuilder builds a separate client for these loops, so that only their watches are tracked
      * @param watched the namespaces of locks; empty for all
      * @param ownNodeSet the spec of the node set for a namespace that requests its own Redis nodes
      */
-    Reconciliation(
-            KubernetesClientBuilder clients,
+    ReconcileLoops(
+            KubernetesClientBuilder clientBuilder,
             NodeClient nodes,
             Set<String> watched,
             NodeSetSettings settings,
             Map<String, Object> ownNodeSet,
             Metrics metrics) {
-        this.client = clients.withHttpClientFactory(TrimmingFactory.reportingTo(watches))
+        this.client = clientBuilder.withHttpClientFactory(TrimmingFactory.reportingTo(watches))
                 .build();
-        this.leftOut = watched.stream().filter(it -> !mayRead(it)).collect(Collectors.toSet());
-        Set<String> served = served(watched);
+        this.skippedNamespaces = watched.stream().filter(it -> !canListLocks(it)).collect(Collectors.toSet());
+        Set<String> served = readableNamespaces(watched);
         this.settings = settings;
         Clock wallClock = Clock.systemUTC();
-        NodeClient patient = new YieldingClient(nodes, threads);
-        this.namespaces = new NamespaceNodeSets(
-                patient, threads, new Quarantines(client, settings, new LivingPods(), wallClock), System::nanoTime);
+        NodeClient yieldingClient = new YieldingClient(nodes, threads);
+        this.namespaceNodeSets = new NamespaceNodeSets(
+                yieldingClient, threads, new Quarantines(client, settings, new InjectedPodSource(), wallClock), System::nanoTime);
         this.operator = new Operator(overrides -> overrides
                 .withKubernetesClient(client)
                 .withCloseClientOnStop(false)
                 .withUseSSAToPatchPrimaryResource(true)
                 .withExecutorService(threads.executor)
-                .withReconciliationTerminationTimeout(LAST_WORDS)
+                .withReconciliationTerminationTimeout(TERMINATION_TIMEOUT)
                 // The default handler exits the process, which would take the webhook down too.
                 .withInformerStoppedHandler(
-                        (_, cause) -> Optional.ofNullable(cause).ifPresent(failure::complete))
+                        (_, cause) -> Optional.ofNullable(cause).ifPresent(informerFailure::complete))
                 .withMetrics(metrics));
         this.sharedSets = new SharedSets(client, nodes, settings.clusterName());
-        this.setReconciler = new NodeSetReconciler(
+        this.nodeSetReconciler = new NodeSetReconciler(
                 client,
-                patient,
+                yieldingClient,
                 sharedSets,
-                sources -> new TenantDirectory(sources, patient, namespaces, wallClock, settings),
+                sources -> new TenantDirectory(sources, yieldingClient, namespaceNodeSets, wallClock, settings),
                 wallClock,
                 watches::areCurrent,
                 settings);
@@ -129,30 +129,30 @@ final class Reconciliation implements AutoCloseable {
                 System::nanoTime,
                 watches,
                 settings,
-                namespaces::provide,
-                namespaces::cover,
+                namespaceNodeSets::provide,
+                namespaceNodeSets::cover,
                 new OwnNodeSet(client, ownNodeSet),
-                new NodeBars(patient, setReconciler::credentials),
+                new NodeBars(yieldingClient, nodeSetReconciler::credentials),
                 sharedSets);
-        this.locks = register(lockReconciler, served);
-        this.nodeSets = register(setReconciler, served.isEmpty() ? served : settings.watched(served));
-        this.rollbackGuard = new Poller(
+        this.lockController = register(lockReconciler, served);
+        this.nodeSetController = register(nodeSetReconciler, served.isEmpty() ? served : settings.watched(served));
+        this.rollbackGuardPoller = new Poller(
                 "rollback-guard",
                 Duration.ofSeconds(1),
-                new RollbackGuard(client, settings.operatorNamespace(), this::cachedLocks, this::cachedSets));
+                new RollbackGuard(client, settings.operatorNamespace(), this::cachedLocks, this::cachedNodeSets));
         this.refusedWorkloads = new RefusedWorkloads(client, served, lockReconciler::cachedPods, System::nanoTime);
-        this.refusalPoller = new Poller("refused-pods", RefusedWorkloads.POLL_INTERVAL, refusedWorkloads::poll);
+        this.refusedWorkloadsPoller = new Poller("refused-pods", RefusedWorkloads.POLL_INTERVAL, refusedWorkloads::poll);
     }
 
     private Stream<DistributedLock> cachedLocks() {
-        return locks.getEventSourceManager().getControllerEventSource().list();
+        return lockController.getEventSourceManager().getControllerEventSource().list();
     }
 
-    private Stream<RedisNodeSet> cachedSets() {
-        return nodeSets.getEventSourceManager().getControllerEventSource().list();
+    private Stream<RedisNodeSet> cachedNodeSets() {
+        return nodeSetController.getEventSourceManager().getControllerEventSource().list();
     }
 
-    private final class LivingPods implements Quarantines.LivingPods {
+    private final class InjectedPodSource implements Quarantines.LivingPods {
         @Override
         public Stream<Pod> cached() {
             return lockReconciler.cachedPods().filter(pod -> !LockHolders.isOver(pod));
@@ -176,28 +176,28 @@ final class Reconciliation implements AutoCloseable {
         }
     }
 
-    private boolean mayRead(String namespace) {
+    private boolean canListLocks(String namespace) {
         try {
             client.resources(DistributedLock.class)
                     .inNamespace(namespace)
                     .list(new ListOptionsBuilder().withLimit(1L).build());
             return true;
         } catch (KubernetesClientException e) {
-            if (e.getCode() == FORBIDDEN) {
+            if (e.getCode() == HTTP_FORBIDDEN) {
                 return false;
             }
             throw e;
         }
     }
 
-    private Set<String> served(Set<String> watched) {
-        leftOut.forEach(namespace -> log.atWarn()
+    private Set<String> readableNamespaces(Set<String> watched) {
+        skippedNamespaces.forEach(namespace -> log.atWarn()
                 .addKeyValue("namespace", namespace)
                 .log("the operator has no right to read the locks of this namespace and skips it until it has;"
                         + " if the namespace was deleted, create it and upgrade the chart's release, or remove it"
                         + " from watchNamespaces"));
         Set<String> served =
-                watched.stream().filter(it -> !leftOut.contains(it)).collect(Collectors.toSet());
+                watched.stream().filter(it -> !skippedNamespaces.contains(it)).collect(Collectors.toSet());
         if (served.isEmpty() && !watched.isEmpty()) {
             throw new IllegalStateException(
                     "the operator has no right to read the locks of any namespace in watchNamespaces");
@@ -206,9 +206,9 @@ final class Reconciliation implements AutoCloseable {
     }
 
     /** Whether a skipped namespace has become readable, so that the loops should be recreated to include it. */
-    boolean isOutdated() {
+    boolean hasNewlyReadableNamespace() {
         try {
-            return leftOut.stream().anyMatch(this::mayRead);
+            return skippedNamespaces.stream().anyMatch(this::canListLocks);
         } catch (KubernetesClientException _) {
             return false; // Unknown until the API server responds.
         }
@@ -224,8 +224,8 @@ final class Reconciliation implements AutoCloseable {
 
     /** Starts the informers, and blocks until their caches are filled. Throws if the API server rejects a request. */
     void fillCaches() {
-        locks.start(false);
-        nodeSets.start(false);
+        lockController.start(false);
+        nodeSetController.start(false);
         areCachesFilled = true;
     }
 
@@ -242,10 +242,10 @@ final class Reconciliation implements AutoCloseable {
         return areCachesFilled && !isClosed.get() && watches.canRoute();
     }
 
-    private boolean awaitRouting() {
+    private boolean awaitRoutingCaches() {
         try {
             while (!isClosed.get() && !canRoute()) {
-                Thread.sleep(CACHE_POLL);
+                Thread.sleep(CACHE_POLL_INTERVAL);
             }
             return !isClosed.get();
         } catch (InterruptedException _) {
@@ -255,15 +255,15 @@ final class Reconciliation implements AutoCloseable {
     }
 
     /** Starts reconciling, beginning with all events since {@link #fillCaches}. */
-    void reconcile() {
-        nodeSets.startEventProcessing();
-        locks.startEventProcessing();
+    void startReconciling() {
+        nodeSetController.startEventProcessing();
+        lockController.startEventProcessing();
     }
 
     /** Fills the caches and starts reconciling at once, without a leader election. */
     void start() {
         fillCaches();
-        reconcile();
+        startReconciling();
     }
 
     /**
@@ -274,24 +274,24 @@ final class Reconciliation implements AutoCloseable {
         return lockReconciler.hasPodsOnClusterRedis(namespace, lock);
     }
 
-    /** See {@link PreviousInstallation#conflict}. Call it after {@link #fillCaches}. */
+    /** See {@link PreviousInstallation#findConflict}. Call it after {@link #fillCaches}. */
     Optional<String> conflictWithPreviousInstallation() {
-        return PreviousInstallation.conflict(
+        return PreviousInstallation.findConflict(
                 settings.operatorNamespace(),
-                nodeSets.getEventSourceManager().getControllerEventSource().list(),
-                new LivingPods().cached());
+                nodeSetController.getEventSourceManager().getControllerEventSource().list(),
+                new InjectedPodSource().cached());
     }
 
     /** Creates the task that updates the holders' Services and labels while no loops run. Requires filled caches. */
-    HolderSweep newSweep() {
-        return new HolderSweep(locks, lockReconciler);
+    HolderSweep newEndpointSync() {
+        return new HolderSweep(lockController, lockReconciler);
     }
 
     /**
      * Tracks quarantines on the cluster's Redis while the leader may be lost, and pauses that tracking otherwise.
      * Call it periodically on a standby. It needs no caches, and blocks on network calls.
      */
-    void standBy(boolean mayLeaderBeLost) {
+    void pollRedisAsStandby(boolean mayLeaderBeLost) {
         RedisNodeSet cluster = mayLeaderBeLost && settings.clusterNodeSet().isPresent()
                 ? client.resources(RedisNodeSet.class)
                         .inNamespace(settings.operatorNamespace())
@@ -299,8 +299,8 @@ final class Reconciliation implements AutoCloseable {
                         .get()
                 : null;
         Optional.ofNullable(cluster)
-                .filter(Reconciliation::hasAdmittedNodes)
-                .ifPresentOrElse(setReconciler::watchAsStandby, setReconciler::pauseWatch);
+                .filter(ReconcileLoops::hasAdmittedNodes)
+                .ifPresentOrElse(nodeSetReconciler::watchAsStandby, nodeSetReconciler::pauseWatch);
     }
 
     /** Whether the status of the cluster's Redis reports no quorum. Call it after {@link #fillCaches}. */
@@ -309,24 +309,24 @@ final class Reconciliation implements AutoCloseable {
     }
 
     /**
-     * Whether this replica cannot reach the Ready pods of the cluster's Redis; see {@link RedisIsolation}. Call it
+     * Whether this replica cannot reach the Ready pods of the cluster's Redis; see {@link RedisIsolationDetector}. Call it
      * after {@link #fillCaches}.
      */
     boolean isIsolatedFromRedis() {
         return clusterSetWithoutQuorum()
-                .filter(set -> RedisIsolation.isShownBy(
+                .filter(set -> RedisIsolationDetector.indicatesIsolation(
                         set.getStatus(),
-                        nodeSets.getEventSourceManager()
+                        nodeSetController.getEventSourceManager()
                                 .getEventSourceFor(Pod.class)
                                 .getSecondaryResources(set)))
                 .isPresent();
     }
 
     private Optional<RedisNodeSet> clusterSetWithoutQuorum() {
-        return nodeSets.getEventSourceManager()
+        return nodeSetController.getEventSourceManager()
                 .getControllerEventSource()
                 .get(new ResourceID(PodContract.CLUSTER_NODE_SET, settings.operatorNamespace()))
-                .filter(Reconciliation::hasAdmittedNodes)
+                .filter(ReconcileLoops::hasAdmittedNodes)
                 .filter(set -> set.getStatus().voting() < set.getStatus().quorum());
     }
 
@@ -336,33 +336,33 @@ final class Reconciliation implements AutoCloseable {
 
     /** Starts the periodic tasks of the leader. Later calls do nothing. */
     void startPollers() {
-        rollbackGuard.start();
-        refusalPoller.start();
+        rollbackGuardPoller.start();
+        refusedWorkloadsPoller.start();
     }
 
-    Stream<Subject> locksNotReady() {
-        return Faults.locksNotReady(cachedLocks(), cachedSets(), settings.operatorNamespace());
+    Stream<FaultyResource> locksNotReady() {
+        return Faults.locksNotReady(cachedLocks(), cachedNodeSets(), settings.operatorNamespace());
     }
 
-    Stream<Subject> locksWithOnlyPendingPods() {
+    Stream<FaultyResource> locksWithOnlyPendingPods() {
         return Faults.locksWithOnlyPendingPods(cachedLocks(), lockReconciler.cachedPods());
     }
 
-    Stream<Subject> setsNotReady() {
-        return Faults.setsNotReady(cachedSets(), Instant.now());
+    Stream<FaultyResource> setsNotReady() {
+        return Faults.setsNotReady(cachedNodeSets(), Instant.now());
     }
 
-    Stream<Subject> setsWithRefusedConfiguration() {
-        return Faults.setsWithRefusedConfiguration(cachedSets());
+    Stream<FaultyResource> setsWithRefusedConfiguration() {
+        return Faults.setsWithRefusedConfiguration(cachedNodeSets());
     }
 
-    Stream<Subject> refusedWorkloads() {
+    Stream<FaultyResource> refusedWorkloads() {
         return refusedWorkloads.list();
     }
 
     /** Creates or updates the RedisNodeSet of the cluster's Redis. Only the leader calls this. */
     void applyClusterNodeSet() {
-        setReconciler.applyClusterNodeSet();
+        nodeSetReconciler.applyClusterNodeSet();
     }
 
     @Override
@@ -370,14 +370,14 @@ final class Reconciliation implements AutoCloseable {
         if (isClosed.getAndSet(true)) {
             return; // The SDK's threads have already stopped.
         }
-        rollbackGuard.close();
-        refusalPoller.close();
-        locks.stop();
-        nodeSets.stop();
+        rollbackGuardPoller.close();
+        refusedWorkloadsPoller.close();
+        lockController.stop();
+        nodeSetController.stop();
         operator.stop(); // Waits for the running reconciliations.
-        setReconciler.endWatch();
+        nodeSetReconciler.endWatch();
         sharedSets.close();
-        namespaces.stop();
+        namespaceNodeSets.stop();
         // The client stays open, because a lock engine may outlive these loops and still use it to read a lease bound.
         // Its idle connections and threads shut down by themselves.
     }

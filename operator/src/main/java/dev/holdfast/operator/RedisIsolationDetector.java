@@ -14,22 +14,22 @@ import java.util.OptionalLong;
  * Such a leader reports a lost quorum for locks that work, and can neither pause a lock nor request a hand-over from an
  * unreachable holder. Thread-safe.
  */
-final class RedisIsolation {
+final class RedisIsolationDetector {
 
     /**
      * How long the isolation must last before the leader resigns. Kubernetes needs 50 s to notice a lost Kubernetes
      * node. After that, the Redis pods there are no longer Ready, and so no longer indicate isolation.
      */
-    static final Duration GRACE = Duration.ofMinutes(1);
+    static final Duration GRACE_PERIOD = Duration.ofMinutes(1);
 
-    private OptionalLong since = OptionalLong.empty();
+    private OptionalLong isolatedSinceNanos = OptionalLong.empty();
     private boolean hasResigned;
 
     /**
      * Whether a quorum of Redis nodes is unreachable although their pods are Ready, which suggests that this replica's
      * network is at fault.
      */
-    static boolean isShownBy(RedisNodeSetStatus status, Collection<Pod> pods) {
+    static boolean indicatesIsolation(RedisNodeSetStatus status, Collection<Pod> pods) {
         long readyButUnreachable = status.nodes().stream()
                 .filter(node -> node.state() == State.Unreachable)
                 .map(node -> NodeSetNames.pod(node.name()))
@@ -47,12 +47,12 @@ final class RedisIsolation {
      */
     synchronized boolean shouldResign(boolean isIsolated, long now) {
         if (!isIsolated) {
-            since = OptionalLong.empty();
+            isolatedSinceNanos = OptionalLong.empty();
             hasResigned = false;
             return false;
         }
-        since = OptionalLong.of(since.orElse(now));
-        boolean isDue = !hasResigned && now - since.getAsLong() >= GRACE.toNanos();
+        isolatedSinceNanos = OptionalLong.of(isolatedSinceNanos.orElse(now));
+        boolean isDue = !hasResigned && now - isolatedSinceNanos.getAsLong() >= GRACE_PERIOD.toNanos();
         hasResigned |= isDue;
         return isDue;
     }

@@ -15,15 +15,15 @@ import org.jspecify.annotations.Nullable;
  * that Lease before it campaigns, and stores the result. The record is a Lease too, because the operator already has
  * the RBAC permissions for that kind. Thread-safe.
  */
-final class Installation {
-    private static final String NAME = "holdfast-installation";
-    private static final String UPGRADED = "holdfast.dev/upgraded";
+final class InstallationRecord {
+    private static final String RECORD_LEASE_NAME = "holdfast-installation";
+    private static final String UPGRADED_ANNOTATION = "holdfast.dev/upgraded";
 
     private final KubernetesClient client;
     private final String namespace;
     private volatile @Nullable Boolean isUpgraded;
 
-    Installation(KubernetesClient client, String namespace) {
+    InstallationRecord(KubernetesClient client, String namespace) {
         this.client = client;
         this.namespace = namespace;
     }
@@ -46,26 +46,26 @@ final class Installation {
         if (isUpgraded != null) {
             return false;
         }
-        Lease found = find(NAME);
-        Lease record = found == null ? create(find(LeaderElection.LEASE) != null) : found;
-        isUpgraded = !"false".equals(record.getMetadata().getAnnotations().get(UPGRADED));
+        Lease found = findLease(RECORD_LEASE_NAME);
+        Lease record = found == null ? create(findLease(LeaderElection.LEASE_NAME) != null) : found;
+        isUpgraded = !"false".equals(record.getMetadata().getAnnotations().get(UPGRADED_ANNOTATION));
         return true;
     }
 
-    private Lease create(boolean hasElection) {
+    private Lease create(boolean hasElectionLease) {
         try {
             return client.resource(new LeaseBuilder()
                             .withNewMetadata()
                             .withNamespace(namespace)
-                            .withName(NAME)
-                            .addToAnnotations(UPGRADED, Boolean.toString(hasElection))
+                            .withName(RECORD_LEASE_NAME)
+                            .addToAnnotations(UPGRADED_ANNOTATION, Boolean.toString(hasElectionLease))
                             .endMetadata()
                             .build())
                     .create();
         } catch (KubernetesClientException e) {
             // On a conflict, another replica created the record first. Use its result, because the election Lease that
             // we saw may have been created by that replica.
-            Lease other = e.getCode() == HttpURLConnection.HTTP_CONFLICT ? find(NAME) : null;
+            Lease other = e.getCode() == HttpURLConnection.HTTP_CONFLICT ? findLease(RECORD_LEASE_NAME) : null;
             if (other == null) {
                 throw e;
             }
@@ -73,7 +73,7 @@ final class Installation {
         }
     }
 
-    private @Nullable Lease find(String name) {
+    private @Nullable Lease findLease(String name) {
         return client.leases().inNamespace(namespace).withName(name).get();
     }
 }

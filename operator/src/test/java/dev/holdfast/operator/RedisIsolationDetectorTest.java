@@ -10,9 +10,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-class RedisIsolationTest {
+class RedisIsolationDetectorTest {
 
-    private static final long GRACE = RedisIsolation.GRACE.toNanos();
+    private static final long GRACE = RedisIsolationDetector.GRACE_PERIOD.toNanos();
 
     @ParameterizedTest
     @CsvSource({"Unreachable, True, true", "Unreachable, False, false", "Quarantined, True, false"})
@@ -23,12 +23,12 @@ class RedisIsolationTest {
                 """.formatted(secondState), RedisNodeSetStatus.class);
         List<Pod> pods = List.of(pod("a-0", "True"), pod("b-0", isSecondReady), pod("c-0", "True"));
 
-        assertThat(RedisIsolation.isShownBy(status, pods)).isEqualTo(isShown);
+        assertThat(RedisIsolationDetector.indicatesIsolation(status, pods)).isEqualTo(isShown);
     }
 
     @Test
     void leaderResignsOnceForEachIsolation() {
-        RedisIsolation isolation = new RedisIsolation();
+        RedisIsolationDetector isolation = new RedisIsolationDetector();
         for (long start : List.of(0L, 10 * GRACE)) {
             assertThat(isolation.shouldResign(false, start)).isFalse();
             assertThat(isolation.shouldResign(true, start)).isFalse();

@@ -10,29 +10,29 @@ import org.jspecify.annotations.Nullable;
  * date. It observes changes of the resourceVersion, and so never compares the clocks of two hosts. Times are monotonic
  * nanoseconds. Not thread-safe.
  */
-final class LeaderPulse {
+final class LeaderLiveness {
 
     /** Time without a Lease renewal after which the leader counts as absent. A leader renews every two seconds. */
-    static final Duration SILENCE = Duration.ofSeconds(3);
+    static final Duration RENEWAL_TIMEOUT = Duration.ofSeconds(3);
 
     /**
      * How long a new leader still counts as absent after a take-over. Its loops wait up to ten seconds for the Redis
      * nodes, one of which may have been lost together with the old leader.
      */
-    static final Duration WARM_UP = Duration.ofSeconds(15);
+    static final Duration WARM_UP_PERIOD = Duration.ofSeconds(15);
 
     private final String identity;
-    private @Nullable String version;
-    private long versionSince;
-    private boolean followsAnother;
-    private @Nullable Long leadsSince;
-    private boolean isMissed;
+    private @Nullable String leaseResourceVersion;
+    private long versionFirstSeenNanos;
+    private boolean hasSeenOtherLeader;
+    private @Nullable Long leadingSinceNanos;
+    private boolean isLeaderAbsent;
     private boolean hasSeenRenewal;
 
     /**
      * @param identity this replica's holder identity in the Lease
      */
-    LeaderPulse(String identity) {
+    LeaderLiveness(String identity) {
         this.identity = identity;
     }
 
@@ -43,35 +43,35 @@ final class LeaderPulse {
      */
     void observe(@Nullable Lease lease, long now) {
         if (lease == null || lease.getSpec() == null) {
-            version = null;
-            isMissed = false;
+            leaseResourceVersion = null;
+            isLeaderAbsent = false;
         } else if (identity.equals(lease.getSpec().getHolderIdentity())) {
-            leadsSince = Objects.requireNonNullElse(leadsSince, now);
-            isMissed = followsAnother && now - leadsSince < WARM_UP.toNanos();
+            leadingSinceNanos = Objects.requireNonNullElse(leadingSinceNanos, now);
+            isLeaderAbsent = hasSeenOtherLeader && now - leadingSinceNanos < WARM_UP_PERIOD.toNanos();
         } else {
-            if (!lease.getMetadata().getResourceVersion().equals(version)) {
-                hasSeenRenewal |= version != null;
-                version = lease.getMetadata().getResourceVersion();
-                versionSince = now;
+            if (!lease.getMetadata().getResourceVersion().equals(leaseResourceVersion)) {
+                hasSeenRenewal |= leaseResourceVersion != null;
+                leaseResourceVersion = lease.getMetadata().getResourceVersion();
+                versionFirstSeenNanos = now;
             }
-            followsAnother = true;
-            isMissed = Objects.equals(lease.getSpec().getLeaseDurationSeconds(), LeaderElection.RELEASED_SECONDS)
-                    || now - versionSince >= SILENCE.toNanos();
+            hasSeenOtherLeader = true;
+            isLeaderAbsent = Objects.equals(lease.getSpec().getLeaseDurationSeconds(), LeaderElection.RELEASED_LEASE_DURATION_SECONDS)
+                    || now - versionFirstSeenNanos >= RENEWAL_TIMEOUT.toNanos();
         }
     }
 
     /** Whether the leader has stopped renewing or has released the Lease, or this replica has only just replaced it. */
-    boolean isMissed() {
-        return isMissed;
+    boolean isLeaderAbsent() {
+        return isLeaderAbsent;
     }
 
     /** Whether the leader is absent, or this replica has not yet seen another replica renew the Lease. */
-    boolean mayBeLost() {
-        return isMissed || !hasSeenRenewal;
+    boolean mayLeaderBeLost() {
+        return isLeaderAbsent || !hasSeenRenewal;
     }
 
     /** Whether this replica leads and is past any warm-up, so that its own loops need no interim help. */
     boolean hasTakenOver(long now) {
-        return leadsSince != null && (!followsAnother || now - leadsSince >= WARM_UP.toNanos());
+        return leadingSinceNanos != null && (!hasSeenOtherLeader || now - leadingSinceNanos >= WARM_UP_PERIOD.toNanos());
     }
 }
