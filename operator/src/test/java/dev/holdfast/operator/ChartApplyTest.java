@@ -21,7 +21,7 @@ class ChartApplyTest {
         String chart = Files.writeString(folder.resolve("chart.yaml"), Chart.text(Map.of()))
                 .toString();
         // The shared server has the CRDs already.
-        try (ApiServer server = RealApiServer.another()) {
+        try (ApiServer server = RealApiServer.startSecondServer()) {
             server.kubectl("delete", "customresourcedefinitions", "--all");
             server.kubectl("create", "namespace", Chart.NAMESPACE);
             server.kubectl("apply", "--server-side", "--field-manager=helm", "--filename", chart);

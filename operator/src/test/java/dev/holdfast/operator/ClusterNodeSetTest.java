@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -145,7 +145,7 @@ class ClusterNodeSetTest {
                 metadata: {name: %1$s}
                 spec: {policyName: %1$s, validationActions: [Deny]}
                 """.formatted(system.name()));
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThatThrownBy(() -> edit("{}")).hasMessageContaining("frozen"));
 
         try (ReconcileLoops leader = leader("{image: two}")) {
@@ -168,7 +168,7 @@ class ClusterNodeSetTest {
 
     private Condition awaitCondition() {
         long generation = system.nodeSet("cluster").getMetadata().getGeneration();
-        return await().atMost(SOON)
+        return await().atMost(AWAIT_TIMEOUT)
                 .until(
                         () -> system.nodeSetCondition("cluster", "Configured"),
                         condition -> condition.getObservedGeneration() == generation);

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -235,11 +235,11 @@ class CrdRulesTest {
                 .formatted(Serialization.asJson(definition.require().getSpec()));
         definition.patch(PatchContext.of(PatchType.JSON), WITHOUT_RULES_FOR_ENDPOINTS);
         try {
-            await().atMost(SOON).ignoreExceptions().untilAsserted(() -> apply(client, "RedisNodeSet", "old", external));
+            await().atMost(AWAIT_TIMEOUT).ignoreExceptions().untilAsserted(() -> apply(client, "RedisNodeSet", "old", external));
         } finally {
             definition.patch(PatchContext.of(PatchType.JSON), restore);
         }
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThatThrownBy(
                                 () -> apply(client, "RedisNodeSet", "new-" + System.nanoTime(), external))
                         .hasMessageContaining("without redis://"));

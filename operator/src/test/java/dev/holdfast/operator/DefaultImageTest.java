@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -24,7 +24,7 @@ class DefaultImageTest {
 
     @Test
     void onlyNewSetsGetTheNewDefault() throws IOException {
-        try (ApiServer server = RealApiServer.another()) {
+        try (ApiServer server = RealApiServer.startSecondServer()) {
             KubernetesClient client = server.client();
             install(client, Released.version("538a5c76").text("chart.yaml"));
             awaitDefault(client, RELEASED);
@@ -49,7 +49,7 @@ class DefaultImageTest {
     }
 
     private static void awaitDefault(KubernetesClient client, String image) {
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThat(apply(client, "new-" + System.nanoTime(), "{}"))
                         .isEqualTo(image));
     }

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -18,7 +18,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 class DeletionsTest {
 
     private static List<String> holders(TestNamespace namespace) {
-        return namespace.pods().labelled("payments");
+        return namespace.pods().podsWithHolderLabel("payments");
     }
 
     private static void holdPayments(TestNamespace namespace) {
@@ -27,9 +27,9 @@ class DeletionsTest {
         }
         namespace.bringUpNodes();
         namespace.pods().create("app-1", "10.1.1.1", "payments");
-        namespace.pods().hold("app-1", "payments", 100);
+        namespace.pods().reportHeld("app-1", "payments", 100);
         namespace.awaitHolder("payments", "app-1:100");
-        await().atMost(SOON).until(() -> holders(namespace).equals(List.of("app-1")));
+        await().atMost(AWAIT_TIMEOUT).until(() -> holders(namespace).equals(List.of("app-1")));
     }
 
     /** The node set is deleted first, while a pod holds the lock. */
@@ -38,13 +38,13 @@ class DeletionsTest {
         Chart chart = Chart.render();
         chart.install(server.client());
         TestNamespace namespace = TestNamespace.create(server.client());
-        try (Loops _ = Loops.start(server, namespace)) {
+        try (TestReconcileLoops _ = TestReconcileLoops.start(server, namespace)) {
             String folder = "../examples/single-node";
             assertThat(server.kubectl("apply", "--namespace", namespace.name(), "-f", folder))
                     .contains("redisnodeset.holdfast.dev/single created");
             namespace.bringUpNodes("single", 1);
             namespace.pods().create("app-1", "10.1.1.1", "cleanup");
-            namespace.pods().hold("app-1", "cleanup", 100);
+            namespace.pods().reportHeld("app-1", "cleanup", 100);
             namespace.awaitHolder("cleanup", "app-1:100");
 
             assertThat(server.kubectl("delete", "--namespace", namespace.name(), "-f", folder))
@@ -61,25 +61,25 @@ class DeletionsTest {
     @Test
     void aLockThatIsAppliedAgainShowsItsHolder(ApiServer server) {
         TestNamespace namespace = TestNamespace.create(server.client());
-        try (Loops _ = Loops.start(server, namespace)) {
+        try (TestReconcileLoops _ = TestReconcileLoops.start(server, namespace)) {
             holdPayments(namespace);
             server.client().resource(namespace.lock("payments")).delete();
             namespace.pods().create("app-2", "10.1.1.2", "payments");
-            namespace.pods().hold("app-2", "payments", 200);
+            namespace.pods().reportHeld("app-2", "payments", 200);
 
             namespace.createLock("payments", "{}");
 
             namespace.awaitHolder("payments", "app-2:200");
-            await().atMost(SOON).until(() -> holders(namespace).equals(List.of("app-2")));
+            await().atMost(AWAIT_TIMEOUT).until(() -> holders(namespace).equals(List.of("app-2")));
         }
     }
 
     @Test
     void onlyInjectedPodsAndTheOperatorReachNodes(ApiServer server) {
         TestNamespace namespace = TestNamespace.create(server.client());
-        try (Loops _ = Loops.start(server, namespace)) {
+        try (TestReconcileLoops _ = TestReconcileLoops.start(server, namespace)) {
             namespace.createNodeSet("default", "{}");
-            await().atMost(SOON).until(() -> namespace.exists(NetworkPolicy.class, "holdfast-default"));
+            await().atMost(AWAIT_TIMEOUT).until(() -> namespace.exists(NetworkPolicy.class, "holdfast-default"));
 
             var policy = namespace.list(NetworkPolicy.class).getFirst().getSpec();
 

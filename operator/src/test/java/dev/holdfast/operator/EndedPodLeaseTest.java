@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.redlock.Acquisition.Acquired;
@@ -37,20 +37,20 @@ class EndedPodLeaseTest {
         try (SharedInstallation cluster = new SharedInstallation(server, "{}")) {
             cluster.install();
             Tenant team = cluster.a;
-            TestPods pods = team.administered.pods();
-            team.own.apply("apiVersion: v1\nkind: ServiceAccount\nmetadata: {name: default}");
+            TestPods pods = team.asAdmin.pods();
+            team.asTeam.apply("apiVersion: v1\nkind: ServiceAccount\nmetadata: {name: default}");
             team.createReadyLock("web", "{leaseDuration: 30s, lockDelay: 3s}");
-            team.run("web-1", "web", "10.1.1.1");
+            team.runPod("web-1", "web", "10.1.1.1");
             pods.runSidecar("web-1");
             try (Redlock holder = team.nodes("web").open("web-1");
                     Redlock next = team.nodes("web").open("web-2")) {
-                long token = ((Acquired) holder.acquire(LOCK, SOON)).lease().fencingToken();
-                pods.acquire("web-1", "web", token);
-                team.own.awaitHolder("web", "web-1:" + token);
+                long token = ((Acquired) holder.acquire(LOCK, AWAIT_TIMEOUT)).lease().fencingToken();
+                pods.reportAcquired("web-1", "web", token);
+                team.asTeam.awaitHolder("web", "web-1:" + token);
                 pods.report("web-1", "web", "NotHeld", "stopping");
                 long ended = System.nanoTime();
 
-                team.administered
+                team.asAdmin
                         .client()
                         .pods()
                         .inNamespace(team.name())

@@ -34,8 +34,8 @@ class EtcdRestoreTest {
 
     @Test
     void aStandbyFillsNewCaches(@TempDir Path certificate) throws Exception {
-        try (ApiServer before = RealApiServer.another();
-                ApiServer restored = RealApiServer.another();
+        try (ApiServer before = RealApiServer.startSecondServer();
+                ApiServer restored = RealApiServer.startSecondServer();
                 CutProxy proxy = new CutProxy(endpoint(before));
                 KubernetesClient client = new KubernetesClientBuilder()
                         .withConfig(before.operatorConfig(Chart.NAMESPACE)
@@ -65,8 +65,8 @@ class EtcdRestoreTest {
     /** The restored state is newer than the start of the leader's term, and its Lease still names that leader. */
     @Test
     void aLeaderFillsNewCaches(@TempDir Path certificate) throws Exception {
-        try (ApiServer before = RealApiServer.another();
-                ApiServer restored = RealApiServer.another();
+        try (ApiServer before = RealApiServer.startSecondServer();
+                ApiServer restored = RealApiServer.startSecondServer();
                 CutProxy proxy = new CutProxy(endpoint(before));
                 KubernetesClient client = new KubernetesClientBuilder()
                         .withConfig(before.operatorConfig(Chart.NAMESPACE)
@@ -118,7 +118,7 @@ class EtcdRestoreTest {
         TestNamespace shop = TestNamespace.create(server.client(), "shop");
         shop.createLock("payments", "{nodeSet: absent, exposure: {service: {ports: [{port: 80}]}}}");
         shop.pods().create("app", address, "payments");
-        shop.pods().hold("app", "payments", 100);
+        shop.pods().reportHeld("app", "payments", 100);
         return shop;
     }
 

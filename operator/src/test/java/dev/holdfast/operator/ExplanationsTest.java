@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -29,13 +29,13 @@ class ExplanationsTest {
 
     private ApiServer server;
     private TestNamespace namespace;
-    private Loops loops;
+    private TestReconcileLoops loops;
 
     @BeforeEach
     void start(ApiServer given) {
         server = given;
         namespace = TestNamespace.create(server.client());
-        loops = Loops.start(server, namespace);
+        loops = TestReconcileLoops.start(server, namespace);
     }
 
     @AfterEach
@@ -65,7 +65,7 @@ class ExplanationsTest {
         var pod = server.client().resource(wanted);
         pod.create();
         String pending = "its pod holdfast-default-0-0 is Pending";
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThat(
                                 namespace.nodeSetCondition("default", "Ready").getMessage())
                         .isEqualTo("Redis node holdfast-default-0 cannot be reached yet: " + pending
@@ -74,7 +74,7 @@ class ExplanationsTest {
         pod.subresource("status").patch(PatchContext.of(PatchType.JSON_MERGE), """
                 {"status": {"containerStatuses": [{"name": "redis", "image": "registry.example/valkey:0",
                   "state": {"waiting": {"reason": "ErrImagePull", "message": "not found"}}}]}}""");
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThat(
                                 namespace.nodeSetCondition("default", "Ready").getMessage())
                         .endsWith(pending + ": ErrImagePull with the image registry.example/valkey:0: not found"));
@@ -90,16 +90,16 @@ class ExplanationsTest {
                 .endCondition()
                 .endStatus()
                 .build());
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThat(
                                 namespace.nodeSetCondition("default", "Ready").getMessage())
                         .endsWith(pending + ": " + unbound));
 
-        loops.nodes.runs = _ -> true;
+        loops.nodes.isRunning = _ -> true;
         namespace.awaitNodeSet("default", "AllNodesVoting", "AllVote");
-        loops.nodes.runs = node -> !node.equals("holdfast-default-0");
+        loops.nodes.isRunning = node -> !node.equals("holdfast-default-0");
         namespace.makeReady("holdfast-default-1"); // This starts a reconciliation.
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThat(namespace
                                 .nodeSetCondition("default", "AllNodesVoting")
                                 .getMessage())
@@ -116,12 +116,12 @@ class ExplanationsTest {
         pods.runSidecarSince("earlier", "2020-01-01T00:00:00Z");
         pods.runSidecarSince("well", "2020-01-01T00:00:00Z");
         pods.runSidecarSince("later", "2120-01-01T00:00:00Z");
-        pods.campaign("well", "payments");
+        pods.reportCampaigning("well", "payments");
 
-        pods.loseQuorum("later", "payments");
-        pods.loseQuorum("earlier", "payments");
+        pods.reportNoQuorum("later", "payments");
+        pods.reportNoQuorum("earlier", "payments");
 
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThat(
                                 namespace.lockCondition("payments", "Ready").getMessage())
                         .contains("; restart these pods")
@@ -149,8 +149,8 @@ class ExplanationsTest {
         namespace.pods().create("app-1", "10.1.1.1", "payments");
         namespace.pods().create("app-2", "10.1.1.2", "payments");
 
-        namespace.pods().loseQuorum("app-1", "payments");
-        namespace.pods().loseQuorum("app-2", "payments");
+        namespace.pods().reportNoQuorum("app-1", "payments");
+        namespace.pods().reportNoQuorum("app-2", "payments");
 
         namespace.awaitLock("payments", "Ready", "NodesUnreachable");
         assertThat(namespace.lockCondition("payments", "Ready").getMessage())
@@ -168,14 +168,14 @@ class ExplanationsTest {
                         ConnectionFailure.TIMEOUT, "time out; a NetworkPolicy may block")
                 .entrySet()) {
             CandidateReport report = advice.getKey().addTo(CandidateReport.noQuorum(0, 3, 2));
-            namespace.pods().loseQuorum("app-1", "payments", report.conditionMessage());
-            await().atMost(SOON)
+            namespace.pods().reportNoQuorum("app-1", "payments", report.conditionMessage());
+            await().atMost(AWAIT_TIMEOUT)
                     .until(
                             () -> namespace.lockCondition("payments", "Ready").getMessage(),
                             message -> message.contains(advice.getValue()));
         }
 
-        namespace.pods().hold("app-2", "payments", 100);
+        namespace.pods().reportHeld("app-2", "payments", 100);
 
         namespace.awaitLock("payments", "Ready", "Ready");
     }
@@ -216,7 +216,7 @@ class ExplanationsTest {
         namespace.createLock("payments", "{exposure: {service: {ports: [{port: 80}]}}}");
         namespace.bringUpNodes();
         namespace.pods().create("app-1", "10.1.1.1", "payments");
-        namespace.pods().hold("app-1", "payments", 100);
+        namespace.pods().reportHeld("app-1", "payments", 100);
 
         namespace.awaitHolder("payments", "app-1:100");
         namespace.awaitLock("payments", "Ready", "ObjectRefused");

@@ -1,9 +1,9 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.webhook.SlowCallers.POST;
-import static dev.holdfast.operator.webhook.SlowCallers.answer;
+import static dev.holdfast.operator.webhook.SlowCallers.REQUEST_HEAD;
+import static dev.holdfast.operator.webhook.SlowCallers.readResponse;
 import static dev.holdfast.operator.webhook.SlowCallers.post;
-import static dev.holdfast.operator.webhook.SlowCallers.unfinished;
+import static dev.holdfast.operator.webhook.SlowCallers.incompleteRequest;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -50,34 +50,34 @@ class FloodTest {
                 Map.of("HOLDFAST_HEALTH_PORT", Integer.toString(probePort), "HOLDFAST_CLUSTER_NODE_SET", "{}");
         try (OperatorProcess operator = OperatorProcess.start(server, directory, "holdfast-operator-1", settings)) {
             await().atMost(Duration.ofMinutes(2)).until(() -> operator.log().contains("webhook listens"));
-            await().ignoreExceptions().until(() -> Webhooks.authority(server).contains("CERTIFICATE"));
-            String authority = Webhooks.authority(server);
+            await().ignoreExceptions().until(() -> Webhooks.caBundle(server).contains("CERTIFICATE"));
+            String authority = Webhooks.caBundle(server);
             try (SlowCallers apiServer = new SlowCallers(operator.webhookPort(), authority, "127.0.0.1");
                     SlowCallers kubelet = new SlowCallers(probePort, authority, "127.0.0.1");
                     SlowCallers atWebhook = new SlowCallers(operator.webhookPort(), authority, POD);
                     SlowCallers atProbes = new SlowCallers(probePort, authority, POD)) {
                 String review = Webhooks.review(namespace, "payments");
                 for (int i = 0; i < 200; i++) {
-                    atProbes.plain("GET /livez HTTP/1.1\r\n" + "a:\r\n".repeat(60));
-                    atProbes.plain(i % 10 == 0 ? "GET /metrics HTTP/1.1\r\nHost: a\r\n\r\n".repeat(500) : "");
+                    atProbes.connectPlain("GET /livez HTTP/1.1\r\n" + "a:\r\n".repeat(60));
+                    atProbes.connectPlain(i % 10 == 0 ? "GET /metrics HTTP/1.1\r\nHost: a\r\n\r\n".repeat(500) : "");
                 }
-                String unfinished = unfinished(131_000);
+                String unfinished = incompleteRequest(131_000);
                 for (int round = 0; round < 3; round++) {
                     for (int i = 0; i < 500; i++) {
-                        atWebhook.secure(unfinished);
+                        atWebhook.connectTls(unfinished);
                     }
                     for (int i = 0; i < 200; i++) {
                         if (i % 10 == 0) {
-                            atWebhook.secure("");
+                            atWebhook.connectTls("");
                         } else {
-                            atWebhook.plain("");
+                            atWebhook.connectPlain("");
                         }
                     }
                     for (int i = 0; i < 16; i++) {
-                        atWebhook.secure(POST + "Transfer-Encoding: chunked\r\n\r\n1\r\n \r\n");
+                        atWebhook.connectTls(REQUEST_HEAD + "Transfer-Encoding: chunked\r\n\r\n1\r\n \r\n");
                     }
                     assertAdmitted(apiServer, review);
-                    assertThat(answer(kubelet.plain("GET /livez HTTP/1.1\r\nHost: a\r\n\r\n")))
+                    assertThat(readResponse(kubelet.connectPlain("GET /livez HTTP/1.1\r\nHost: a\r\n\r\n")))
                             .startsWith("HTTP/1.1 200");
                 }
 
@@ -85,12 +85,12 @@ class FloodTest {
                 String objects = withContainers(review, "{\"env\":[{},{},{},{},{},{},{}]},".repeat(4990));
                 List<Socket> complete = new ArrayList<>();
                 for (int i = 0; i < 4; i++) {
-                    complete.add(atWebhook.secure(post(objects)));
-                    complete.add(atWebhook.secure(post(annotated(review, 3_000_000))));
+                    complete.add(atWebhook.connectTls(post(objects)));
+                    complete.add(atWebhook.connectTls(post(annotated(review, 3_000_000))));
                 }
                 assertAdmitted(apiServer, review);
-                assertThat(complete).allSatisfy(it -> assertThat(answer(it)).containsPattern("^HTTP/1.1 (200|503)"));
-                assertThat(answer(atWebhook.secure(post(withContainers(review, "{},".repeat(40_000))))))
+                assertThat(complete).allSatisfy(it -> assertThat(readResponse(it)).containsPattern("^HTTP/1.1 (200|503)"));
+                assertThat(readResponse(atWebhook.connectTls(post(withContainers(review, "{},".repeat(40_000))))))
                         .startsWith("HTTP/1.1 400")
                         .contains("at most 5000 containers");
             } finally {
@@ -109,7 +109,7 @@ class FloodTest {
 
     private static void assertAdmitted(SlowCallers apiServer, String review) throws Exception {
         for (int size : List.of(0, 200_000, 1_500_000)) {
-            assertThat(answer(apiServer.secure(post(annotated(review, size)))))
+            assertThat(readResponse(apiServer.connectTls(post(annotated(review, size)))))
                     .as("a pod with %d more bytes", size)
                     .startsWith("HTTP/1.1 200")
                     .contains("\"allowed\":true", "JSONPatch");

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -162,11 +162,11 @@ class ForeignWorkloadsTest {
         namespace.createLock("payments", "{exposure: {readinessGate: Holder}}");
         namespace.apply(ACCOUNTS);
         // The API server loads them with a delay.
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThatThrownBy(() -> namespace.apply(optedInPod()))
                         .hasMessageContaining("inject.holdfast.dev"));
         for (String workload : List.of("Deployment", "StatefulSet")) {
-            await().atMost(SOON)
+            await().atMost(AWAIT_TIMEOUT)
                     .untilAsserted(() -> assertThatThrownBy(() -> namespace.apply(optedIn(workload)))
                             .hasMessageContaining("matched by holdfast-"));
         }
@@ -206,7 +206,7 @@ class ForeignWorkloadsTest {
     void uninstall() {
         chart.uninstall(server.client());
         // The API server still refuses workloads for a while, which would fail the next test class.
-        await().atMost(SOON).ignoreExceptions().untilAsserted(() -> namespace.apply(optedIn("Deployment")));
+        await().atMost(AWAIT_TIMEOUT).ignoreExceptions().untilAsserted(() -> namespace.apply(optedIn("Deployment")));
     }
 
     @Test

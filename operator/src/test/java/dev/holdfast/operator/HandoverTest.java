@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -32,14 +32,14 @@ class HandoverTest {
     private TestNamespace namespace;
     private TestPods pods;
     private TestWorkloads workloads;
-    private Loops loops;
+    private TestReconcileLoops loops;
 
     @BeforeEach
     void start(ApiServer server) {
         namespace = TestNamespace.create(server.client());
         pods = namespace.pods();
         workloads = new TestWorkloads(server.client(), namespace.name());
-        loops = Loops.start(server, namespace);
+        loops = TestReconcileLoops.start(server, namespace);
     }
 
     @AfterEach
@@ -61,10 +61,10 @@ class HandoverTest {
         pods.create("web-other", "10.1.1.2", "payments", old, Map.of());
         pods.create("web-new", "10.1.1.3", "payments", next, Map.of());
         pods.setContainersReady("web-old", true);
-        pods.hold("web-old", "payments", 100);
+        pods.reportHeld("web-old", "payments", 100);
         pods.setContainersReady("web-other", true);
-        pods.campaign("web-other", "payments");
-        pods.campaign("web-new", "payments");
+        pods.reportCampaigning("web-other", "payments");
+        pods.reportCampaigning("web-new", "payments");
         namespace.awaitHolder("payments", "web-old:100");
         return next;
     }
@@ -72,9 +72,9 @@ class HandoverTest {
     /** Waits, because the operator needs a moment to react. */
     private void assertNoHandoverIsRequested() {
         await().during(Duration.ofSeconds(2))
-                .atMost(SOON)
-                .until(() -> pods.handover("web-old", "payments").isEmpty()
-                        && pods.handover("web-other", "payments").isEmpty());
+                .atMost(AWAIT_TIMEOUT)
+                .until(() -> pods.handoverAnnotation("web-old", "payments").isEmpty()
+                        && pods.handoverAnnotation("web-other", "payments").isEmpty());
     }
 
     @Test
@@ -84,19 +84,19 @@ class HandoverTest {
 
         pods.setContainersReady("web-new", true);
 
-        await().atMost(SOON).until(() -> pods.handover("web-old", "payments").equals("100 web-new"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> pods.handoverAnnotation("web-old", "payments").equals("100 web-new"));
         // The Event is written after the annotation.
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThat(namespace.list(Event.class))
                         .filteredOn(event -> event.getReason().equals("HandOverRequested"))
                         .extracting(Event::getMessage)
                         .containsExactly(
                                 "web-old has an older revision; the operator requests a hand-over to web-new"));
 
-        pods.hold("web-new", "payments", 200);
+        pods.reportHeld("web-new", "payments", 200);
 
         namespace.awaitHolder("payments", "web-new:200");
-        assertThat(pods.handover("web-new", "payments")).isEmpty();
+        assertThat(pods.handoverAnnotation("web-new", "payments")).isEmpty();
     }
 
     @Test
@@ -104,7 +104,7 @@ class HandoverTest {
         // The new pod fails just before the operator reads it, so the cached pod that led to the plan is stale.
         AtomicBoolean hasFailed = new AtomicBoolean();
         loops.close();
-        loops = Loops.start(server, namespace, server.operatorConfig(Chart.NAMESPACE), new Interceptor() {
+        loops = TestReconcileLoops.start(server, namespace, server.operatorConfig(Chart.NAMESPACE), new Interceptor() {
             @Override
             public void before(BasicBuilder builder, HttpRequest request, RequestTags tags) {
                 if (request.method().equals("GET")
@@ -118,10 +118,10 @@ class HandoverTest {
 
         pods.setContainersReady("web-new", true);
 
-        await().atMost(SOON).untilTrue(hasFailed);
+        await().atMost(AWAIT_TIMEOUT).untilTrue(hasFailed);
         assertNoHandoverIsRequested();
         pods.setContainersReady("web-new", true);
-        await().atMost(SOON).until(() -> pods.handover("web-old", "payments").equals("100 web-new"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> pods.handoverAnnotation("web-old", "payments").equals("100 web-new"));
     }
 
     @Test
@@ -131,22 +131,22 @@ class HandoverTest {
         pods.setContainersReady("web-idle", true);
         assertNoHandoverIsRequested();
 
-        pods.campaign("web-idle", "payments");
+        pods.reportCampaigning("web-idle", "payments");
 
-        await().atMost(SOON).until(() -> pods.handover("web-old", "payments").equals("100 web-idle"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> pods.handoverAnnotation("web-old", "payments").equals("100 web-idle"));
     }
 
     @Test
     void aPodIsNamedInOneRequestOnly() {
         rollOut(GATED);
         pods.setContainersReady("web-new", true);
-        await().atMost(SOON).until(() -> !pods.handover("web-old", "payments").isEmpty());
+        await().atMost(AWAIT_TIMEOUT).until(() -> !pods.handoverAnnotation("web-old", "payments").isEmpty());
         // Another old pod won. A second request to the same new pod could repeat this forever.
-        pods.hold("web-other", "payments", 200);
+        pods.reportHeld("web-other", "payments", 200);
         namespace.awaitHolder("payments", "web-other:200");
         await().during(Duration.ofSeconds(2))
-                .atMost(SOON)
-                .until(() -> pods.handover("web-other", "payments").isEmpty());
+                .atMost(AWAIT_TIMEOUT)
+                .until(() -> pods.handoverAnnotation("web-other", "payments").isEmpty());
     }
 
     @Test
@@ -154,7 +154,7 @@ class HandoverTest {
         rollOut("{exposure: {service: {ports: [{port: 80}]}}}");
         assertNoHandoverIsRequested();
         pods.setContainersReady("web-new", true);
-        await().atMost(SOON).until(() -> pods.handover("web-old", "payments").equals("100 web-new"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> pods.handoverAnnotation("web-old", "payments").equals("100 web-new"));
     }
 
     @Test
@@ -167,20 +167,20 @@ class HandoverTest {
     @Test
     void aReplicaSetDeletesTheHolderLast() {
         rollOut("{}");
-        await().atMost(SOON).until(() -> pods.deletionCost("web-old").equals("1000000007"));
-        pods.hold("web-new", "payments", 200);
-        await().atMost(SOON).until(() -> pods.deletionCost("web-new").equals("1000000007"));
-        await().atMost(SOON).until(() -> pods.deletionCost("web-old").isEmpty());
+        await().atMost(AWAIT_TIMEOUT).until(() -> pods.deletionCost("web-old").equals("1000000007"));
+        pods.reportHeld("web-new", "payments", 200);
+        await().atMost(AWAIT_TIMEOUT).until(() -> pods.deletionCost("web-new").equals("1000000007"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> pods.deletionCost("web-old").isEmpty());
 
         // The operator keeps a cost that the user has set.
         namespace.createLock("reports", "{}");
         pods.create("alone", "10.1.1.9", "reports");
         pods.setDeletionCost("alone", "7");
-        pods.hold("alone", "reports", 300);
-        await().atMost(SOON).until(() -> pods.labelled("reports").equals(List.of("alone")));
+        pods.reportHeld("alone", "reports", 300);
+        await().atMost(AWAIT_TIMEOUT).until(() -> pods.podsWithHolderLabel("reports").equals(List.of("alone")));
         assertThat(pods.deletionCost("alone")).isEqualTo("7");
         pods.killSidecar("alone");
-        await().atMost(SOON).until(() -> pods.labelled("reports").isEmpty());
+        await().atMost(AWAIT_TIMEOUT).until(() -> pods.podsWithHolderLabel("reports").isEmpty());
         assertThat(pods.deletionCost("alone")).isEqualTo("7");
     }
 
@@ -192,8 +192,8 @@ class HandoverTest {
         pods.create("web-old", "10.1.1.1", "payments", workloads.replicaSet(first, 1), Map.of());
         pods.create("web-other", "10.1.1.2", "payments", workloads.replicaSet(second, 7), Map.of());
         pods.setContainersReady("web-other", true);
-        pods.campaign("web-other", "payments");
-        pods.hold("web-old", "payments", 100);
+        pods.reportCampaigning("web-other", "payments");
+        pods.reportHeld("web-old", "payments", 100);
         namespace.awaitHolder("payments", "web-old:100");
         assertNoHandoverIsRequested();
     }
@@ -205,10 +205,10 @@ class HandoverTest {
         pods.create("db-0", "10.1.1.1", "payments", set, Map.of(REVISION_HASH, "db-1"));
         pods.create("db-1", "10.1.1.2", "payments", set, Map.of(REVISION_HASH, "db-2"));
         pods.setContainersReady("db-1", true);
-        pods.campaign("db-1", "payments");
+        pods.reportCampaigning("db-1", "payments");
 
-        pods.hold("db-0", "payments", 100);
+        pods.reportHeld("db-0", "payments", 100);
 
-        await().atMost(SOON).until(() -> pods.handover("db-0", "payments").equals("100 db-1"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> pods.handoverAnnotation("db-0", "payments").equals("100 db-1"));
     }
 }

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -27,13 +27,13 @@ class HolderTest {
 
     private TestNamespace namespace;
     private TestPods pods;
-    private Loops loops;
+    private TestReconcileLoops loops;
 
     @BeforeEach
     void start(ApiServer server) {
         namespace = TestNamespace.create(server.client());
         pods = namespace.pods();
-        loops = Loops.start(server, namespace);
+        loops = TestReconcileLoops.start(server, namespace);
     }
 
     @AfterEach
@@ -45,7 +45,7 @@ class HolderTest {
         namespace.createLock("payments", "{}");
         namespace.bringUpNodes();
         pods.create("app-1", "10.1.1.1", "payments");
-        pods.hold("app-1", "payments", 100);
+        pods.reportHeld("app-1", "payments", 100);
         namespace.awaitHolder("payments", "app-1:100");
     }
 
@@ -55,27 +55,27 @@ class HolderTest {
         namespace.bringUpNodes();
         pods.create("app-1", "10.1.1.1", "payments");
         pods.create("app-2", "10.1.1.2", "payments");
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> namespace.status("payments").orElseThrow().candidates() == 2);
         assertThat(namespace.lockCondition("payments", "Held").getStatus()).isEqualTo("False");
 
-        pods.hold("app-1", "payments", 100);
+        pods.reportHeld("app-1", "payments", 100);
 
         namespace.awaitHolder("payments", "app-1:100");
-        await().atMost(SOON).until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.1")));
-        await().atMost(SOON).until(() -> pods.labelled("payments").equals(List.of("app-1")));
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.1")));
+        await().atMost(AWAIT_TIMEOUT).until(() -> pods.podsWithHolderLabel("payments").equals(List.of("app-1")));
 
         assertThat(namespace.status("payments").orElseThrow().holders())
                 .extracting(DistributedLockStatus.Holder::pod)
                 .containsExactly("app-1");
 
         // The new holder reports before the old one's condition changes.
-        pods.hold("app-2", "payments", 200);
+        pods.reportHeld("app-2", "payments", 200);
 
         namespace.awaitHolder("payments", "app-2:200");
-        await().atMost(SOON).until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.2")));
-        await().atMost(SOON).until(() -> pods.labelled("payments").equals(List.of("app-2")));
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.2")));
+        await().atMost(AWAIT_TIMEOUT).until(() -> pods.podsWithHolderLabel("payments").equals(List.of("app-2")));
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> pods.condition("app-1", "payments").getStatus().equals("False"));
         assertThat(namespace.status("payments").orElseThrow().transitions()).isEqualTo(2);
         assertThat(namespace.list(Event.class))
@@ -90,17 +90,17 @@ class HolderTest {
         namespace.bringUpNodes();
         pods.create("app-1", "10.1.1.1", "payments");
         pods.create("app-2", "10.1.1.2", "payments");
-        pods.acquire("app-1", "payments", 100);
+        pods.reportAcquired("app-1", "payments", 100);
         namespace.awaitHolder("payments", "app-1:100");
 
         pods.annotate("app-1", "resign.holdfast.dev/payments", "100 app-2");
         pods.report("app-1", "payments", "Campaigning", "no pod holds it");
-        pods.acquire("app-2", "payments", 200);
+        pods.reportAcquired("app-2", "payments", 200);
         namespace.awaitHolder("payments", "app-2:200");
         loops.close();
         pods.delete("app-2");
-        pods.acquire("app-1", "payments", 300);
-        loops = Loops.start(server, namespace, loops.nodes);
+        pods.reportAcquired("app-1", "payments", 300);
+        loops = TestReconcileLoops.start(server, namespace, loops.nodes);
         namespace.awaitHolder("payments", "app-1:300");
 
         assertThat(namespace.status("payments").orElseThrow().history())
@@ -116,12 +116,12 @@ class HolderTest {
             pods.create("app-" + i, "10.1.1." + i, "payments");
         }
 
-        pods.hold("app-2", "payments", 300);
-        pods.hold("app-1", "payments", 100, 1);
+        pods.reportHeld("app-2", "payments", 300);
+        pods.reportHeld("app-1", "payments", 100, 1);
 
-        await().atMost(SOON).until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.2", "10.1.1.1")));
-        await().atMost(SOON).until(() -> pods.labelled("payments").equals(List.of("app-1", "app-2")));
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.2", "10.1.1.1")));
+        await().atMost(AWAIT_TIMEOUT).until(() -> pods.podsWithHolderLabel("payments").equals(List.of("app-1", "app-2")));
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThat(namespace.status("payments").orElseThrow())
                         .satisfies(status -> {
                             assertThat(status.holders()).first().isEqualTo(status.holder());
@@ -133,11 +133,11 @@ class HolderTest {
                         }));
         assertThat(namespace.lockCondition("payments", "Held").getMessage()).isEqualTo("2 of 2 slots are held");
 
-        pods.campaign("app-2", "payments");
-        pods.hold("app-3", "payments", 400);
+        pods.reportCampaigning("app-2", "payments");
+        pods.reportHeld("app-3", "payments", 400);
 
-        await().atMost(SOON).until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.3", "10.1.1.1")));
-        await().atMost(SOON).until(() -> pods.labelled("payments").equals(List.of("app-1", "app-3")));
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.3", "10.1.1.1")));
+        await().atMost(AWAIT_TIMEOUT).until(() -> pods.podsWithHolderLabel("payments").equals(List.of("app-1", "app-3")));
     }
 
     /** If the endpoint were emptied first, kube-proxy would delay the next holder, because it batches changes. */
@@ -159,26 +159,26 @@ class HolderTest {
         } while (withoutHolder.toMillis() >= 1000);
         assertThat(seen).containsExactly(List.of("10.1.1.1"), List.of("10.1.1.2"));
 
-        pods.campaign("app-2", "payments");
-        await().atMost(SOON).until(() -> namespace.endpoints("payments").isEmpty());
-        await().atMost(SOON).until(() -> pods.labelled("payments").isEmpty());
+        pods.reportCampaigning("app-2", "payments");
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.endpoints("payments").isEmpty());
+        await().atMost(AWAIT_TIMEOUT).until(() -> pods.podsWithHolderLabel("payments").isEmpty());
     }
 
     /** Returns how long the lock had no holder. */
     private Duration moveFromAppOneToAppTwo(long token, List<List<String>> seen) throws Exception {
-        pods.hold("app-1", "payments", token);
-        await().atMost(SOON).until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.1")));
-        await().atMost(SOON).until(() -> pods.labelled("payments").equals(List.of("app-1")));
+        pods.reportHeld("app-1", "payments", token);
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.1")));
+        await().atMost(AWAIT_TIMEOUT).until(() -> pods.podsWithHolderLabel("payments").equals(List.of("app-1")));
 
         try (AutoCloseable _ = namespace.observeEndpoints("payments", seen::add)) {
             long released = System.nanoTime();
-            pods.campaign("app-1", "payments");
+            pods.reportCampaigning("app-1", "payments");
             namespace.awaitHolder("payments", "");
-            pods.hold("app-2", "payments", token + 100);
+            pods.reportHeld("app-2", "payments", token + 100);
             Duration withoutHolder = Duration.ofNanos(System.nanoTime() - released);
-            await().atMost(SOON).until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.2")));
-            await().atMost(SOON).until(() -> pods.labelled("payments").equals(List.of("app-2")));
-            await().atMost(SOON).until(() -> seen.contains(List.of("10.1.1.2")));
+            await().atMost(AWAIT_TIMEOUT).until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.2")));
+            await().atMost(AWAIT_TIMEOUT).until(() -> pods.podsWithHolderLabel("payments").equals(List.of("app-2")));
+            await().atMost(AWAIT_TIMEOUT).until(() -> seen.contains(List.of("10.1.1.2")));
             return withoutHolder;
         }
     }
@@ -189,7 +189,7 @@ class HolderTest {
 
         exposeWithShopdb();
 
-        await().atMost(SOON).until(() -> pods.labelled("payments").equals(List.of("app-1")));
+        await().atMost(AWAIT_TIMEOUT).until(() -> pods.podsWithHolderLabel("payments").equals(List.of("app-1")));
         assertThat(namespace.list(EndpointSlice.class)).isEmpty();
         assertThat(namespace.lockCondition("payments", "Ready").getMessage())
                 .contains("Service refused", "delete it, or choose another name");
@@ -198,7 +198,7 @@ class HolderTest {
     @Test
     void theEndpointIsDeletedWhenAForeignServiceReplacesItsOwn() {
         exposeWithShopdb();
-        await().atMost(SOON).until(() -> namespace.endpoints("shopdb").equals(List.of("10.1.1.1")));
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.endpoints("shopdb").equals(List.of("10.1.1.1")));
 
         // As kubectl replace does. The operator would recreate a deleted Service at once.
         namespace
@@ -213,7 +213,7 @@ class HolderTest {
                         .endMetadata()
                         .build());
 
-        await().atMost(SOON).until(() -> namespace.list(EndpointSlice.class).isEmpty());
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.list(EndpointSlice.class).isEmpty());
         namespace.awaitLock("payments", "Ready", "ObjectRefused");
     }
 
@@ -238,7 +238,7 @@ class HolderTest {
         namespace.createLock("payments", "{exposure: {service: {name: shopdb, ports: [{port: 80}]}}}");
         namespace.bringUpNodes();
         pods.create("app-1", "10.1.1.1", "payments");
-        pods.hold("app-1", "payments", 100);
+        pods.reportHeld("app-1", "payments", 100);
         namespace.awaitHolder("payments", "app-1:100");
     }
 
@@ -249,13 +249,13 @@ class HolderTest {
         namespace.bringUpNodes();
         pods.createGated("app-1", "10.1.1.1", "ledger");
         pods.createGated("app-2", "10.1.1.2", "ledger");
-        pods.hold("app-1", "ledger", 100);
+        pods.reportHeld("app-1", "ledger", 100);
         namespace.awaitHolder("ledger", "app-1:100");
         assertThat(pods.conditionOfType("app-1", "Ready").getStatus()).isEqualTo("True");
 
-        pods.hold("app-2", "ledger", 200);
+        pods.reportHeld("app-2", "ledger", 200);
 
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> pods.conditionOfType("app-1", "Ready").getStatus().equals("False"));
         assertThat(pods.condition("app-1", "ledger").getReason()).isEqualTo("Superseded");
         assertThat(pods.conditionOfType("app-2", "Ready").getStatus()).isEqualTo("True");
@@ -278,7 +278,7 @@ class HolderTest {
         pods.killSidecar("app-1");
 
         namespace.awaitHolder("payments", "");
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> pods.condition("app-1", "payments").getStatus().equals("False"));
     }
 
@@ -288,13 +288,13 @@ class HolderTest {
         namespace.createLock("payments", "{}");
         namespace.bringUpNodes();
         pods.create("app-1", "10.1.1.1", "payments");
-        pods.hideSidecar("app-1");
+        pods.clearSidecarStatus("app-1");
 
-        pods.hold("app-1", "payments", 100);
+        pods.reportHeld("app-1", "payments", 100);
 
         namespace.awaitHolder("payments", "app-1:100");
         await().during(Duration.ofSeconds(1))
-                .atMost(SOON)
+                .atMost(AWAIT_TIMEOUT)
                 .until(() -> pods.condition("app-1", "payments").getStatus().equals("True"));
     }
 }

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -34,12 +34,12 @@ class InflatedObjectsTest {
 
     private final ApiServer server;
     private final TestNamespace namespace;
-    private final Loops loops;
+    private final TestReconcileLoops loops;
 
     InflatedObjectsTest(ApiServer server) {
         this.server = server;
         this.namespace = TestNamespace.create(server.client());
-        this.loops = Loops.start(server, namespace);
+        this.loops = TestReconcileLoops.start(server, namespace);
     }
 
     @BeforeEach
@@ -63,9 +63,9 @@ class InflatedObjectsTest {
         patch(Secret.class, "holdfast-default-credentials", "{\"data\":{\"a\":\"" + LONG + "\"}}");
         patch(DistributedLock.class, "payments", "{\"spec\":{\"leaseDuration\":\"7s\"}}");
 
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> String.valueOf(namespace.configuration("payments")).contains("\"7s\""));
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> !secret("holdfast-default-credentials").getData().containsKey("a"));
         assertThat(SecretStore.value(secret("holdfast-default-credentials"), "password"))
                 .isEqualTo(password);
@@ -84,7 +84,7 @@ class InflatedObjectsTest {
         patch(StatefulSet.class, "holdfast-default-0", """
                 {"spec":{"replicas":2,"template":{"metadata":{"annotations":{"note":"%s"}}}}}""".formatted(LONG));
 
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> get(Service.class, "payments")
                                 .getSpec()
                                 .getPorts()
@@ -92,7 +92,7 @@ class InflatedObjectsTest {
                                 .getTargetPort()
                                 .getIntVal()
                         == 80);
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() ->
                         get(StatefulSet.class, "holdfast-default-0").getSpec().getReplicas() == 1);
         for (int i = 0; i < 3; i++) {
@@ -101,7 +101,7 @@ class InflatedObjectsTest {
                     RedisNodeSet.class,
                     "default",
                     "{\"metadata\":{\"annotations\":{\"holdfast.dev/applied\":\"" + i + "\"}}}");
-            await().atMost(SOON).until(() -> loops.nodes.reconciliationsOf("default") > before);
+            await().atMost(AWAIT_TIMEOUT).until(() -> loops.nodes.reconciliationsOf("default") > before);
         }
         // Once to create it, and once to repair it.
         assertThat(loops.calls())

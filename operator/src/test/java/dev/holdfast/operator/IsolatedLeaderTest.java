@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -42,7 +42,7 @@ class IsolatedLeaderTest {
                 OperatorApp first = new OperatorApp(Replicas.withClusterRedis(Set.of()), account.client(), cut);
                 OperatorApp second = new OperatorApp(Replicas.withClusterRedis(Set.of()), account.client(), whole)) {
             first.start();
-            await().atMost(SOON)
+            await().atMost(AWAIT_TIMEOUT)
                     .until(() -> admin.apps()
                                     .statefulSets()
                                     .inNamespace(Chart.NAMESPACE)
@@ -51,14 +51,14 @@ class IsolatedLeaderTest {
                             != null);
             redis.start(NODE);
             createReadyPod(admin);
-            await().atMost(SOON).ignoreExceptions().until(() -> voting(admin) == 1);
+            await().atMost(AWAIT_TIMEOUT).ignoreExceptions().until(() -> voting(admin) == 1);
             second.start();
 
             isCutOff.set(true);
 
-            await().atMost(SOON.multipliedBy(2)).until(() -> voting(admin) == 0);
-            await().atMost(RedisIsolationDetector.GRACE_PERIOD.plus(SOON)).until(second::isLeading);
-            await().atMost(SOON).until(() -> voting(admin) == 1);
+            await().atMost(AWAIT_TIMEOUT.multipliedBy(2)).until(() -> voting(admin) == 0);
+            await().atMost(RedisIsolationDetector.GRACE_PERIOD.plus(AWAIT_TIMEOUT)).until(second::isLeading);
+            await().atMost(AWAIT_TIMEOUT).until(() -> voting(admin) == 1);
             assertThat(first.isLeading()).isFalse();
         } finally {
             admin.pods()

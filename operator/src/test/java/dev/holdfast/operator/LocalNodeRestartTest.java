@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -92,14 +92,14 @@ class LocalNodeRestartTest {
         for (int port : ports) {
             servers.add(new ConfiguredRedis(
                     executable,
-                    login.mountedBy(namespace.list(StatefulSet.class).getFirst()),
+                    login.mountedFiles(namespace.list(StatefulSet.class).getFirst()),
                     port));
         }
         // Instead of the start of a shared set, which takes half a minute.
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() ->
                         nodes.admitFresh(namespace.nodeSet("eu"), credentials()).isEmpty());
-        login.lookAgain();
+        login.triggerReread();
         namespace.awaitNodeSet("eu", "AllNodesVoting", "AllVote");
     }
 
@@ -123,7 +123,7 @@ class LocalNodeRestartTest {
     void aVotingNodeIsReplacedOnlyWhileAllVoteAndInItsTurn() throws Exception {
         // The witness has no engine. That of another cluster lets a node vote again after a restart.
         try (Redlock ofFra = set().sharedBy(List.of("fra", "dub")).open("operator")) {
-            await().atMost(SOON)
+            await().atMost(AWAIT_TIMEOUT)
                     .until(() -> ofFra.nodeStatus().stream().allMatch(node -> node.state() == NodeStatus.State.VOTING));
             replaceAfterTheOthers();
         }
@@ -131,7 +131,7 @@ class LocalNodeRestartTest {
 
     private void replaceAfterTheOthers() throws Exception {
         RestartTurn ofFra = new RestartTurn(set(), "fra");
-        servers.get(1).end();
+        servers.get(1).stopProcess();
         runOutdatedPod();
         awaitWaiting("until Redis node dub votes again");
 
@@ -139,7 +139,7 @@ class LocalNodeRestartTest {
         servers.get(1).restart();
         awaitWaiting("until another cluster has replaced its Redis node");
         // The witness has withdrawn from the node that was away.
-        await().atMost(SOON).until(() -> turnOn(ports.get(1)) == null);
+        await().atMost(AWAIT_TIMEOUT).until(() -> turnOn(ports.get(1)) == null);
 
         // Only where fra has the turn, because the witness may take it on the other node meanwhile.
         for (int port : List.of(ports.get(0), ports.get(2))) {
@@ -155,7 +155,7 @@ class LocalNodeRestartTest {
     @Test
     void aNodeThatDoesNotFitItsCredentialsIsReplacedAtOnceButASilentOneIsNot() throws Exception {
         holdALock();
-        servers.getFirst().end();
+        servers.getFirst().stopProcess();
         runOutdatedPod();
         awaitWaiting("until Redis node ams votes again");
 
@@ -164,7 +164,7 @@ class LocalNodeRestartTest {
         servers.getFirst().restart();
         awaitEviction();
 
-        login.write(OpensslAuthority.create(scratch, OpensslAuthority.EC, ""), Map.of());
+        login.write(OpensslAuthority.create(scratch, OpensslAuthority.EC_KEY_COMMAND, ""), Map.of());
         awaitNewTemplate(3);
         runOutdatedPod();
         awaitEviction();
@@ -176,7 +176,7 @@ class LocalNodeRestartTest {
                 Jedis redis = connect(ports.getFirst())) {
             Election election = new Election(engine, Lock.named("payments", Duration.ofSeconds(5)));
             election.start();
-            await().atMost(SOON).until(() -> election.leadership() instanceof Leadership.Leading);
+            await().atMost(AWAIT_TIMEOUT).until(() -> election.leadership() instanceof Leadership.Leading);
             election.stop();
             assertThatThrownBy(() -> redis.get("other")).hasMessageContaining("NOAUTH");
             redis.auth("holdfast", "first");
@@ -189,7 +189,7 @@ class LocalNodeRestartTest {
         Pod wanted = namespace.outdatedPodOf(NODE);
         wanted.getMetadata().getLabels().put("app.kubernetes.io/managed-by", "holdfast");
         namespace.client().resource(wanted).create();
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() -> namespace
                         .client()
@@ -209,7 +209,7 @@ class LocalNodeRestartTest {
 
     /** Its controller has not seen the template yet, so the operator leaves the pod alone. */
     private void awaitNewTemplate(long generation) {
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> namespace
                                 .list(StatefulSet.class)
                                 .getFirst()
@@ -219,8 +219,8 @@ class LocalNodeRestartTest {
     }
 
     private void awaitWaiting(String text) {
-        await().atMost(SOON).pollInterval(Duration.ofMillis(300)).untilAsserted(() -> {
-            login.lookAgain();
+        await().atMost(AWAIT_TIMEOUT).pollInterval(Duration.ofMillis(300)).untilAsserted(() -> {
+            login.triggerReread();
             assertThat(namespace.nodeSetCondition("eu", "UpToDate").getMessage())
                     .endsWith(text);
         });
@@ -229,8 +229,8 @@ class LocalNodeRestartTest {
 
     private void awaitEviction() {
         namespace.makeOutdated(NODE);
-        await().atMost(SOON).pollInterval(Duration.ofMillis(300)).until(() -> {
-            login.lookAgain();
+        await().atMost(AWAIT_TIMEOUT).pollInterval(Duration.ofMillis(300)).until(() -> {
+            login.triggerReread();
             return !namespace.exists(Pod.class, NODE + "-0");
         });
     }

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -36,14 +36,14 @@ class LocalNodeTest {
     private final LoginSecret login;
     private final OpensslAuthority authority;
     private final FakeNodes nodes = new FakeNodes(_ -> "");
-    private Loops loops;
+    private TestReconcileLoops loops;
 
     LocalNodeTest(ApiServer server, @TempDir Path scratch) throws Exception {
         this.server = server;
         this.namespace = TestNamespace.create(server.client());
         this.login = new LoginSecret(namespace);
-        this.authority = OpensslAuthority.create(scratch, OpensslAuthority.EC, "");
-        this.loops = Loops.start(server, namespace, nodes, "waw");
+        this.authority = OpensslAuthority.create(scratch, OpensslAuthority.EC_KEY_COMMAND, "");
+        this.loops = TestReconcileLoops.start(server, namespace, nodes, "waw");
     }
 
     @AfterEach
@@ -64,7 +64,7 @@ class LocalNodeTest {
     }
 
     private String mounted(String file) {
-        return new String(login.mountedBy(node()).getOrDefault(file, new byte[0]), UTF_8);
+        return new String(login.mountedFiles(node()).getOrDefault(file, new byte[0]), UTF_8);
     }
 
     @Test
@@ -101,7 +101,7 @@ class LocalNodeTest {
                     assertThat(rule.getPorts()).hasSize(1);
                 });
         assertThat(namespace.list(PodDisruptionBudget.class)).hasSize(1);
-        assertThat(login.mountedBy(node())).containsOnlyKeys("redis.conf", "users.acl", "ca.crt", "tls.crt", "tls.key");
+        assertThat(login.mountedFiles(node())).containsOnlyKeys("redis.conf", "users.acl", "ca.crt", "tls.crt", "tls.key");
         assertThat(namespace.list(Secret.class))
                 .filteredOn(secret -> secret.getData().containsKey("ca.key"))
                 .extracting(secret -> secret.getMetadata().getName())
@@ -124,14 +124,14 @@ class LocalNodeTest {
                         it -> assertThat(it.nodes().durable()).isTrue());
 
         loops.close();
-        loops = Loops.start(server, namespace, nodes, "waw");
+        loops = TestReconcileLoops.start(server, namespace, nodes, "waw");
 
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> loops.calls().stream()
                         .anyMatch(call ->
                                 call.resource().equals("secrets") && call.verb().equals("get")));
         await().during(Duration.ofSeconds(2))
-                .atMost(SOON)
+                .atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() ->
                         assertThat(loops.calls()).filteredOn(ApiCall::isWrite).isEmpty());
     }
@@ -163,7 +163,7 @@ class LocalNodeTest {
     }
 
     private void awaitDefect(String text) {
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThat(namespace
                                 .nodeSetCondition("eu", "LocalNodeReady")
                                 .getMessage())
@@ -177,16 +177,16 @@ class LocalNodeTest {
         namespace.awaitNodeSet("eu", "LocalNodeReady", "NodeAnswers");
 
         login.write(authority, Map.of("second-password", "next"));
-        await().atMost(SOON).until(() -> node().getMetadata().getGeneration() == 2);
+        await().atMost(AWAIT_TIMEOUT).until(() -> node().getMetadata().getGeneration() == 2);
         assertThat(mounted("users.acl")).contains(NodeUser.hash("first"), NodeUser.hash("next"));
 
         login.write(authority, Map.of("password", "next", "second-password", "first"));
         await().during(Duration.ofSeconds(1))
-                .atMost(SOON)
+                .atMost(AWAIT_TIMEOUT)
                 .until(() -> node().getMetadata().getGeneration() == 2);
 
         login.write(authority, Map.of("password", "next"));
-        await().atMost(SOON).until(() -> node().getMetadata().getGeneration() == 3);
+        await().atMost(AWAIT_TIMEOUT).until(() -> node().getMetadata().getGeneration() == 3);
         assertThat(mounted("users.acl")).doesNotContain(NodeUser.hash("first"));
     }
 
@@ -207,14 +207,14 @@ class LocalNodeTest {
 
     @Test
     void anEventWarnsOfACaThatExpiresWithinThirtyDays(@TempDir Path folder) throws Exception {
-        login.write(OpensslAuthority.create(folder, OpensslAuthority.EC, "-days 31"), Map.of());
+        login.write(OpensslAuthority.create(folder, OpensslAuthority.EC_KEY_COMMAND, "-days 31"), Map.of());
         createSet("{address: 'waw.invalid:7000', run: true}");
         namespace.awaitNodeSet("eu", "LocalNodeReady", "NodeAnswers");
         assertThat(namespace.list(Event.class)).extracting(Event::getReason).doesNotContain("AuthorityExpiring");
 
-        login.write(OpensslAuthority.create(folder, OpensslAuthority.EC, "-days 29"), Map.of());
+        login.write(OpensslAuthority.create(folder, OpensslAuthority.EC_KEY_COMMAND, "-days 29"), Map.of());
 
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThat(namespace.list(Event.class))
                         .extracting(Event::getReason)
                         .contains("AuthorityExpiring"));

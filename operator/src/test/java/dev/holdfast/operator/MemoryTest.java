@@ -206,12 +206,12 @@ class MemoryTest {
         quiet.createLockOnCluster(lock, "{}");
         awaitWhileAlive(
                 operator, () -> quiet.lockCondition(lock, "Ready").getReason().equals("Ready"));
-        awaitWhileAlive(operator, () -> operator.answers("/readyz"));
+        awaitWhileAlive(operator, () -> operator.probeSucceeds("/readyz"));
 
         var reply = new HttpsClient(
                         operator.webhookPort(),
                         "holdfast-webhook." + Chart.NAMESPACE + ".svc",
-                        Webhooks.authority(server))
+                        Webhooks.caBundle(server))
                 .post("/mutate", "application/json", Webhooks.review(quiet.name(), lock));
 
         assertThat(reply.body()).contains("\"allowed\":true", "\"patch\"");

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -64,17 +64,17 @@ class MetricsTest {
         namespace = TestNamespace.create(server.client());
         FakeNodes nodes = new FakeNodes(_ -> "");
         nodes.crashWhileBootstrapping = true;
-        nodes.runs = namespace::isReady;
+        nodes.isRunning = namespace::isReady;
         RefusedWorkload.create(namespace, "ReplicaSet", "refused");
         replica = new OperatorApp(Replicas.config(Set.of(namespace.name())), server.operatorClient(), nodes);
         assertThat(replica.notReadyReasons()).isNotEmpty();
         replica.start();
         assertThat(get("/livez").statusCode()).isEqualTo(200);
-        await().atMost(SOON).until(() -> get("/readyz").statusCode() == 200);
+        await().atMost(AWAIT_TIMEOUT).until(() -> get("/readyz").statusCode() == 200);
         namespace.createLock("payments", "{}");
         namespace.createLock("gone", "{nodeSet: absent}");
         namespace.bringUpNodes();
-        await().atMost(SOON).pollInterval(Duration.ofSeconds(1)).until(() -> {
+        await().atMost(AWAIT_TIMEOUT).pollInterval(Duration.ofSeconds(1)).until(() -> {
             boolean isCounted = get("/metrics").body().contains("operator_sdk_reconciliations_failed_total");
             if (!isCounted) {
                 // The SDK does not count a failure while another event of the resource waits. So a new set fails too.
@@ -85,11 +85,11 @@ class MetricsTest {
             return isCounted;
         });
         server.client().resource(namespace.lock("gone")).delete();
-        await().atMost(SOON).until(() -> get("/metrics").body().contains("operator_sdk_events_delete_total"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> get("/metrics").body().contains("operator_sdk_events_delete_total"));
         new HttpsClient(
                         replica.webhookPort(),
                         "holdfast-webhook." + Chart.NAMESPACE + ".svc",
-                        Webhooks.authority(server))
+                        Webhooks.caBundle(server))
                 .post("/mutate", "application/json", Webhooks.review(namespace.name(), "payments"));
         namespace.createLock("broken", "{nodeSet: absent}");
         namespace.createNodeSet("empty", "{nodes: 1}");
@@ -103,7 +103,7 @@ class MetricsTest {
                   containers: [{name: app, image: app}]
                 """);
         namespace.awaitLock("payments", "Ready", "Ready");
-        await().atMost(SOON).until(() -> {
+        await().atMost(AWAIT_TIMEOUT).until(() -> {
             if (namespace.nodeSetCondition("default", "Configured").getStatus().isEmpty()) {
                 // Each reconciliation removes this condition, because only the cluster's Redis has it.
                 server.client()
@@ -142,7 +142,7 @@ class MetricsTest {
         server.client().resource(namespace.lock("broken")).delete();
         server.client().resource(namespace.nodeSet("empty")).delete();
 
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThat(get("/metrics").body()).doesNotContain(lock, set));
     }
 
@@ -150,7 +150,7 @@ class MetricsTest {
     void aReplicaThatStopsLeadingDropsItsFaults() {
         TestNamespace other = TestNamespace.create(server.client());
         other.createLock("broken", "{nodeSet: absent}");
-        try (Loops loops = Loops.start(server, other)) {
+        try (TestReconcileLoops loops = TestReconcileLoops.start(server, other)) {
             AtomicBoolean isLeading = new AtomicBoolean(true);
             OperatorMetrics metrics = new OperatorMetrics();
             metrics.registerLoopGauges(() -> loops.reconcileLoops, isLeading::get);
@@ -228,14 +228,14 @@ class MetricsTest {
 
     @Test
     void aSetWithAMajorityOnOneMachineCountsUntilItIsDeleted() {
-        try (TestMachines machines = new TestMachines(namespace)) {
+        try (TestKubernetesNodes machines = new TestKubernetesNodes(namespace)) {
             namespace.createNodeSet("crowded", "{}");
-            machines.run("crowded", "a", "a", "b");
-            await().atMost(SOON).until(() -> get("/metrics").body().contains("\nholdfast_crowded_node_sets 1.0\n"));
+            machines.runNodeSet("crowded", "a", "a", "b");
+            await().atMost(AWAIT_TIMEOUT).until(() -> get("/metrics").body().contains("\nholdfast_crowded_node_sets 1.0\n"));
 
             server.client().resource(namespace.nodeSet("crowded")).delete();
 
-            await().atMost(SOON).until(() -> get("/metrics").body().contains("\nholdfast_crowded_node_sets 0.0\n"));
+            await().atMost(AWAIT_TIMEOUT).until(() -> get("/metrics").body().contains("\nholdfast_crowded_node_sets 0.0\n"));
         }
     }
 
@@ -257,11 +257,11 @@ class MetricsTest {
         assertThat(Objects.requireNonNull(namespace.lock(lock).getStatus().holder())
                         .fencingToken())
                 .isEqualTo(token);
-        await().atMost(SOON).until(() -> get("/metrics").body().contains("\nholdfast_locks_without_worker 1.0\n"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> get("/metrics").body().contains("\nholdfast_locks_without_worker 1.0\n"));
 
         pods.report("web-1", lock, "Held", "with holdfast-run, " + holds);
 
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() ->
                         namespace.lockCondition(lock, "Degraded").getStatus().isEmpty());
         assertThat(get("/metrics").body()).contains("\nholdfast_locks_without_worker 0.0\n");
@@ -286,7 +286,7 @@ class MetricsTest {
     }
 
     private void awaitUnguarded(String count) {
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThat(get("/metrics").body().lines())
                         .contains(
                                 "holdfast_locks_with_unguarded_pods " + count,

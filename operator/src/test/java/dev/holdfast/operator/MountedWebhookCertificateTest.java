@@ -1,13 +1,13 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.operator.certificates.MountedSecret;
 import dev.holdfast.operator.certificates.OtherAuthority;
 import dev.holdfast.operator.certificates.OtherAuthority.Leaf;
-import dev.holdfast.operator.certificates.OtherAuthority.Spec;
+import dev.holdfast.operator.certificates.OtherAuthority.LeafSpec;
 import dev.holdfast.operator.webhook.HttpsClient;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -117,17 +117,17 @@ class MountedWebhookCertificateTest {
     }
 
     private Leaf mount(OtherAuthority signer) throws Exception {
-        Leaf leaf = signer.issue(Spec.of(NAME));
+        Leaf leaf = signer.issue(LeafSpec.of(NAME));
         secret.put(leaf);
         return leaf;
     }
 
     private X509Certificate presented() throws Exception {
-        return new HttpsClient(operator.webhookPort(), NAME, authority.pem()).presented();
+        return new HttpsClient(operator.webhookPort(), NAME, authority.pem()).serverCertificate();
     }
 
     private void awaitServed(Leaf leaf) {
-        await().atMost(SOON).untilAsserted(() -> assertThat(presented()).isEqualTo(leaf.certificate()));
+        await().atMost(AWAIT_TIMEOUT).untilAsserted(() -> assertThat(presented()).isEqualTo(leaf.certificate()));
     }
 
     /** Waits until the webhook injects a pod. */
@@ -136,11 +136,11 @@ class MountedWebhookCertificateTest {
         namespace.createLock("payments", "{}");
         Leaf leaf = mount(authority);
         trust(authority);
-        await().atMost(SOON)
-                .untilAsserted(() -> assertThat(operator.answers("/readyz"))
+        await().atMost(AWAIT_TIMEOUT)
+                .untilAsserted(() -> assertThat(operator.probeSucceeds("/readyz"))
                         .as(operator.log())
                         .isTrue());
-        await().atMost(SOON).ignoreExceptions().untilAsserted(this::assertThatAPodIsInjected);
+        await().atMost(AWAIT_TIMEOUT).ignoreExceptions().untilAsserted(this::assertThatAPodIsInjected);
         return leaf;
     }
 
@@ -170,13 +170,13 @@ class MountedWebhookCertificateTest {
     @Test
     void theOperatorReconcilesWithoutACertificateAndSaysWhatIsMissing() throws Exception {
         String missing = "tls.crt is missing in " + secret.directory();
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(
-                        () -> assertThat(operator.leads()).as(operator.log()).isTrue());
-        await().atMost(SOON)
+                        () -> assertThat(operator.isLeader()).as(operator.log()).isTrue());
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThat(operator.body("/readyz"))
                         .isEqualTo("not ready: the webhook has no certificate: " + missing + "\n"));
-        assertThat(operator.answers("/readyz")).isFalse();
+        assertThat(operator.probeSucceeds("/readyz")).isFalse();
         assertThat(operator.log().lines())
                 .filteredOn(line -> line.contains("\"level\":\"WARN\"") && line.contains(missing))
                 .hasSize(1);
@@ -221,19 +221,19 @@ class MountedWebhookCertificateTest {
         return List.of(
                 new BadSecret(
                         "another name",
-                        (secret, authority) -> secret.put(authority.issue(Spec.of("webhook.example"))),
+                        (secret, authority) -> secret.put(authority.issue(LeafSpec.of("webhook.example"))),
                         "the certificate is not for " + NAME
                                 + ", by which the API server calls the webhook, but for webhook.example"),
                 new BadSecret(
                         "an expired certificate",
                         (secret, authority) -> secret.put(authority.issue(
-                                Spec.of(NAME).during(now.minus(Duration.ofDays(2)), now.minus(Duration.ofDays(1))))),
+                                LeafSpec.of(NAME).during(now.minus(Duration.ofDays(2)), now.minus(Duration.ofDays(1))))),
                         "the certificate expired at "),
                 new BadSecret(
                         "another key",
                         (secret, authority) -> secret.put(Map.of(
-                                "tls.crt", authority.issue(Spec.of(NAME)).chain(),
-                                "tls.key", authority.issue(Spec.of(NAME)).pem())),
+                                "tls.crt", authority.issue(LeafSpec.of(NAME)).chain(),
+                                "tls.key", authority.issue(LeafSpec.of(NAME)).pem())),
                         "tls.crt and tls.key do not belong together"),
                 new BadSecret(
                         "no PEM",
@@ -242,7 +242,7 @@ class MountedWebhookCertificateTest {
                 new BadSecret(
                         "no key",
                         (secret, authority) -> secret.put(
-                                Map.of("tls.crt", authority.issue(Spec.of(NAME)).chain())),
+                                Map.of("tls.crt", authority.issue(LeafSpec.of(NAME)).chain())),
                         "tls.key is missing in "));
     }
 
@@ -252,9 +252,9 @@ class MountedWebhookCertificateTest {
         for (BadSecret bad : badSecrets()) {
             bad.change().apply(secret, authority);
 
-            await(bad.name()).atMost(SOON).until(() -> lines(bad.message()) > 0);
+            await(bad.name()).atMost(AWAIT_TIMEOUT).until(() -> lines(bad.message()) > 0);
             assertThat(presented()).as(bad.name()).isEqualTo(good.certificate());
-            assertThat(operator.answers("/readyz")).as(bad.name()).isTrue();
+            assertThat(operator.probeSucceeds("/readyz")).as(bad.name()).isTrue();
             assertThatAPodIsInjected();
             assertThat(operator.log().lines().filter(line -> line.contains(bad.message())))
                     .hasSize(1)
@@ -270,7 +270,7 @@ class MountedWebhookCertificateTest {
     @Test
     void theOperatorNeedsNoRightToTheWebhooksSecretOrConfiguration() throws Exception {
         serve();
-        await().atMost(SOON).until(operator::leads);
+        await().atMost(AWAIT_TIMEOUT).until(operator::isLeader);
         namespace.bringUpNodes();
         awaitServed(mount(authority));
 
@@ -289,6 +289,6 @@ class MountedWebhookCertificateTest {
         assertThat(chart.rightsOf("holdfast-operator-webhook")).isEmpty();
         assertThat(chart.rightsOf("holdfast-operator-own"))
                 .isNotEmpty()
-                .noneMatch(right -> right.resource().equals("secrets"));
+                .noneMatch(rbacPermission -> rbacPermission.resource().equals("secrets"));
     }
 }

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -50,14 +50,14 @@ class NamespaceDeletionTest {
         };
         MeterRegistry registry = new SimpleMeterRegistry();
 
-        try (Loops _ = Loops.start(server, namespace, deleteFirst, new ReconcileMetrics(registry))) {
-            await().atMost(SOON)
+        try (TestReconcileLoops _ = TestReconcileLoops.start(server, namespace, deleteFirst, new ReconcileMetrics(registry))) {
+            await().atMost(AWAIT_TIMEOUT)
                     .until(() -> registry.find("operator.sdk.events.delete")
                                     .counters()
                                     .size()
                             == 2);
             // A reconciliation that still ran would fail when the loops close.
-            await().atMost(SOON)
+            await().atMost(AWAIT_TIMEOUT)
                     .until(() -> registry.getMeters().stream()
                             .filter(meter -> meter.getId().getName().contains("reconciliations.executions"))
                             .allMatch(running -> ((Gauge) running).value() == 0));
@@ -81,7 +81,7 @@ class NamespaceDeletionTest {
         chart.install(server.client());
         try (OperatorProcess operator = OperatorProcess.start(
                 server, directory, "operator-0", Map.of("HOLDFAST_WATCH_NAMESPACES", namespace.name()))) {
-            await().atMost(SOON.multipliedBy(3)).until(operator::leads);
+            await().atMost(AWAIT_TIMEOUT.multipliedBy(3)).until(operator::isLeader);
             namespace.awaitLock("payments", "Ready", "ObjectRefused");
             namespace.awaitNodeSet("default", "Ready", "ObjectRefused");
 

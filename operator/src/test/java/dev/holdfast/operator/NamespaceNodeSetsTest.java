@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -93,7 +93,7 @@ class NamespaceNodeSetsTest {
         redis = new ClusterRedis(server.client(), operator.name());
         loops = loops(redis.nodes());
         for (String node : NODES) {
-            await().atMost(SOON).until(() -> operator.exists(Secret.class, "holdfast-cluster-nodes"));
+            await().atMost(AWAIT_TIMEOUT).until(() -> operator.exists(Secret.class, "holdfast-cluster-nodes"));
             redis.start(node);
         }
         operator.bringUpNodes("cluster", NODES.size());
@@ -120,7 +120,7 @@ class NamespaceNodeSetsTest {
     }
 
     private Ready provide(TestNamespace namespace) {
-        return await().atMost(SOON)
+        return await().atMost(AWAIT_TIMEOUT)
                 .until(
                         () -> loops.namespaceNodeSets.provide(namespace.name()) instanceof Ready ready
                                 ? Optional.of(ready)
@@ -148,7 +148,7 @@ class NamespaceNodeSetsTest {
     }
 
     private static Acquired acquire(Redlock sidecar) throws InterruptedException {
-        Acquisition acquisition = sidecar.acquire(Lock.named("payments", LEASE), SOON);
+        Acquisition acquisition = sidecar.acquire(Lock.named("payments", LEASE), AWAIT_TIMEOUT);
         assertThat(acquisition).isInstanceOf(Acquired.class);
         return (Acquired) acquisition;
     }
@@ -228,7 +228,7 @@ class NamespaceNodeSetsTest {
 
         changeSecret("{\"metadata\":{\"labels\":{\"" + Labels.INSTANCE + "\":\"cluster\"}}}");
 
-        await().atMost(SOON.multipliedBy(2)).until(() -> !labels.get().containsKey(Labels.INSTANCE));
+        await().atMost(AWAIT_TIMEOUT.multipliedBy(2)).until(() -> !labels.get().containsKey(Labels.INSTANCE));
         assertThat(credentials(shop)).isEqualTo(before);
     }
 
@@ -248,7 +248,7 @@ class NamespaceNodeSetsTest {
 
     /** The operator looks at a set that is well every 30 seconds. */
     private void awaitUsage(String usage) {
-        await().atMost(SOON.multipliedBy(2))
+        await().atMost(AWAIT_TIMEOUT.multipliedBy(2))
                 .until(() -> operator.nodeSetCondition("cluster", "InUse").getMessage(), usage::equals);
     }
 
@@ -264,11 +264,11 @@ class NamespaceNodeSetsTest {
                         .build())
                 .create();
         shop.createLockOnCluster("payments", "{leaseDuration: 1s}");
-        await().atMost(SOON).until(() -> users().contains(shop.name()));
+        await().atMost(AWAIT_TIMEOUT).until(() -> users().contains(shop.name()));
         shop.awaitLock("payments", "Ready", "ObjectRefused");
         String users = users();
 
-        await().during(Duration.ofSeconds(10)).atMost(SOON).until(() -> users().equals(users));
+        await().during(Duration.ofSeconds(10)).atMost(AWAIT_TIMEOUT).until(() -> users().equals(users));
         assertThat(users).contains(shop.name());
     }
 
@@ -280,7 +280,7 @@ class NamespaceNodeSetsTest {
         reconcile();
 
         await().during(Duration.ofSeconds(5))
-                .atMost(SOON)
+                .atMost(AWAIT_TIMEOUT)
                 .until(() -> operator.nodeSetCondition("cluster", "UpToDate")
                         .getReason()
                         .equals("AllReplaced"));
@@ -292,10 +292,10 @@ class NamespaceNodeSetsTest {
         provide(shop);
         changeSecret("{\"immutable\":true}");
         annotate("holdfast.dev/rotate-credentials");
-        await().atMost(SOON).until(() -> passwords(shop) == 2 && passwords(bank) == 1);
+        await().atMost(AWAIT_TIMEOUT).until(() -> passwords(shop) == 2 && passwords(bank) == 1);
         String users = users();
 
-        await().during(PROPAGATION.multipliedBy(4)).atMost(SOON).until(() -> users().equals(users));
+        await().during(PROPAGATION.multipliedBy(4)).atMost(AWAIT_TIMEOUT).until(() -> users().equals(users));
         operator.awaitNodeSet("cluster", "UpToDate", "AllReplaced");
         assertThat(server.client()
                         .v1()
@@ -320,13 +320,13 @@ class NamespaceNodeSetsTest {
         shop.awaitLock("payments", "Ready", "Ready");
         operator.awaitNodeSet("cluster", "InUse", "Locks");
         operator.awaitNodeSet("cluster", "UpToDate", "AllReplaced");
-        await().during(Duration.ofSeconds(4)).atMost(SOON).until(this::isQuiet);
+        await().during(Duration.ofSeconds(4)).atMost(AWAIT_TIMEOUT).until(this::isQuiet);
         loops.close();
         long before = writes();
 
         loops = loops(redis.nodes());
 
-        await().during(Duration.ofSeconds(4)).atMost(SOON).until(() -> writes() == before);
+        await().during(Duration.ofSeconds(4)).atMost(AWAIT_TIMEOUT).until(() -> writes() == before);
         assertThat(provide(shop).quorum()).isTrue();
     }
 
@@ -355,7 +355,7 @@ class NamespaceNodeSetsTest {
             });
         }
 
-        assertThat(answered.await(SOON.toSeconds(), TimeUnit.SECONDS)).isTrue();
+        assertThat(answered.await(AWAIT_TIMEOUT.toSeconds(), TimeUnit.SECONDS)).isTrue();
         assertThat(answers).containsExactly(provide(shop));
     }
 
@@ -392,12 +392,12 @@ class NamespaceNodeSetsTest {
         server.client().resource(operator.outdatedPodOf(node)).create();
 
         operator.makeUnready(node);
-        await().atMost(SOON).until(() -> operator.votes(node), "True"::equals);
+        await().atMost(AWAIT_TIMEOUT).until(() -> operator.votingCondition(node), "True"::equals);
 
         operator.makeReady(node);
         redis.replace(node);
         operator.makeUnready(NODES.getLast()); // Triggers a reconciliation.
-        await().atMost(SOON).until(() -> operator.votes(node), "False"::equals);
+        await().atMost(AWAIT_TIMEOUT).until(() -> operator.votingCondition(node), "False"::equals);
     }
 
     /** Otherwise no pod of a node would be Ready, and all of them could be evicted at once. */
@@ -423,13 +423,13 @@ class NamespaceNodeSetsTest {
         assertThat(new SharedNodes(nodes).delete(uid)).hasSize(3).allMatch(Outcome.Done.class::isInstance);
         reconcile();
 
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> provide(shop).summary(), summary -> summary.startsWith("0 of 3 Redis nodes vote"));
         Callable<Boolean> allVote = () -> operator.nodeSetCondition("cluster", "AllNodesVoting")
                 .getReason()
                 .equals("AllVote");
         await().during(Duration.ofSeconds(2))
-                .atMost(SOON)
+                .atMost(AWAIT_TIMEOUT)
                 .failFast(() -> !allVote.call())
                 .until(allVote);
     }
@@ -455,7 +455,7 @@ class NamespaceNodeSetsTest {
     void aNewLeaderWithAStaleCacheKeepsAllNamespaces() throws Exception {
         ReconcileLoops before = loops;
         clients = server.operatorClients(operator.name())
-                .withHttpClientBuilderConsumer(http -> http.addOrReplaceInterceptor("stale", new NoEvents("secrets")));
+                .withHttpClientBuilderConsumer(http -> http.addOrReplaceInterceptor("stale", new WatchEventDropper("secrets")));
         AtomicInteger calls = new AtomicInteger();
         loops = loops(new YieldingClient(redis.nodes(), new Yielding() {
             @Override
@@ -465,7 +465,7 @@ class NamespaceNodeSetsTest {
                 return answer;
             }
         }));
-        await().atMost(SOON).until(() -> calls.get() > 0);
+        await().atMost(AWAIT_TIMEOUT).until(() -> calls.get() > 0);
         Ready ofShop = (Ready) before.namespaceNodeSets.provide(shop.name());
         Ready ofBank = (Ready) before.namespaceNodeSets.provide(bank.name());
         before.close();
@@ -475,7 +475,7 @@ class NamespaceNodeSetsTest {
 
         int already = calls.get();
         reconcile();
-        await().atMost(SOON).until(() -> calls.get() >= already + 5);
+        await().atMost(AWAIT_TIMEOUT).until(() -> calls.get() >= already + 5);
         try (Redlock sidecar = sidecar(bank, ofBank)) {
             assertThat(acquire(sidecar).lease().isHeld()).isTrue();
         }
@@ -504,16 +504,16 @@ class NamespaceNodeSetsTest {
         Ready answer = provide(shop);
         Credentials old = credentials(shop);
         try (Redlock sidecar = sidecar(shop, answer)) {
-            Acquired acquired = (Acquired) sidecar.acquire(Lock.named("payments", lease), SOON);
+            Acquired acquired = (Acquired) sidecar.acquire(Lock.named("payments", lease), AWAIT_TIMEOUT);
 
             annotate("holdfast.dev/rotate-credentials");
 
-            await().atMost(SOON).until(() -> !credentials(shop).equals(old));
+            await().atMost(AWAIT_TIMEOUT).until(() -> !credentials(shop).equals(old));
             operator.awaitNodeSet("cluster", "UpToDate", "ChangingPassword");
             operator.awaitNodeSet("cluster", "UpToDate", "AllReplaced");
             // Longer than a lease, so a renewal has used the new password.
             await().during(lease.plusSeconds(2))
-                    .atMost(SOON)
+                    .atMost(AWAIT_TIMEOUT)
                     .until(() -> acquired.lease().isHeld());
         }
         assertThat(passwords(shop)).isEqualTo(1);
@@ -552,7 +552,7 @@ class NamespaceNodeSetsTest {
                         .get("ca.crt"));
 
         trust(foreign);
-        await().atMost(SOON).until(() -> authorities(shop).equals(authorities));
+        await().atMost(AWAIT_TIMEOUT).until(() -> authorities(shop).equals(authorities));
         assertThat(operator.secret("holdfast-cluster-tls"))
                 .as("a change would delay the replacement of nodes")
                 .isEqualTo(certificates);
@@ -561,7 +561,7 @@ class NamespaceNodeSetsTest {
         trust(foreign);
         server.client().resource(certificates).delete();
         loops = loops(redis.nodes());
-        await().atMost(SOON).until(() -> !authorities(bank).equals(authorities));
+        await().atMost(AWAIT_TIMEOUT).until(() -> !authorities(bank).equals(authorities));
         assertThat(authorities(bank)).endsWith(authorities).doesNotContain(foreign);
     }
 
@@ -592,12 +592,12 @@ class NamespaceNodeSetsTest {
         loops.applyClusterNodeSet();
         server.grantAdoption(() -> operator.nodeSetCondition("cluster", "Ready")); // No garbage collector runs.
         // The new set has its own passwords, so its pods are replaced.
-        await().atMost(SOON).until(() -> !users().equals(oldUsers));
+        await().atMost(AWAIT_TIMEOUT).until(() -> !users().equals(oldUsers));
         for (String node : NODES) {
             redis.replace(node);
         }
 
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> !provide(shop).nodes().uid().equals(before.nodes().uid()));
     }
 
@@ -607,7 +607,7 @@ class NamespaceNodeSetsTest {
         provide(shop);
         shop.delete();
 
-        await().atMost(SOON).until(() -> !users().contains(shop.name()));
+        await().atMost(AWAIT_TIMEOUT).until(() -> !users().contains(shop.name()));
 
         assertThat(users()).contains(bank.name());
         assertThat(provide(bank).summary()).isEqualTo("3 of 3 Redis nodes vote");
@@ -620,7 +620,7 @@ class NamespaceNodeSetsTest {
         redis.stop(NODES.get(0));
         redis.stop(NODES.get(1));
         shop.delete();
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> users().lines().anyMatch(line -> line.contains(shop.name()) && !line.contains("#")));
         Thread.sleep(LEASE.multipliedBy(3));
 
@@ -628,7 +628,7 @@ class NamespaceNodeSetsTest {
         redis.start(NODES.get(0));
         redis.start(NODES.get(1));
 
-        await().atMost(SOON).until(() -> !users().contains(shop.name()));
+        await().atMost(AWAIT_TIMEOUT).until(() -> !users().contains(shop.name()));
         assertThat(System.nanoTime() - reachable).isGreaterThan(LEASE.toNanos());
     }
 }

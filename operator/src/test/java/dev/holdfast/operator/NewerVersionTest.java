@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -52,11 +52,11 @@ class NewerVersionTest {
 
     @BeforeEach
     void holdALock() {
-        try (var _ = Loops.start(server, namespace)) {
+        try (var _ = TestReconcileLoops.start(server, namespace)) {
             namespace.createLock("payments", "{exposure: {service: {ports: [{port: 80}]}}}");
             namespace.bringUpNodes();
             namespace.pods().create("app-1", "10.1.1.1", "payments");
-            namespace.pods().hold("app-1", "payments", 100);
+            namespace.pods().reportHeld("app-1", "payments", 100);
             namespace.awaitHolder("payments", "app-1:100");
             namespace.awaitLock("payments", "Ready", "Ready");
         }
@@ -71,8 +71,8 @@ class NewerVersionTest {
         namespace.createLock("payments", "{}");
         namespace.createNodeSet("default", "{nodes: 3, scheduling: {spread: Required}}");
 
-        try (var _ = Loops.start(server, namespace)) {
-            await().atMost(SOON)
+        try (var _ = TestReconcileLoops.start(server, namespace)) {
+            await().atMost(AWAIT_TIMEOUT)
                     .until(() -> !namespace.exists(Service.class, "payments")
                             && !namespace.exists(EndpointSlice.class, "payments-holder")
                             && namespace.nodeSet("default").getStatus().observedGeneration() == 2);
@@ -94,17 +94,17 @@ class NewerVersionTest {
             var lock = client.genericKubernetesResources(DistributedLock.API_VERSION, DistributedLock.KIND)
                     .inNamespace(namespace.name())
                     .withName("payments");
-            await().atMost(SOON)
+            await().atMost(AWAIT_TIMEOUT)
                     .until(() -> lock.subresource("status")
                                     .patch(PatchContext.of(PatchType.JSON_MERGE), "{\"status\":{\"newer\":[1]}}")
                                     .get("status", "newer")
                             != null);
 
-            try (var _ = Loops.start(server, namespace)) {
+            try (var _ = TestReconcileLoops.start(server, namespace)) {
                 namespace.createLock("reports", "{}");
                 namespace.awaitLock("reports", "Ready", "Ready");
-                namespace.pods().hold("app-1", "payments", 200);
-                await().atMost(SOON)
+                namespace.pods().reportHeld("app-1", "payments", 200);
+                await().atMost(AWAIT_TIMEOUT)
                         .until(() -> "200"
                                 .equals(String.valueOf(lock.get().<Object>get("status", "holder", "fencingToken"))));
             }

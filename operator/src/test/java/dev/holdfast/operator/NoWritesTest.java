@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -28,13 +28,13 @@ class NoWritesTest {
 
     private ApiServer server;
     private TestNamespace namespace;
-    private Loops loops;
+    private TestReconcileLoops loops;
 
     @BeforeEach
     void start(ApiServer given) {
         server = given;
         namespace = TestNamespace.create(server.client());
-        loops = Loops.start(server, namespace);
+        loops = TestReconcileLoops.start(server, namespace);
     }
 
     @AfterEach
@@ -52,13 +52,13 @@ class NoWritesTest {
         namespace.bringUpNodes();
         namespace.pods().create("app-1", "10.1.1.1", "payments");
         namespace.pods().create("app-2", "10.1.1.2", "payments");
-        namespace.pods().hold("app-1", "payments", 100);
+        namespace.pods().reportHeld("app-1", "payments", 100);
         namespace.awaitHolder("payments", "app-1:100");
-        await().atMost(SOON).until(() -> namespace.pods().labelled("payments").equals(List.of("app-1")));
-        await().atMost(SOON).until(() -> namespace.endpoints("pay").equals(List.of("10.1.1.1")));
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.pods().podsWithHolderLabel("payments").equals(List.of("app-1")));
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.endpoints("pay").equals(List.of("10.1.1.1")));
         namespace.awaitLock("payments", "Ready", "Ready");
         namespace.pods().waitToStart("app-2", "payments");
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThat(namespace.list(Event.class))
                         .filteredOn(event -> event.getReason().equals("WaitingForLock"))
                         .singleElement()
@@ -118,13 +118,13 @@ class NoWritesTest {
     }
 
     private void assertThatNothingIsWrittenAgain() {
-        await().during(Duration.ofSeconds(3)).atMost(SOON).until(this::writes, quiet());
+        await().during(Duration.ofSeconds(3)).atMost(AWAIT_TIMEOUT).until(this::writes, quiet());
 
         loops.close();
-        loops = Loops.start(server, namespace, loops.nodes);
+        loops = TestReconcileLoops.start(server, namespace, loops.nodes);
 
         // Every resource is reconciled at the start, and once more soon after.
-        await().during(Duration.ofSeconds(4)).atMost(SOON).until(this::writes, List.of()::equals);
+        await().during(Duration.ofSeconds(4)).atMost(AWAIT_TIMEOUT).until(this::writes, List.of()::equals);
         assertThat(loops.calls()).isNotEmpty();
     }
 

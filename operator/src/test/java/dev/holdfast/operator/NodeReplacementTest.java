@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -22,7 +22,7 @@ class NodeReplacementTest {
     @Test
     void noNodeIsReplacedWhileAnotherPodTerminates(ApiServer server) throws Exception {
         TestNamespace namespace = TestNamespace.create(server.client());
-        try (Loops _ = Loops.start(server, namespace)) {
+        try (TestReconcileLoops _ = TestReconcileLoops.start(server, namespace)) {
             namespace.createLock("payments", "{}");
             namespace.bringUpNodes();
             namespace.awaitNodeSet("default", "Ready", "Ready");
@@ -39,7 +39,7 @@ class NodeReplacementTest {
             }
 
             await().during(Duration.ofSeconds(4))
-                    .atMost(SOON)
+                    .atMost(AWAIT_TIMEOUT)
                     .untilAsserted(
                             () -> assertThat(evictions(server, namespace)).isZero());
 
@@ -48,14 +48,14 @@ class NodeReplacementTest {
                 return pod;
             });
             namespace.makeReady("holdfast-default-2");
-            await().atMost(SOON).until(() -> evictions(server, namespace) > 0);
+            await().atMost(AWAIT_TIMEOUT).until(() -> evictions(server, namespace) > 0);
         }
     }
 
     @Test
     void theStatusShowsWhyANodeCannotBeReplaced(ApiServer server) {
         TestNamespace namespace = TestNamespace.create(server.client());
-        try (Loops _ = Loops.start(server, namespace)) {
+        try (TestReconcileLoops _ = TestReconcileLoops.start(server, namespace)) {
             namespace.createLock("payments", "{}");
             namespace.bringUpNodes();
             namespace.awaitNodeSet("default", "Ready", "Ready");
@@ -82,7 +82,7 @@ class NodeReplacementTest {
 
             namespace.makeOutdated("holdfast-default-0");
 
-            await().atMost(SOON)
+            await().atMost(AWAIT_TIMEOUT)
                     .until(
                             () -> namespace
                                     .nodeSetCondition("default", "UpToDate")

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -33,12 +33,12 @@ class NodeSecretsChangeTest {
     private static final String TLS = "holdfast-default-tls";
 
     private TestNamespace namespace;
-    private Loops loops;
+    private TestReconcileLoops loops;
 
     @BeforeEach
     void start(ApiServer server) {
         namespace = TestNamespace.create(server.client());
-        loops = Loops.start(server, namespace);
+        loops = TestReconcileLoops.start(server, namespace);
     }
 
     @AfterEach
@@ -78,7 +78,7 @@ class NodeSecretsChangeTest {
     }
 
     private String awaitOtherTemplates(Set<String> than) {
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> templates().size() == 1 && templates().stream().noneMatch(than::contains));
         return templates().iterator().next();
     }
@@ -113,13 +113,13 @@ class NodeSecretsChangeTest {
 
             rotate(request);
 
-            await().atMost(SOON).until(() -> !text(CREDENTIALS, "password").equals(before));
+            await().atMost(AWAIT_TIMEOUT).until(() -> !text(CREDENTIALS, "password").equals(before));
             long changed = System.nanoTime();
             assertThat(accepted()).isEqualTo(2);
             namespace.awaitNodeSet("default", "UpToDate", "ChangingPassword");
-            await().atMost(SOON).until(() -> accepted() == 1);
+            await().atMost(AWAIT_TIMEOUT).until(() -> accepted() == 1);
             assertThat(Duration.ofNanos(System.nanoTime() - changed))
-                    .isGreaterThan(Loops.SECRET_PROPAGATION_TIMEOUT.minusSeconds(3));
+                    .isGreaterThan(TestReconcileLoops.SECRET_PROPAGATION_TIMEOUT.minusSeconds(3));
             namespace.awaitNodeSet("default", "UpToDate", "AllReplaced");
         }
         assertThat(text(CREDENTIALS, "password")).isNotEqualTo(old);
@@ -133,13 +133,13 @@ class NodeSecretsChangeTest {
     void aRequestChangesThePasswordOnce(ApiServer server) {
         bringUp("{}");
         rotate("monday");
-        await().atMost(SOON).until(() -> events().contains("PasswordChanging"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> events().contains("PasswordChanging"));
         String password = text(CREDENTIALS, "password");
 
         loops.close();
-        loops = Loops.start(server, namespace, loops.nodes);
+        loops = TestReconcileLoops.start(server, namespace, loops.nodes);
 
-        await().atMost(SOON).until(() -> events().contains("PasswordChanged"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> events().contains("PasswordChanged"));
         assertThat(text(CREDENTIALS, "password")).isEqualTo(password);
         assertThat(accepted()).isEqualTo(1);
     }
@@ -154,7 +154,7 @@ class NodeSecretsChangeTest {
                 .resource(Objects.requireNonNull(namespace.secret(CREDENTIALS)))
                 .delete();
 
-        await().atMost(SOON).until(() -> !List.of("", old).contains(text(CREDENTIALS, "password")));
+        await().atMost(AWAIT_TIMEOUT).until(() -> !List.of("", old).contains(text(CREDENTIALS, "password")));
         assertThat(accepted()).isEqualTo(2);
     }
 
@@ -165,7 +165,7 @@ class NodeSecretsChangeTest {
 
         namespace.client().resource(before).delete();
 
-        await().atMost(SOON).until(() -> namespace.secret(NODES) != null);
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.secret(NODES) != null);
         assertThat(Objects.requireNonNull(namespace.secret(NODES)).getData()).isEqualTo(before.getData());
     }
 
@@ -185,7 +185,7 @@ class NodeSecretsChangeTest {
                 .client()
                 .resource(Objects.requireNonNull(namespace.secret(NODES)))
                 .delete();
-        loops = Loops.start(server, namespace, loops.nodes);
+        loops = TestReconcileLoops.start(server, namespace, loops.nodes);
 
         awaitOtherTemplates(templates);
         assertThat(text(CREDENTIALS, "password")).isEqualTo(password);
@@ -225,19 +225,19 @@ class NodeSecretsChangeTest {
                 .resource(Objects.requireNonNull(namespace.secret(TLS)))
                 .delete();
 
-        await().atMost(SOON).until(() -> text(CREDENTIALS, "ca.crt").length() > authorities.length());
+        await().atMost(AWAIT_TIMEOUT).until(() -> text(CREDENTIALS, "ca.crt").length() > authorities.length());
         assertThat(text(CREDENTIALS, "ca.crt")).endsWith(authorities);
         awaitOtherTemplates(before);
         for (StatefulSet node : namespace.list(StatefulSet.class)) {
             namespace.makeOutdated(node.getMetadata().getName());
         }
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> namespace
                         .nodeSetCondition("default", "UpToDate")
                         .getMessage()
                         .contains("all sidecars have the new secrets of the Redis nodes"));
         // There are no pods to replace, but the message names the next node.
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> namespace
                         .nodeSetCondition("default", "UpToDate")
                         .getMessage()

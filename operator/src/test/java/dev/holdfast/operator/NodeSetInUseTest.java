@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -23,7 +23,7 @@ class NodeSetInUseTest {
         Chart chart = Chart.render(Map.of("policies.nodeSetInUse.enabled", "true"));
         chart.install(client);
         try {
-            await().atMost(SOON)
+            await().atMost(AWAIT_TIMEOUT)
                     .untilAsserted(() -> assertThatThrownBy(() -> client.resource(namespace.nodeSet("used"))
                                     .dryRun()
                                     .delete())
@@ -33,7 +33,7 @@ class NodeSetInUseTest {
             chart.uninstall(client);
         }
         // The API server unloads a policy with a delay, and later tests delete node sets.
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .ignoreExceptions()
                 .until(() -> client.resource(namespace.nodeSet("used")).delete().size() == 1);
     }

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -33,13 +33,13 @@ class NodeSetsTest {
 
     private ApiServer server;
     private TestNamespace namespace;
-    private Loops loops;
+    private TestReconcileLoops loops;
 
     @BeforeEach
     void start(ApiServer given) {
         server = given;
         namespace = TestNamespace.create(server.client());
-        loops = Loops.start(server, namespace);
+        loops = TestReconcileLoops.start(server, namespace);
     }
 
     @AfterEach
@@ -52,14 +52,14 @@ class NodeSetsTest {
         namespace.createLock("payments", "{}");
         namespace.bringUpNodes();
         namespace.awaitLock("payments", "Ready", "Ready");
-        await().atMost(SOON).until(() -> nodesInFile().clusterIps().size() == 3);
+        await().atMost(AWAIT_TIMEOUT).until(() -> nodesInFile().clusterIps().size() == 3);
         List<String> addresses = nodesInFile().addresses();
         var service = server.client().services().inNamespace(namespace.name()).withName("holdfast-default-1-ip");
         String uid = service.get().getMetadata().getUid();
 
         service.delete();
 
-        await().atMost(SOON).ignoreExceptions().untilAsserted(() -> {
+        await().atMost(AWAIT_TIMEOUT).ignoreExceptions().untilAsserted(() -> {
             assertThat(service.get().getMetadata().getUid()).isNotEqualTo(uid);
             assertThat(nodesInFile().clusterIps())
                     .containsEntry(
@@ -89,7 +89,7 @@ class NodeSetsTest {
         namespace.createNodeSet("default", "{}");
         namespace.createLock("payments", "{}");
 
-        await().atMost(SOON).until(() -> namespace.list(StatefulSet.class).size() == 3);
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.list(StatefulSet.class).size() == 3);
         for (int slot = 0; slot < 3; slot++) {
             StatefulSet node = server.client()
                     .apps()
@@ -133,13 +133,13 @@ class NodeSetsTest {
                 {podLabels: {example.com/team: a, empty: "", sidecar.istio.io/inject: "false"},
                  podAnnotations: {karpenter.sh/do-not-disrupt: "true"}}""");
 
-        await().atMost(SOON).until(() -> template().getMetadata().getLabels().containsKey("example.com/team"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> template().getMetadata().getLabels().containsKey("example.com/team"));
         assertThat(template().getMetadata().getAnnotations()).containsEntry("karpenter.sh/do-not-disrupt", "true");
         assertThat(node().getMetadata().getLabels()).containsEntry("example.com/team", "a");
 
         namespace.createNodeSet("default", "{}");
 
-        await().atMost(SOON).until(this::template, plain::equals);
+        await().atMost(AWAIT_TIMEOUT).until(this::template, plain::equals);
         assertThat(node().getMetadata().getLabels()).doesNotContainKey("example.com/team");
     }
 
@@ -164,15 +164,15 @@ class NodeSetsTest {
 
         namespace.createNodeSet("default", "{podDisruptionBudget: false}");
 
-        await().atMost(SOON).until(() -> !hasBudget());
+        await().atMost(AWAIT_TIMEOUT).until(() -> !hasBudget());
         namespace.createNodeSet("default", "{podDisruptionBudget: false, pods: 2000}");
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> namespace.nodeSet("default").getStatus().observedGeneration() == 3);
         assertThat(hasBudget()).isFalse();
 
         namespace.createNodeSet("default", "{}");
 
-        await().atMost(SOON).until(this::hasBudget);
+        await().atMost(AWAIT_TIMEOUT).until(this::hasBudget);
     }
 
     private boolean hasBudget() {
@@ -185,7 +185,7 @@ class NodeSetsTest {
         namespace.createLock(
                 "payments",
                 "{holders: 3, leaseDuration: 5s, maxHold: 1h, appHealth: {httpGet: {path: /healthz, port: 8080}, periodSeconds: 2}}");
-        await().atMost(SOON).until(() -> namespace.list(StatefulSet.class).size() == 3);
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.list(StatefulSet.class).size() == 3);
         namespace.makeReady("holdfast-default-0");
         namespace.makeReady("holdfast-default-1");
         assertThat(loops.nodes.admitted).isEmpty();
@@ -193,7 +193,7 @@ class NodeSetsTest {
 
         namespace.makeReady("holdfast-default-2");
 
-        await().atMost(SOON).until(() -> namespace.configuration("payments") != null);
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.configuration("payments") != null);
         String uid = namespace.nodeSet("default").getMetadata().getUid();
         assertThat(loops.nodes.admitted).containsExactly(uid);
         assertThat(loops.nodes.recordedBefore).containsExactly("Bootstrapping");
@@ -245,11 +245,11 @@ class NodeSetsTest {
         loops.nodes.crashWhileBootstrapping = true;
         namespace.createLock("payments", "{}");
         namespace.bringUpNodes();
-        await().atMost(SOON).until(() -> !loops.nodes.admitted.isEmpty());
+        await().atMost(AWAIT_TIMEOUT).until(() -> !loops.nodes.admitted.isEmpty());
 
         loops.close();
         loops.nodes.crashWhileBootstrapping = false;
-        loops = Loops.start(server, namespace, loops.nodes);
+        loops = TestReconcileLoops.start(server, namespace, loops.nodes);
 
         namespace.awaitNodeSet("default", "Bootstrapped", "LeftToSidecars");
         assertThat(loops.nodes.admitted).hasSize(1);
@@ -262,10 +262,10 @@ class NodeSetsTest {
         namespace.bringUpNodes("archive", 3);
         namespace.createLock("payments", "{}");
         namespace.bringUpNodes();
-        await().atMost(SOON).until(() -> namespace.configuration("payments") != null);
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.configuration("payments") != null);
         namespace.pods().create("app-1", "10.1.1.1", "payments");
-        namespace.pods().noteNodeSets("app-1", "payments=default");
-        await().atMost(SOON)
+        namespace.pods().annotateNodeSets("app-1", "payments=default");
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> namespace.status("payments").orElseThrow().candidates() == 1);
 
         server.client().resource(namespace.lock("payments")).delete();
@@ -289,9 +289,9 @@ class NodeSetsTest {
     void aLockStaysOnTheNodesThatItsPodsUse() {
         namespace.createLock("payments", "{}");
         namespace.bringUpNodes();
-        await().atMost(SOON).until(() -> namespace.configuration("payments") != null);
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.configuration("payments") != null);
         namespace.pods().create("app-1", "10.1.1.1", "payments");
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> namespace.status("payments").orElseThrow().candidates() == 1);
         String before = namespace.configuration("payments");
         String uid = namespace.nodeSet("default").getMetadata().getUid();

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -34,18 +34,18 @@ class NodeSpreadTest {
 
     private final ApiServer server;
     private final TestNamespace namespace;
-    private final TestMachines machines;
-    private Loops loops;
+    private final TestKubernetesNodes machines;
+    private TestReconcileLoops loops;
 
     NodeSpreadTest(ApiServer server) {
         this.server = server;
         this.namespace = TestNamespace.create(server.client());
-        this.machines = new TestMachines(namespace);
+        this.machines = new TestKubernetesNodes(namespace);
     }
 
     @BeforeEach
     void start() {
-        loops = Loops.start(server, namespace);
+        loops = TestReconcileLoops.start(server, namespace);
     }
 
     @AfterEach
@@ -70,13 +70,13 @@ class NodeSpreadTest {
         assertThat(evictions()).isEmpty();
 
         // Kubernetes still takes the node for Ready.
-        loops.nodes.runs = node -> !node.equals(THIRD);
+        loops.nodes.isRunning = node -> !node.equals(THIRD);
         reconcile();
         machines.allowEvictions("data", 1);
         reconcile();
         assertThat(evictions()).isEmpty();
 
-        loops.nodes.runs = _ -> true;
+        loops.nodes.isRunning = _ -> true;
         reconcile();
         assertThat(evictions()).containsExactly(SECOND + "-0");
         assertThat(namespace.list(Event.class))
@@ -87,7 +87,7 @@ class NodeSpreadTest {
                                 + " holdfast-data-1, because another Kubernetes node can take it");
         namespace.awaitNodeSet("data", "NodesSpread", "NotScheduled");
 
-        machines.place(SECOND, "c");
+        machines.movePod(SECOND, "c");
         namespace.awaitNodeSet("data", "NodesSpread", "OwnMachines");
         assertThat(namespace.nodeSetCondition("data", "NodesSpread").getStatus())
                 .isEqualTo("True");
@@ -113,21 +113,21 @@ class NodeSpreadTest {
         reconcile();
         // The pause also shows for a moment before the operator sees the eviction, and that status does not last.
         namespace.awaitNodeSet("data", "NodesSpread", "NotScheduled");
-        machines.place(SECOND, "a");
+        machines.movePod(SECOND, "a");
         awaitMessage("the operator moves holdfast-data-1 after ");
 
         loops.close();
-        loops = Loops.start(server, namespace, loops.nodes);
+        loops = TestReconcileLoops.start(server, namespace, loops.nodes);
         await().during(Duration.ofSeconds(2))
-                .atMost(SOON)
+                .atMost(AWAIT_TIMEOUT)
                 .until(() ->
                         loops.calls().stream().anyMatch(call -> call.resource().equals("nodes")));
         assertThat(loops.calls()).filteredOn(ApiCall::isWrite).isEmpty();
 
         noteMoves(4, Duration.ofMinutes(17));
-        await().atMost(SOON).until(() -> machines.isEvicted(SECOND));
+        await().atMost(AWAIT_TIMEOUT).until(() -> machines.isEvicted(SECOND));
         assertThat(annotations().get(MOVES)).startsWith("5 ");
-        machines.place(SECOND, "a");
+        machines.movePod(SECOND, "a");
         noteMoves(5, Duration.ofDays(30));
         reconcile();
         assertThat(message())
@@ -135,15 +135,15 @@ class NodeSpreadTest {
                         "given up after 5 moves; make room on another Kubernetes node, then delete the pod holdfast-data-1-0");
         assertThat(evictions()).isEmpty();
 
-        machines.place(SECOND, "c");
-        await().atMost(SOON).until(() -> !annotations().containsKey(MOVES));
+        machines.movePod(SECOND, "c");
+        await().atMost(AWAIT_TIMEOUT).until(() -> !annotations().containsKey(MOVES));
     }
 
     @Test
     void onlyANodeWhoseVolumeCanFollowMoves() {
         crowd("{storage: {size: 1Gi}}");
-        machines.bind(SECOND, "hostPath: {path: /data}");
-        machines.bind(
+        machines.bindVolume(SECOND, "hostPath: {path: /data}");
+        machines.bindVolume(
                 FIRST,
                 NETWORK_DISK + ", nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: "
                         + "[{key: kubernetes.io/hostname, operator: In, values: [a, d]}]}]}}");
@@ -164,8 +164,8 @@ class NodeSpreadTest {
         machines.add("control", 2, "{taints: [{key: node-role.kubernetes.io/control-plane, effect: NoSchedule}]}");
         namespace.createNodeSet("data", "{nodes: 5, scheduling: {nodeSelector: {disk: ssd}}}");
         namespace.createNodeSet("solo", "{nodes: 1}");
-        machines.run("data", "a", "a", "a", "a", "a");
-        machines.run("solo", "a");
+        machines.runNodeSet("data", "a", "a", "a", "a", "a");
+        machines.runNodeSet("solo", "a");
         namespace.awaitNodeSet("data", "NodesSpread", "SingleMachine");
         namespace.awaitNodeSet("solo", "Ready", "Ready");
         assertThat(namespace.nodeSetCondition("solo", "NodesSpread").getReason())
@@ -176,8 +176,8 @@ class NodeSpreadTest {
         namespace.awaitNodeSet("data", "NodesSpread", "MajorityOnOneMachine");
         assertThat(evictions()).as("no machine has the label").isEmpty();
 
-        List.of(FIRST, SECOND).forEach(node -> machines.place(node, "b"));
-        machines.place(THIRD, "c");
+        List.of(FIRST, SECOND).forEach(node -> machines.movePod(node, "b"));
+        machines.movePod(THIRD, "c");
         namespace.awaitNodeSet("data", "NodesSpread", "SharedMachine");
         awaitMessage("Kubernetes node a runs holdfast-data-3, holdfast-data-4; Kubernetes node b runs holdfast-data-0,"
                 + " holdfast-data-1; no other Kubernetes node can take a Redis node");
@@ -193,8 +193,8 @@ class NodeSpreadTest {
         assertThat(List.of(FIRST, SECOND, THIRD))
                 .allMatch(node -> machines.statefulSet(node).getMetadata().getGeneration() == 1);
 
-        machines.place(SECOND, "c");
-        await().atMost(SOON)
+        machines.movePod(SECOND, "c");
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThat(List.of(FIRST, SECOND, THIRD))
                         .map(node -> template(node)
                                 .getTopologySpreadConstraints()
@@ -216,7 +216,7 @@ class NodeSpreadTest {
                             "{\"spec\":{\"template\":{\"spec\":{\"affinity\":null}}}}");
             namespace.makeReady(node);
         }
-        loops = Loops.start(server, namespace, loops.nodes);
+        loops = TestReconcileLoops.start(server, namespace, loops.nodes);
         reconcile();
         assertThat(List.of(FIRST, SECOND, THIRD))
                 .allMatch(node -> template(node).getAffinity() == null);
@@ -231,7 +231,7 @@ class NodeSpreadTest {
                 .as("the next pod could still have the old template")
                 .isEmpty();
         namespace.makeOutdated(SECOND);
-        await().atMost(SOON).until(() -> machines.isEvicted(SECOND));
+        await().atMost(AWAIT_TIMEOUT).until(() -> machines.isEvicted(SECOND));
     }
 
     /** As after a drain of machine c. */
@@ -239,7 +239,7 @@ class NodeSpreadTest {
         machines.add("a", "b");
         machines.add("c", 2, CORDONED);
         namespace.createNodeSet("data", spec);
-        machines.run("data", "a", "a", "b");
+        machines.runNodeSet("data", "a", "a", "b");
         namespace.awaitNodeSet("data", "UpToDate", "AllReplaced");
         awaitMessage("no other Kubernetes node can take a Redis node");
         namespace.awaitNodeSet("data", "NodesSpread", "MajorityOnOneMachine");
@@ -256,7 +256,7 @@ class NodeSpreadTest {
                     .patch(
                             PatchContext.of(PatchType.JSON_MERGE),
                             "{\"metadata\":{\"annotations\":{\"holdfast.dev/test\":\"" + System.nanoTime() + "\"}}}");
-            await().atMost(SOON)
+            await().atMost(AWAIT_TIMEOUT)
                     .pollInterval(Duration.ofMillis(10))
                     .until(() -> loops.nodes.reconciliationsOf("data") > before);
         }
@@ -284,7 +284,7 @@ class NodeSpreadTest {
     }
 
     private void awaitMessage(String part) {
-        await().atMost(SOON).untilAsserted(() -> assertThat(message()).contains(part));
+        await().atMost(AWAIT_TIMEOUT).untilAsserted(() -> assertThat(message()).contains(part));
     }
 
     /** Without a kubelet, an evicted pod stays until the test replaces it. */

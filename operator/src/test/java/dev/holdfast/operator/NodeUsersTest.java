@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.crds.RedisNodeSetStatus.State;
@@ -48,7 +48,7 @@ class NodeUsersTest {
                         Metrics.NOOP)) {
             loops.start();
             namespace.createNodeSet("default", "{nodes: 1}");
-            await().atMost(SOON).until(() -> namespace.exists(Secret.class, "holdfast-default-nodes"));
+            await().atMost(AWAIT_TIMEOUT).until(() -> namespace.exists(Secret.class, "holdfast-default-nodes"));
             redis.start(NODE);
             namespace.bringUpNodes("default", 1);
             namespace.awaitNodeSet("default", "UpToDate", "AllReplaced");
@@ -58,13 +58,13 @@ class NodeUsersTest {
                     .patch(
                             PatchContext.of(PatchType.JSON_MERGE),
                             "{\"metadata\":{\"annotations\":{\"holdfast.dev/rotate-credentials\":\"monday\"}}}");
-            await().atMost(SOON).until(() -> !password(namespace).equals(old));
+            await().atMost(AWAIT_TIMEOUT).until(() -> !password(namespace).equals(old));
             namespace.awaitNodeSet("default", "UpToDate", "ChangingPassword");
 
             redis.restoreOldUsers(NODE);
 
-            await().atMost(SOON).until(() -> accepts(nodes, namespace, old));
-            await().atMost(SOON).until(() -> accepts(nodes, namespace, password(namespace)));
+            await().atMost(AWAIT_TIMEOUT).until(() -> accepts(nodes, namespace, old));
+            await().atMost(AWAIT_TIMEOUT).until(() -> accepts(nodes, namespace, password(namespace)));
         }
     }
 

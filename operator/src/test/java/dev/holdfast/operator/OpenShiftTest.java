@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -54,12 +54,12 @@ class OpenShiftTest {
                         """.formatted(GROUP), CustomResourceDefinition.class))
                 .create();
         try {
-            await().atMost(SOON).until(() -> client.hasApiGroup(GROUP, true));
+            await().atMost(AWAIT_TIMEOUT).until(() -> client.hasApiGroup(GROUP, true));
 
             assertThat(redisNodes()).allSatisfy(this::assertAcceptedEverywhere);
         } finally {
             client.resource(constraints).delete();
-            await().atMost(SOON).until(() -> !client.hasApiGroup(GROUP, true));
+            await().atMost(AWAIT_TIMEOUT).until(() -> !client.hasApiGroup(GROUP, true));
         }
     }
 
@@ -80,10 +80,10 @@ class OpenShiftTest {
     }
 
     private List<PodSpec> redisNodes() {
-        try (Loops _ = Loops.start(server, namespace)) {
+        try (TestReconcileLoops _ = TestReconcileLoops.start(server, namespace)) {
             namespace.createNodeSet("plain", "{}");
             namespace.createNodeSet("encrypted", "{tls: 'On'}");
-            await().atMost(SOON).until(() -> namespace.list(StatefulSet.class).size() == 6);
+            await().atMost(AWAIT_TIMEOUT).until(() -> namespace.list(StatefulSet.class).size() == 6);
         }
         return namespace.list(StatefulSet.class).stream()
                 .map(node -> node.getSpec().getTemplate().getSpec())

@@ -21,7 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 @ExtendWith(RealApiServer.class)
 class OperatorGrowth {
     private static final int NAMESPACES = Integer.getInteger("scale.namespaces", 500);
-    private static final int LOCKS = NAMESPACES * ScaledCluster.LOCKS_EACH;
+    private static final int LOCKS = NAMESPACES * ScaledCluster.LOCKS_PER_NAMESPACE;
 
     @TempDir
     private Path directory;

@@ -68,7 +68,7 @@ class OperatorScale {
                 cluster.startPods();
                 await().atMost(TIMEOUT)
                         .until(() -> IntStream.range(0, ScaledCluster.LOCKS)
-                                .allMatch(number -> watch.hasShown(key(cluster.lock(number)) + "#1")));
+                                .allMatch(number -> watch.hasSeen(key(cluster.lock(number)) + "#1")));
                 steady(server, operator, "steady");
             }
             try (OperatorProcess operator =
@@ -127,7 +127,7 @@ class OperatorScale {
 
     private static List<ApiCall> writesSince(ApiServer server, Instant before) {
         return server.audit().callsOfUser(USER).stream()
-                .filter(call -> call.at().isAfter(before) && call.isWrite() && !call.isElection())
+                .filter(call -> call.at().isAfter(before) && call.isWrite() && !call.isLeaseRequest())
                 .toList();
     }
 
@@ -143,7 +143,7 @@ class OperatorScale {
                 .filter(call -> call.at().isAfter(before))
                 .toList();
         List<ApiCall> writes = calls.stream()
-                .filter(call -> call.isWrite() && !call.isElection())
+                .filter(call -> call.isWrite() && !call.isLeaseRequest())
                 .toList();
         row(
                 when + ": requests that write in " + STEADY.toSeconds() + " s, the election's lease apart",
@@ -199,8 +199,8 @@ class OperatorScale {
                     await().pollDelay(Duration.ZERO)
                             .pollInterval(Duration.ofMillis(1))
                             .atMost(TIMEOUT)
-                            .until(() -> watch.hasShown(key));
-                    return (watch.whenShown(key) - start) / 1e6;
+                            .until(() -> watch.hasSeen(key));
+                    return (watch.firstSeenTime(key) - start) / 1e6;
                 })
                 .sorted()
                 .toArray();
@@ -217,9 +217,9 @@ class OperatorScale {
         IntFunction<String> keys = number -> key(cluster.lock(number)) + '#' + now;
         await().atMost(TIMEOUT)
                 .until(() ->
-                        IntStream.range(0, ScaledCluster.LOCKS).mapToObj(keys).allMatch(watch::hasShown));
+                        IntStream.range(0, ScaledCluster.LOCKS).mapToObj(keys).allMatch(watch::hasSeen));
         double[] millis = IntStream.range(0, ScaledCluster.LOCKS)
-                .mapToDouble(number -> (watch.whenShown(keys.apply(number)) - starts[number]) / 1e6)
+                .mapToDouble(number -> (watch.firstSeenTime(keys.apply(number)) - starts[number]) / 1e6)
                 .sorted()
                 .toArray();
         row(
@@ -233,7 +233,7 @@ class OperatorScale {
                 ServerSocket b = new ServerSocket(0, 1_000, InetAddress.getLoopbackAddress());
                 ServerSocket c = new ServerSocket(0, 1_000, InetAddress.getLoopbackAddress())) {
             for (int i = 0; i < ScaledCluster.NAMESPACES; i++) {
-                cluster.lock(i * ScaledCluster.LOCKS_EACH)
+                cluster.lock(i * ScaledCluster.LOCKS_PER_NAMESPACE)
                         .namespace()
                         .createNodeSet(
                                 "silent",

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -64,7 +64,7 @@ class OutagesTest {
             TestPods pods = namespace.pods();
             pods.create("app-1", "10.1.1.1", "payments");
             pods.create("app-2", "10.1.1.2", "payments");
-            pods.hold("app-1", "payments", 100);
+            pods.reportHeld("app-1", "payments", 100);
             namespace.awaitHolder("payments", "app-1:100");
 
             // When
@@ -77,7 +77,7 @@ class OutagesTest {
             await().atMost(LONG).until(() -> !replica.isLeading());
             assertThat(replica.notReadyReasons()).isEmpty();
             pods.delete("app-1");
-            pods.hold("app-2", "payments", 200);
+            pods.reportHeld("app-2", "payments", 200);
             namespace.createLock("orders", "{nodeSet: absent}");
             proxy.answer(UnaryOperator.identity());
             proxy.heal();
@@ -97,15 +97,15 @@ class OutagesTest {
         // Given
         TestNamespace namespace = TestNamespace.create(server.client());
         TestPods pods = namespace.pods();
-        try (Loops loops = Loops.start(server, namespace)) {
+        try (TestReconcileLoops loops = TestReconcileLoops.start(server, namespace)) {
             List.of("vanished", "superseded", "quiet").forEach(lock -> namespace.createLock(lock, "{}"));
             namespace.bringUpNodes();
             pods.create("app-1", "10.1.1.1", "vanished,superseded,quiet");
             pods.create("app-2", "10.1.1.2", "superseded,quiet");
             pods.create("app-3", "10.1.1.3", "vanished");
-            pods.hold("app-3", "vanished", 10);
-            pods.hold("app-1", "superseded", 20);
-            pods.hold("app-1", "quiet", 30);
+            pods.reportHeld("app-3", "vanished", 10);
+            pods.reportHeld("app-1", "superseded", 20);
+            pods.reportHeld("app-1", "quiet", 30);
             namespace.awaitHolder("vanished", "app-3:10");
             namespace.awaitHolder("superseded", "app-1:20");
             namespace.awaitHolder("quiet", "app-1:30");
@@ -114,16 +114,16 @@ class OutagesTest {
 
         // When
         pods.delete("app-3");
-        pods.hold("app-2", "superseded", 21);
+        pods.reportHeld("app-2", "superseded", 21);
 
         // Then
-        try (Loops again = Loops.start(server, namespace)) {
+        try (TestReconcileLoops again = TestReconcileLoops.start(server, namespace)) {
             namespace.awaitHolder("vanished", "");
             namespace.awaitHolder("superseded", "app-2:21");
-            await().atMost(SOON)
+            await().atMost(AWAIT_TIMEOUT)
                     .until(() ->
                             pods.condition("app-1", "superseded").getStatus().equals("False"));
-            await().atMost(SOON).until(() -> pods.labelled("superseded").equals(List.of("app-2")));
+            await().atMost(AWAIT_TIMEOUT).until(() -> pods.podsWithHolderLabel("superseded").equals(List.of("app-2")));
             assertThat(namespace.holderOf("quiet")).isEqualTo("app-1:30");
             assertThat(again.nodes.admitted).isEmpty();
         }
@@ -134,27 +134,27 @@ class OutagesTest {
         // Given
         TestNamespace namespace = TestNamespace.create(server.client());
         String spec = "{exposure: {service: {ports: [{port: 80}]}}}";
-        try (Loops _ = Loops.start(server, namespace)) {
+        try (TestReconcileLoops _ = TestReconcileLoops.start(server, namespace)) {
             namespace.createLock("payments", spec);
             namespace.bringUpNodes();
             namespace.pods().create("app-1", "10.1.1.1", "payments");
-            namespace.pods().hold("app-1", "payments", 100);
+            namespace.pods().reportHeld("app-1", "payments", 100);
             namespace.awaitHolder("payments", "app-1:100");
-            await().atMost(SOON).until(() -> owned(namespace).size() == OF_A_LOCK.size());
+            await().atMost(AWAIT_TIMEOUT).until(() -> owned(namespace).size() == OF_A_LOCK.size());
         }
         DistributedLock before = namespace.lock("payments");
 
         // When
         server.client().resource(before).delete();
-        await().atMost(SOON).until(() -> !namespace.exists(DistributedLock.class, "payments"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> !namespace.exists(DistributedLock.class, "payments"));
         namespace.createLock("payments", spec);
 
         // Then
-        try (Loops _ = Loops.start(server, namespace)) {
+        try (TestReconcileLoops _ = TestReconcileLoops.start(server, namespace)) {
             namespace.awaitHolder("payments", "app-1:100");
             collectGarbageOf(before, namespace);
             String uid = namespace.lock("payments").getMetadata().getUid();
-            await().atMost(SOON)
+            await().atMost(AWAIT_TIMEOUT)
                     .until(() -> owned(namespace).stream()
                                     .filter(object -> owners(object).contains(uid))
                                     .count()

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -92,7 +92,7 @@ class OwnConditionTest {
         namespace.apply(WORKLOAD);
         // The API server loads a policy with a delay, and never refuses a patch that changes nothing.
         try (PodStatusWriter workload = workload("own")) {
-            await().atMost(SOON)
+            await().atMost(AWAIT_TIMEOUT)
                     .until(() -> workload.patch("own", "{\"status\":{\"reason\":\"" + System.nanoTime() + "\"}}")
                             .body()
                             .contains("no other field of its pod's status"));

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -110,10 +110,10 @@ class OwnNodesTest {
     void start() throws Exception {
         server.client().resource(Webhooks.localService()).serverSideApply();
         replica.start();
-        await().atMost(SOON.multipliedBy(2)).until(() -> replica.notReadyReasons().isEmpty() && replica.isLeading());
+        await().atMost(AWAIT_TIMEOUT.multipliedBy(2)).until(() -> replica.notReadyReasons().isEmpty() && replica.isLeading());
         editWebhooks(this::pointAtTheReplica);
         // The API server loads webhooks and policies with a delay.
-        await().atMost(SOON).untilAsserted(() -> {
+        await().atMost(AWAIT_TIMEOUT).untilAsserted(() -> {
             assertThatThrownBy(() -> apply(plain, POD, "--dry-run=server")).hasMessageContaining("no DistributedLock");
             assertThatThrownBy(() -> label(plain, "holdfast.dev/nodes=yes", "--dry-run=server"))
                     .hasMessageContaining("does not know");
@@ -232,15 +232,15 @@ class OwnNodesTest {
         runThePod(team);
         assertThat(team.nodeSet("own").getMetadata().getGeneration()).isEqualTo(1);
 
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThatThrownBy(
                                 () -> server.kubectl("-n", team.name(), "delete", "rns", "own", "--dry-run=server"))
                         .hasMessageContaining("pods of lock payments run on RedisNodeSet own"));
 
         stopThePod(team);
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> server.kubectl("-n", team.name(), "delete", "rns", "own", "--wait=false"));
-        RedisNodeSet next = await().atMost(SOON).until(() -> team.nodeSet("own"), set -> set != null);
+        RedisNodeSet next = await().atMost(AWAIT_TIMEOUT).until(() -> team.nodeSet("own"), set -> set != null);
         assertThat(next.getMetadata().getUid()).isNotEqualTo(theirs);
         assertThat(next.getSpec().image()).isEqualTo("mirror/valkey");
     }
@@ -274,7 +274,7 @@ class OwnNodesTest {
         try {
             // No such Service exists.
             editWebhooks(webhook -> webhook.getClientConfig().getService().setName("absent"));
-            await().atMost(SOON)
+            await().atMost(AWAIT_TIMEOUT)
                     .untilAsserted(() -> assertThatThrownBy(() -> nodesOfANewLock(team))
                             .hasMessageContaining("failed calling webhook \"own-nodes.holdfast.dev\""));
 
@@ -295,7 +295,7 @@ class OwnNodesTest {
         try {
             editWebhooks(webhook -> webhook.getRules().getFirst().setScope("Cluster"));
 
-            await().atMost(SOON)
+            await().atMost(AWAIT_TIMEOUT)
                     .untilAsserted(() -> assertThatThrownBy(() -> nodesOfANewLock(team))
                             .hasMessageContaining("apply the lock again when the upgrade of Holdfast is complete"));
         } finally {
@@ -380,7 +380,7 @@ class OwnNodesTest {
 
     /** The API server sees labels and webhooks with a delay. */
     private void awaitNewLocksOn(TestNamespace team, String nodeSet) {
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThat(nodesOfANewLock(team)).isEqualTo(nodeSet));
     }
 
@@ -440,7 +440,7 @@ class OwnNodesTest {
     }
 
     private static void awaitCandidates(TestNamespace team, int candidates) {
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> team.status("payments")
                         .filter(status -> status.candidates() == candidates)
                         .isPresent());

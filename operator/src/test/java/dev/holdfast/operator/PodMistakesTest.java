@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -68,14 +68,14 @@ class PodMistakesTest {
     @BeforeAll
     void install() {
         // The policies of the last test class may still apply.
-        await().atMost(SOON).ignoreExceptions().untilAsserted(() -> namespace.apply(pod("earlier", "", LOCKS)));
+        await().atMost(AWAIT_TIMEOUT).ignoreExceptions().untilAsserted(() -> namespace.apply(pod("earlier", "", LOCKS)));
         // An error in an expression becomes a warning, so that "no warning" also means "no error".
         chart.ofKind(ValidatingAdmissionPolicy.class).stream()
                 .filter(policy -> policy.getMetadata().getName().endsWith("-warnings"))
                 .forEach(policy -> policy.getSpec().setFailurePolicy("Fail"));
         chart.install(server.client());
         // The API server loads a policy with a delay.
-        await().atMost(SOON).untilAsserted(() -> {
+        await().atMost(AWAIT_TIMEOUT).untilAsserted(() -> {
             assertThat(refusal(applyPod("", LOCKS))).contains(NO_LABEL);
             assertThat(warnings(applyPod("", "holdfast.dev/new: a"))).isNotEmpty();
             assertThat(warnings(apply("Job", "", "", LOCKS))).isNotEmpty();
@@ -85,7 +85,7 @@ class PodMistakesTest {
     @AfterAll
     void uninstall() {
         chart.uninstall(server.client());
-        await().atMost(SOON).until(() -> applyPod("", LOCKS).isSuccessful());
+        await().atMost(AWAIT_TIMEOUT).until(() -> applyPod("", LOCKS).isSuccessful());
     }
 
     @ParameterizedTest

@@ -1,7 +1,7 @@
 package dev.holdfast.operator;
 
 import static dev.holdfast.operator.PlacedPods.LOCK;
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -28,18 +28,18 @@ class PreferAndCordonTest {
 
     private final TestNamespace namespace;
     private final PlacedPods pods;
-    private final Loops loops;
+    private final TestReconcileLoops loops;
 
     PreferAndCordonTest(ApiServer server) {
         namespace = TestNamespace.create(server.client());
         pods = new PlacedPods(namespace);
-        loops = Loops.start(server, namespace);
+        loops = TestReconcileLoops.start(server, namespace);
     }
 
     @AfterEach
     void stop() {
         loops.close();
-        new TestMachines(namespace).close();
+        new TestKubernetesNodes(namespace).close();
     }
 
     /** A lock that is Ready is reconciled only for a cause, or after two minutes. */
@@ -47,7 +47,7 @@ class PreferAndCordonTest {
         namespace.createLock(LOCK, spec);
         namespace.bringUpNodes();
         pods.create("c", "c", LONG);
-        namespace.pods().hold("c", LOCK, 100);
+        namespace.pods().reportHeld("c", LOCK, 100);
         namespace.awaitHolder(LOCK, "c:100");
         namespace.awaitLock(LOCK, "Ready", "Ready");
     }
@@ -60,19 +60,19 @@ class PreferAndCordonTest {
 
         pods.create("a", "a", Duration.ofSeconds(297));
 
-        await().atMost(SOON).until(() -> pods.request("c").equals("100 a"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> pods.request("c").equals("100 a"));
         assertThat(Instant.now()).isAfter(began.plusSeconds(2));
         namespace.awaitLock(LOCK, "Preferred", "MovingToBetterPod");
         pods.handOver("c", "a", 200);
         namespace.awaitLock(LOCK, "Preferred", "BestPodHolds");
-        assertThat(pods.firstEnd()).isEqualTo("HandedOver: to a preferred pod");
+        assertThat(pods.firstTermEndReason()).isEqualTo("HandedOver: to a preferred pod");
         assertThat(pods.events("HandOverRequested"))
                 .containsExactly("c has a worse rank in spec.prefer; the operator requests a hand-over to a");
         assertThat(namespace.pods().annotation("a", NAMED)).matches("100 1 \\d+");
 
-        namespace.pods().hold("a", LOCK, 200); // Now it has held for long.
+        namespace.pods().reportHeld("a", LOCK, 200); // Now it has held for long.
 
-        await().atMost(SOON).until(() -> namespace.pods().annotation("a", NAMED).isEmpty());
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.pods().annotation("a", NAMED).isEmpty());
         assertThat(pods.events("BetterPodDidNotAcquire")).isEmpty();
     }
 
@@ -82,20 +82,20 @@ class PreferAndCordonTest {
         pods.create("d", "d", LONG);
         pods.create("e", "e", LONG);
         namespace.pods().annotate("d", FAILED, "50 7 1000");
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> namespace.pods().annotation("d", FAILED).isEmpty());
         Instant unready = Instant.now().minusSeconds(12).truncatedTo(ChronoUnit.SECONDS);
 
         pods.setUnready("c", unready);
 
-        await().atMost(SOON).until(() -> pods.request("c").equals("100 d"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> pods.request("c").equals("100 d"));
         assertThat(Instant.now()).isAfter(unready.plusSeconds(15));
 
         namespace.pods().report("d", LOCK, "Campaigning", "failing, follows pod c");
 
-        await().atMost(SOON).until(() -> pods.request("c").equals("100 e"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> pods.request("c").equals("100 e"));
         pods.handOver("c", "e", 200);
-        assertThat(pods.firstEnd()).isEqualTo("HandedOver: its containers were not ready");
+        assertThat(pods.firstTermEndReason()).isEqualTo("HandedOver: its containers were not ready");
         assertThat(pods.events("HandOverRequested"))
                 .containsExactlyInAnyOrder(
                         "c is not ready; the operator requests a hand-over to d",
@@ -105,10 +105,10 @@ class PreferAndCordonTest {
 
     @Test
     void theLockStaysWhileAllMachinesAreCordonedOneAfterAnother(ApiServer server) throws Exception {
-        new TestMachines(namespace).add("c", "d");
+        new TestKubernetesNodes(namespace).add("c", "d");
         holdInZoneC("{}");
         pods.create("d", "d", Duration.ZERO);
-        await().atMost(SOON).until(() -> namespace.status(LOCK).orElseThrow().candidates() == 2);
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.status(LOCK).orElseThrow().candidates() == 2);
 
         // The pause gives a hasty operator time to act. On busy cores, kubectl may start too slowly for this test.
         for (String machine : List.of("c", "d")) {
@@ -117,26 +117,26 @@ class PreferAndCordonTest {
         }
 
         await().during(Duration.ofSeconds(4))
-                .atMost(SOON)
+                .atMost(AWAIT_TIMEOUT)
                 .until(() -> pods.request("c").isEmpty());
         server.kubectl("uncordon", "d");
-        await().atMost(SOON).until(() -> pods.request("c").equals("100 d"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> pods.request("c").equals("100 d"));
     }
 
     @Test
     void aCordonMovesTheLockAndAFailedSuccessorIsNotNamedAgain(ApiServer server) throws Exception {
-        new TestMachines(namespace).add("c", "d", "e");
+        new TestKubernetesNodes(namespace).add("c", "d", "e");
         holdInZoneC("{}");
         server.kubectl("cordon", "e");
         pods.create("d", "d", Duration.ZERO);
         pods.create("e", "e", Duration.ZERO);
-        await().atMost(SOON).until(() -> namespace.status(LOCK).orElseThrow().candidates() == 3);
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.status(LOCK).orElseThrow().candidates() == 3);
 
         server.kubectl("cordon", "c");
 
-        await().atMost(SOON).until(() -> pods.request("c").equals("100 d"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> pods.request("c").equals("100 d"));
         pods.handOver("c", "c", 200);
-        assertThat(pods.firstEnd()).isEqualTo("HandedOver: its Kubernetes node was cordoned");
+        assertThat(pods.firstTermEndReason()).isEqualTo("HandedOver: its Kubernetes node was cordoned");
         assertThat(pods.events("BetterPodDidNotAcquire"))
                 .singleElement()
                 .asString()
@@ -145,6 +145,6 @@ class PreferAndCordonTest {
 
         server.kubectl("uncordon", "e");
 
-        await().atMost(SOON).until(() -> pods.request("c").equals("200 e"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> pods.request("c").equals("200 e"));
     }
 }

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -40,7 +40,7 @@ class PreviousInstallationTest {
 
     @BeforeAll
     void leaveRedisNodesAndALock() {
-        server = RealApiServer.another();
+        server = RealApiServer.startSecondServer();
         TestNamespace.create(server.client(), Chart.NAMESPACE).createNodeSet("cluster", "{}");
         team = TestNamespace.create(server.client(), "team");
         team.createLockOnCluster("web", "{}");
@@ -58,7 +58,7 @@ class PreviousInstallationTest {
     @BeforeEach
     void startPod() {
         team.pods().create("app-1", "10.1.1.1", "web");
-        team.pods().noteNodeSets("app-1", "web=cluster");
+        team.pods().annotateNodeSets("app-1", "web=cluster");
     }
 
     @AfterEach
@@ -87,7 +87,7 @@ class PreviousInstallationTest {
                 .hasMessageContaining("pod team/app-1 still uses the Redis nodes")
                 .hasMessageContaining("install Holdfast in namespace holdfast-system");
 
-        team.pods().noteNodeSets("app-1", "web=own");
+        team.pods().annotateNodeSets("app-1", "web=own");
 
         assertThat(helmInstall("elsewhere")).isEqualTo("pending-install");
     }
@@ -115,15 +115,15 @@ class PreviousInstallationTest {
         server.client().resource(old).updateStatus();
         try (OperatorApp operator = operatorIn("moved")) {
             operator.start();
-            await().atMost(SOON).until(() -> operator.notReadyReasons().toString(), it -> it.contains("pod team/app-1"));
+            await().atMost(AWAIT_TIMEOUT).until(() -> operator.notReadyReasons().toString(), it -> it.contains("pod team/app-1"));
             assertThat(operator.isLeading()).isFalse();
 
             deletePod();
 
-            await().atMost(SOON).until(operator::isLeading);
+            await().atMost(AWAIT_TIMEOUT).until(operator::isLeading);
             assertThat(operator.notReadyReasons().toString()).doesNotContain("team/app-1");
             // From now on, the old set stops no replica.
-            await().atMost(SOON)
+            await().atMost(AWAIT_TIMEOUT)
                     .until(() ->
                             !Capacity.isShownBy(server.client().resource(old).get()));
         }
@@ -136,7 +136,7 @@ class PreviousInstallationTest {
         try (OperatorApp operator = operatorIn("new")) {
             operator.start();
 
-            await().atMost(SOON).until(operator::isLeading);
+            await().atMost(AWAIT_TIMEOUT).until(operator::isLeading);
         }
     }
 

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static java.time.Duration.ofSeconds;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -81,7 +81,7 @@ class QuarantineBoundsTest {
     /** With the lock {@code payments}, whose lease is a second. */
     private void start() throws IOException {
         startLeader();
-        await().atMost(SOON).until(() -> operator.exists(Secret.class, NODES));
+        await().atMost(AWAIT_TIMEOUT).until(() -> operator.exists(Secret.class, NODES));
         for (int slot = 0; slot < 3; slot++) {
             redis.start("holdfast-cluster-" + slot);
         }
@@ -151,7 +151,7 @@ class QuarantineBoundsTest {
     private LockFile apply(String lock, String spec) {
         String before = shop.configuration(lock);
         shop.createLockOnCluster(lock, spec);
-        await().atMost(SOON).until(() -> shop.configuration(lock), now -> now != null && !now.equals(before));
+        await().atMost(AWAIT_TIMEOUT).until(() -> shop.configuration(lock), now -> now != null && !now.equals(before));
         return file(lock);
     }
 
@@ -167,7 +167,7 @@ class QuarantineBoundsTest {
                 .withName(lock)
                 .delete();
         await().during(ofSeconds(1))
-                .atMost(SOON)
+                .atMost(AWAIT_TIMEOUT)
                 .until(() -> server.client()
                         .secrets()
                         .inNamespace(shop.name())
@@ -187,7 +187,7 @@ class QuarantineBoundsTest {
                     .patch(
                             PatchContext.of(PatchType.JSON_MERGE),
                             "{\"metadata\":{\"annotations\":{\"holdfast.dev/test\":\"" + UUID.randomUUID() + "\"}}}");
-            await().atMost(SOON).until(() -> !early.equals(before));
+            await().atMost(AWAIT_TIMEOUT).until(() -> !early.equals(before));
         }
         return read();
     }
@@ -202,11 +202,11 @@ class QuarantineBoundsTest {
     }
 
     private void awaitBound(Duration wanted) {
-        await().atMost(SOON).pollInSameThread().until(this::bound, wanted::equals);
+        await().atMost(AWAIT_TIMEOUT).pollInSameThread().until(this::bound, wanted::equals);
     }
 
     private void edit(TestNamespace namespace, String name, Consumer<Secret> change) {
-        await().atMost(SOON).ignoreExceptions().until(() -> {
+        await().atMost(AWAIT_TIMEOUT).ignoreExceptions().until(() -> {
             Secret secret = requireNonNull(namespace.secret(name));
             change.accept(secret);
             return server.client().resource(secret).update() != null;
@@ -272,7 +272,7 @@ class QuarantineBoundsTest {
         assertThat(read()).isEqualTo(ofSeconds(3));
 
         startLeader();
-        await().atMost(SOON).until(() -> file("payments").leaseDuration(), ofSeconds(1)::equals);
+        await().atMost(AWAIT_TIMEOUT).until(() -> file("payments").leaseDuration(), ofSeconds(1)::equals);
         assertThat(bound()).isEqualTo(ofSeconds(3));
     }
 
@@ -287,7 +287,7 @@ class QuarantineBoundsTest {
         assertThat(read()).isEqualTo(LONGEST);
 
         startLeader();
-        await().during(LONGEST.multipliedBy(2)).atMost(SOON).pollInSameThread().until(this::bound, LONGEST::equals);
+        await().during(LONGEST.multipliedBy(2)).atMost(AWAIT_TIMEOUT).pollInSameThread().until(this::bound, LONGEST::equals);
         shop.pods().create("newer", "10.0.0.2", "payments");
         Instant goneAt = Instant.now();
         shop.pods().delete("older");
@@ -367,10 +367,10 @@ class QuarantineBoundsTest {
         shop.pods().create("older", "10.0.0.1", "orders");
         shop.pods().killSidecar("older", 2);
 
-        await().atMost(SOON).until(() -> !file("orders").isLeaseLimitRequired());
+        await().atMost(AWAIT_TIMEOUT).until(() -> !file("orders").isLeaseLimitRequired());
         assertThat(read()).isEqualTo(LONGEST);
         shop.pods().delete("older");
-        await().during(ofSeconds(2)).atMost(SOON).until(() -> !file("orders").isLeaseLimitRequired());
+        await().during(ofSeconds(2)).atMost(AWAIT_TIMEOUT).until(() -> !file("orders").isLeaseLimitRequired());
     }
 
     @Test
@@ -395,14 +395,14 @@ class QuarantineBoundsTest {
         }
         ReconcileLoops standby = newReplica();
         standby.pollRedisAsStandby(true);
-        await().during(ofSeconds(5)).atMost(SOON).until(() -> {
+        await().during(ofSeconds(5)).atMost(AWAIT_TIMEOUT).until(() -> {
             standby.pollRedisAsStandby(true);
             return quarantines.isEmpty();
         });
 
         standby.start();
 
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> SecretStore.value(requireNonNull(operator.secret(NODES)), BOUNDS)
                         .contains("\nclock "));
         assertThat(quarantines).first().matches(lasted -> lasted.compareTo(ofSeconds(4)) > 0);
@@ -423,20 +423,20 @@ class QuarantineBoundsTest {
         // While a node is still down, the status rightly expects a quarantine twice as long. That is more than
         // 12 s, which the status rounds down. It may show that time for a moment after it lists the node as back.
         Instant doubled = lostAt.plusSeconds(11);
-        String expectedAt = await().atMost(SOON)
+        String expectedAt = await().atMost(AWAIT_TIMEOUT)
                 .until(
                         () -> operator.nodeSet("cluster").getStatus(),
                         status -> status.quorumExpectedAt() != null
                                 && Instant.parse(status.quorumExpectedAt()).isBefore(doubled)
                                 && status.nodes().stream().allMatch(node -> node.state() == State.Quarantined))
                 .quorumExpectedAt();
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(
                         () -> shop.lockCondition("payments", "Ready").getMessage(),
                         message -> message.contains("a quorum is expected after the quarantine, at "));
         assertThat(leaders.getFirst().lacksQuorum()).isTrue();
         shop.awaitLock("payments", "Ready", "Ready");
-        await().atMost(SOON).until(() -> !leaders.getFirst().lacksQuorum());
+        await().atMost(AWAIT_TIMEOUT).until(() -> !leaders.getFirst().lacksQuorum());
 
         assertThat(Instant.now()).isAfter(Instant.parse(expectedAt)).isAfter(lostAt.plusSeconds(6));
         assertThat(SecretStore.value(requireNonNull(operator.secret(NODES)), BOUNDS))

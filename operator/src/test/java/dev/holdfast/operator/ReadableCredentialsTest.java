@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -55,7 +55,7 @@ class ReadableCredentialsTest {
         chart.install(server.client());
         namespace.apply(ROLE);
         // The API server loads a policy with a delay.
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThatThrownBy(() -> asAuthor()
                                 .createNodeSet("probe-" + System.nanoTime(), external("mine:6379", "postgres")))
                         .hasMessageContaining(REFUSAL));
@@ -117,12 +117,12 @@ class ReadableCredentialsTest {
                 .hasMessageContaining("the right to create Services");
 
         allowToCreate("''", "services");
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThatThrownBy(() -> asAuthor().createNodeSet("open", run("redis", "redis")))
                         .hasMessageContaining("the right to create NetworkPolicies"));
 
         allowToCreate("networking.k8s.io", "networkpolicies");
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .ignoreExceptions()
                 .untilAsserted(() -> asAuthor().createNodeSet("open", run("redis", "redis")));
     }

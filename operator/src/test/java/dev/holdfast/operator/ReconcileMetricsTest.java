@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -56,16 +56,16 @@ class ReconcileMetricsTest {
                         .inNamespace(namespace)
                         .create();
             }
-            await().atMost(SOON).untilAsserted(() -> assertThat(queued()).isEqualTo(3));
+            await().atMost(AWAIT_TIMEOUT).untilAsserted(() -> assertThat(queued()).isEqualTo(3));
 
             // When
             client.secrets().inNamespace(namespace).withName("deleted").delete();
-            await().atMost(SOON)
+            await().atMost(AWAIT_TIMEOUT)
                     .until(() -> registry.find("operator.sdk.events.delete").counter() != null);
             reconciler.gate.complete(null);
 
             // Then
-            await().atMost(SOON).untilAsserted(() -> assertThat(queued()).isZero());
+            await().atMost(AWAIT_TIMEOUT).untilAsserted(() -> assertThat(queued()).isZero());
         } finally {
             reconciler.gate.complete(null);
             operator.stop();

@@ -75,7 +75,7 @@ class RefusedWorkloadsTest {
 
     @Test
     void aWorkloadWithoutLocksCountsOnlyIfHoldfastRefusedItsPod() {
-        RefusedWorkload.create(namespace, "ReplicaSet", "holdfast-foreign", "", RefusedWorkload.QUOTA);
+        RefusedWorkload.create(namespace, "ReplicaSet", "holdfast-foreign", "", RefusedWorkload.QUOTA_MESSAGE);
         RefusedWorkload.create(
                 namespace, "ReplicaSet", "webhook", "", "admission webhook \"inject.holdfast.dev\" denied the request");
         RefusedWorkload.create(

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -65,7 +65,7 @@ class ReleasedObjectsTest {
         Map<String, String> passwords = passwords();
         FakeNodes nodes = new FakeNodes(_ -> "");
 
-        try (var _ = Loops.start(server, namespace, nodes)) {
+        try (var _ = TestReconcileLoops.start(server, namespace, nodes)) {
             for (RedisNodeSet set : namespace.list(RedisNodeSet.class)) {
                 awaitReconciled(set.getMetadata().getName());
             }
@@ -106,8 +106,8 @@ class ReleasedObjectsTest {
     }
 
     private void awaitReconciled(String set) {
-        await().atMost(SOON).until(() -> namespace.nodeSet(set).getStatus().observedGeneration() > 0);
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.nodeSet(set).getStatus().observedGeneration() > 0);
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(
                         () -> assertThat(namespace.nodeSet(set).getStatus().conditions())
                                 .as(set)
@@ -133,7 +133,7 @@ class ReleasedObjectsTest {
                 .toList();
         List<Turn> ended =
                 history(stored).stream().filter(turn -> turn.ended() != null).toList();
-        await().atMost(SOON).untilAsserted(() -> {
+        await().atMost(AWAIT_TIMEOUT).untilAsserted(() -> {
             assertThat(namespace.lock(name).getStatus().observedGeneration())
                     .as(name)
                     .isPositive();

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -40,11 +40,11 @@ class ReplicasTest {
         chart.install(server.client());
         one = OperatorProcess.start(server, directory, "holdfast-operator-1");
         await().atMost(TAKE_OVER)
-                .untilAsserted(() -> assertThat(one.leads()).as(one.log()).isTrue());
+                .untilAsserted(() -> assertThat(one.isLeader()).as(one.log()).isTrue());
         two = OperatorProcess.start(server, directory, "holdfast-operator-2");
         await().atMost(TAKE_OVER)
                 .untilAsserted(
-                        () -> assertThat(two.answers("/readyz")).as(two.log()).isTrue());
+                        () -> assertThat(two.probeSucceeds("/readyz")).as(two.log()).isTrue());
     }
 
     @AfterEach
@@ -56,14 +56,14 @@ class ReplicasTest {
 
     @Test
     void bothServeTheWebhookAndOneReconciles() throws Exception {
-        assertThat(two.leads()).isFalse();
+        assertThat(two.isLeader()).isFalse();
         for (OperatorProcess replica : List.of(one, two)) {
-            assertThat(replica.answers("/livez")).isTrue();
-            assertThat(replica.answers("/readyz")).isTrue();
+            assertThat(replica.probeSucceeds("/livez")).isTrue();
+            assertThat(replica.probeSucceeds("/readyz")).isTrue();
             assertThat(new HttpsClient(
                                     replica.webhookPort(),
                                     "holdfast-webhook." + Chart.NAMESPACE + ".svc",
-                                    Webhooks.authority(server))
+                                    Webhooks.caBundle(server))
                             .post("/mutate", "application/json", "{}")
                             .body())
                     .contains("AdmissionReview");
@@ -80,7 +80,7 @@ class ReplicasTest {
         assertThatTheServiceMovesWhileThisLeads(namespace, before);
 
         await().atMost(TAKE_OVER)
-                .untilAsserted(() -> assertThat(two.leads()).as(two.log()).isTrue());
+                .untilAsserted(() -> assertThat(two.isLeader()).as(two.log()).isTrue());
 
         assertThatLocksAreReconciled();
         assertThat(identity(server.client())).isNotEqualTo(before).startsWith("holdfast-operator-2_");
@@ -97,7 +97,7 @@ class ReplicasTest {
         one.signal("CONT");
 
         namespace.awaitHolder("payments", "app-2:200"); // Only a leader writes the status.
-        await().atMost(SOON).until(() -> namespace.endpoints("payments"), List.of("10.1.1.2")::equals);
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.endpoints("payments"), List.of("10.1.1.2")::equals);
         assertThat(identity(server.client())).isEqualTo(before);
         assertThat(one.log()).doesNotContain("stopped reconciling");
     }
@@ -107,17 +107,17 @@ class ReplicasTest {
         namespace.createLock("payments", "{nodeSet: absent, exposure: {service: {ports: [{port: 80}]}}}");
         namespace.pods().create("app-1", "10.1.1.1", "payments");
         namespace.pods().create("app-2", "10.1.1.2", "payments");
-        namespace.pods().hold("app-1", "payments", 100);
+        namespace.pods().reportHeld("app-1", "payments", 100);
         namespace.awaitHolder("payments", "app-1:100");
-        await().atMost(SOON).until(() -> namespace.endpoints("payments"), List.of("10.1.1.1")::equals);
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.endpoints("payments"), List.of("10.1.1.1")::equals);
         return namespace;
     }
 
     private void assertThatTheServiceMovesWhileThisLeads(TestNamespace namespace, String leader) {
-        namespace.pods().hold("app-2", "payments", 200);
+        namespace.pods().reportHeld("app-2", "payments", 200);
 
-        await().atMost(SOON).until(() -> namespace.endpoints("payments"), List.of("10.1.1.2")::equals);
-        await().atMost(SOON).until(() -> namespace.pods().labelled("payments"), List.of("app-2")::equals);
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.endpoints("payments"), List.of("10.1.1.2")::equals);
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.pods().podsWithHolderLabel("payments"), List.of("app-2")::equals);
         assertThat(namespace.pods().condition("app-1", "payments").getReason()).isEqualTo("Superseded");
         assertThat(identity(server.client()))
                 .as("the lease has not expired yet")
@@ -134,7 +134,7 @@ class ReplicasTest {
         if (!left.getHolderIdentity().startsWith("holdfast-operator-2_")) {
             assertThat(left.getLeaseDurationSeconds()).as(one.log()).isEqualTo(1);
         }
-        await().atMost(TAKE_OVER).until(two::leads);
+        await().atMost(TAKE_OVER).until(two::isLeader);
         assertThatLocksAreReconciled();
     }
 
@@ -148,7 +148,7 @@ class ReplicasTest {
         try (OperatorProcess again = OperatorProcess.start(server, directory, "holdfast-operator-1")) {
             await().atMost(TAKE_OVER)
                     .untilAsserted(
-                            () -> assertThat(again.leads()).as(again.log()).isTrue());
+                            () -> assertThat(again.isLeader()).as(again.log()).isTrue());
             assertThat(identity(server.client())).isNotEqualTo(before).startsWith("holdfast-operator-1_");
             assertThatLocksAreReconciled();
         }
@@ -164,19 +164,19 @@ class ReplicasTest {
             return damaged;
         });
         // It reads the lease every 2 to 4.4 s.
-        await().during(Duration.ofSeconds(6)).atMost(SOON).until(() -> !two.leads());
+        await().during(Duration.ofSeconds(6)).atMost(AWAIT_TIMEOUT).until(() -> !two.isLeader());
 
         lease.delete();
 
         await().atMost(TAKE_OVER)
-                .untilAsserted(() -> assertThat(two.leads()).as(two.log()).isTrue());
+                .untilAsserted(() -> assertThat(two.isLeader()).as(two.log()).isTrue());
         assertThatLocksAreReconciled();
     }
 
     private void assertThatLocksAreReconciled() {
         TestNamespace namespace = TestNamespace.create(server.client());
         namespace.createLock("payments", "{nodeSet: absent}");
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> namespace.lockCondition("payments", "Ready").getReason(), "NodeSetMissing"::equals);
     }
 

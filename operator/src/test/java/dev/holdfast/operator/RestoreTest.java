@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -68,7 +68,7 @@ class RestoreTest {
     @Test
     void aCopyGetsItsOwnEndpointsAndSecrets() {
         TestNamespace original = TestNamespace.create(server.client());
-        try (Loops _ = Loops.start(server, original)) {
+        try (TestReconcileLoops _ = TestReconcileLoops.start(server, original)) {
             holdPayments(original);
         }
         restore(Stream.concat(
@@ -84,13 +84,13 @@ class RestoreTest {
                 """.formatted(LOCK_LABELS));
         assertThat(namespace.endpoints("payments")).containsExactlyInAnyOrder("10.1.1.1", "fd00::1");
 
-        try (Loops _ = Loops.start(server, namespace)) {
-            await().atMost(SOON).until(() -> namespace.endpoints("payments"), List::isEmpty);
+        try (TestReconcileLoops _ = TestReconcileLoops.start(server, namespace)) {
+            await().atMost(AWAIT_TIMEOUT).until(() -> namespace.endpoints("payments"), List::isEmpty);
             server.grantAdoption(() -> namespace.nodeSetCondition("default", "Ready"));
-            await().atMost(SOON)
+            await().atMost(AWAIT_TIMEOUT)
                     .until(() -> !value(namespace, "credentials", "password")
                             .equals(value(original, "credentials", "password")));
-            await().atMost(SOON)
+            await().atMost(AWAIT_TIMEOUT)
                     .until(() -> namespace.list(StatefulSet.class).stream()
                             .allMatch(node -> node.hasOwnerReferenceFor(namespace.nodeSet("default"))));
             namespace.bringUpNodes();
@@ -98,7 +98,7 @@ class RestoreTest {
             namespace.awaitLock("payments", "Ready", "Ready");
             namespace.createLock("payments", "{exposure: {service: {ports: [{port: 81}]}}}");
 
-            await().atMost(SOON)
+            await().atMost(AWAIT_TIMEOUT)
                     .untilAsserted(() -> assertThat(
                                     get(Service.class, "payments").getSpec().getPorts())
                             .extracting("port")
@@ -121,7 +121,7 @@ class RestoreTest {
     @ParameterizedTest
     @ValueSource(strings = {"null", "\"true\""})
     void objectsThatOnlyLostTheirOwnerKeepTheirContent(String label) {
-        try (Loops _ = Loops.start(server, namespace)) {
+        try (TestReconcileLoops _ = TestReconcileLoops.start(server, namespace)) {
             holdPayments(namespace);
         }
         List<Object> before = content();
@@ -133,7 +133,7 @@ class RestoreTest {
                                 "{\"metadata\":{\"ownerReferences\":null,\"labels\":{\"" + Labels.NO_BACKUP + "\":"
                                         + label + "}}}"));
 
-        try (Loops _ = Loops.start(server, namespace)) {
+        try (TestReconcileLoops _ = TestReconcileLoops.start(server, namespace)) {
             server.grantAdoption(() -> namespace.nodeSetCondition("default", "UpToDate"));
             server.grantAdoption(() -> namespace.lockCondition("payments", "Ready"));
             awaitOwnersAndLabels();
@@ -156,9 +156,9 @@ class RestoreTest {
         namespace.createLock("payments", "{}");
         namespace.pods().create("app-1", "10.1.1.1", "payments");
 
-        try (Loops _ = Loops.start(server, namespace)) {
+        try (TestReconcileLoops _ = TestReconcileLoops.start(server, namespace)) {
             namespace.bringUpNodes();
-            await().atMost(SOON)
+            await().atMost(AWAIT_TIMEOUT)
                     .untilAsserted(() -> assertThat(
                                     namespace.lockCondition("payments", "Ready").getMessage())
                             .contains("from a backup: app-1;"));
@@ -179,12 +179,12 @@ class RestoreTest {
         restoreFile("{\"namespace\":\"" + namespace.name()
                 + "\",\"nodeSet\":{\"uid\":\"old\",\"maxLeaseDuration\":\"1s\"}}");
 
-        try (Loops _ = Loops.start(server, namespace, server.operatorConfig(Chart.NAMESPACE), new NoEvents("pods"))) {
+        try (TestReconcileLoops _ = TestReconcileLoops.start(server, namespace, server.operatorConfig(Chart.NAMESPACE), new WatchEventDropper("pods"))) {
             namespace.pods().create("app-1", "10.1.1.1", "payments");
             namespace.createLock("payments", "{}");
             namespace.bringUpNodes();
 
-            await().atMost(SOON)
+            await().atMost(AWAIT_TIMEOUT)
                     .untilAsserted(() -> assertThat(
                                     namespace.lockCondition("payments", "Ready").getMessage())
                             .contains("from a backup: app-1;"));
@@ -203,11 +203,11 @@ class RestoreTest {
         namespace.apply(service.formatted("mine", LOCK_LABELS));
         namespace.apply(service.formatted("payments", LOCK_LABELS.replace("payments", "reports")));
 
-        try (Loops _ = Loops.start(server, namespace)) {
+        try (TestReconcileLoops _ = TestReconcileLoops.start(server, namespace)) {
             namespace.createLock("payments", "{exposure: {service: {ports: [{port: 80}]}}}");
             namespace.bringUpNodes();
 
-            await().atMost(SOON)
+            await().atMost(AWAIT_TIMEOUT)
                     .untilAsserted(() -> assertThat(
                                     namespace.lockCondition("payments", "Ready").getMessage())
                             .contains("a lock that clusters share", "Service refused"));
@@ -219,7 +219,7 @@ class RestoreTest {
     @Test
     void noNodeGetsARestoredVolumeAndBackupsLeaveOutItsOwn() {
         namespace.apply(CLAIM);
-        try (Loops _ = Loops.start(server, namespace)) {
+        try (TestReconcileLoops _ = TestReconcileLoops.start(server, namespace)) {
             namespace.createNodeSet("default", "{nodes: 1, storage: {size: 1Gi}}");
 
             namespace.awaitNodeSet("default", "Ready", "ObjectRefused");
@@ -240,7 +240,7 @@ class RestoreTest {
             pod.getMetadata().getLabels().putAll(Labels.ofNode("default", 0));
             server.client().resource(pod).create();
 
-            await().atMost(SOON)
+            await().atMost(AWAIT_TIMEOUT)
                     .until(() ->
                             Labels.isExcludedFromBackups(get(PersistentVolumeClaim.class, "data-holdfast-default-0-0"))
                                     && Labels.isExcludedFromBackups(get(Pod.class, "holdfast-default-0-0")));
@@ -252,16 +252,16 @@ class RestoreTest {
     /** It has other passwords, and its replacement would wait for the votes of the others. */
     @Test
     void aPodOfAnEarlierSetIsNotReady() {
-        try (Loops _ = Loops.start(server, namespace)) {
+        try (TestReconcileLoops _ = TestReconcileLoops.start(server, namespace)) {
             namespace.createNodeSet("default", "{}");
-            await().atMost(SOON).until(() -> namespace.exists(StatefulSet.class, "holdfast-default-0"));
+            await().atMost(AWAIT_TIMEOUT).until(() -> namespace.exists(StatefulSet.class, "holdfast-default-0"));
             server.client()
                     .resource(namespace.outdatedPodOf("holdfast-default-0"))
                     .create();
 
             namespace.makeOutdated("holdfast-default-0");
 
-            await().atMost(SOON).until(() -> namespace.votes("holdfast-default-0"), "False"::equals);
+            await().atMost(AWAIT_TIMEOUT).until(() -> namespace.votingCondition("holdfast-default-0"), "False"::equals);
         }
     }
 
@@ -271,7 +271,7 @@ class RestoreTest {
         in.bringUpNodes();
         in.awaitLock("payments", "Ready", "Ready");
         in.pods().create("app-1", "10.1.1.1", "payments");
-        in.pods().hold("app-1", "payments", 100);
+        in.pods().reportHeld("app-1", "payments", 100);
         in.awaitHolder("payments", "app-1:100");
         assertThat(in.endpoints("payments")).containsExactly("10.1.1.1");
     }
@@ -315,7 +315,7 @@ class RestoreTest {
     }
 
     private void awaitOwnersAndLabels() {
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThat(owned(namespace))
                         .allMatch(Labels::isExcludedFromBackups)
                         .allMatch(object ->

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.awaitility.Awaitility.await;
@@ -37,14 +37,14 @@ class RightsTest {
     private static final String NO_OBJECT = "";
 
     /** Rights that the API server checks as part of another request. */
-    private static final Map<Right, String> CHECKED_BY_THE_API_SERVER = Map.of(
-            new Right("update", "holdfast.dev", "distributedlocks/finalizers"),
+    private static final Map<RbacPermission, String> CHECKED_BY_THE_API_SERVER = Map.of(
+            new RbacPermission("update", "holdfast.dev", "distributedlocks/finalizers"),
             "when an owner reference blocks the deletion of a lock",
-            new Right("update", "holdfast.dev", "redisnodesets/finalizers"),
+            new RbacPermission("update", "holdfast.dev", "redisnodesets/finalizers"),
             "when an owner reference blocks the deletion of a node set",
-            new Right("create", "discovery.k8s.io", "endpointslices/restricted"),
+            new RbacPermission("create", "discovery.k8s.io", "endpointslices/restricted"),
             "when OpenShift checks the addresses of an EndpointSlice",
-            new Right("report", "holdfast.dev", "podconditions"),
+            new RbacPermission("report", "holdfast.dev", "podconditions"),
             "when the role of sidecars is bound");
 
     @Test
@@ -56,7 +56,7 @@ class RightsTest {
                 OperatorApp replica =
                         new OperatorApp(Replicas.withClusterRedis(Set.of()), account.client(), nodes(redis))) {
             replica.start();
-            await().atMost(SOON).until(() -> replica.notReadyReasons().isEmpty());
+            await().atMost(AWAIT_TIMEOUT).until(() -> replica.notReadyReasons().isEmpty());
             Scenario.run(server, TestNamespace.create(server.client()), replica, redis);
 
             assertThat(account.calls()).noneMatch(call -> call.status() == FORBIDDEN);
@@ -73,13 +73,13 @@ class RightsTest {
     private static void askForOwnNodes(ApiServer server, TestNamespace namespace) throws Exception {
         server.kubectl("label", "namespace", namespace.name(), "holdfast.dev/nodes=own");
         // The policies see the label with a delay.
-        await().atMost(SOON).ignoreExceptions().untilAsserted(() -> namespace.apply("""
+        await().atMost(AWAIT_TIMEOUT).ignoreExceptions().untilAsserted(() -> namespace.apply("""
                 apiVersion: holdfast.dev/v1alpha1
                 kind: DistributedLock
                 metadata: {name: bound, labels: {holdfast.dev/nodes: own}}
                 spec: {nodeSet: own}
                 """));
-        await().atMost(SOON).until(() -> namespace.nodeSet("own") != null);
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.nodeSet("own") != null);
     }
 
     private static void damageTheCertificate(ApiServer server) {
@@ -94,11 +94,11 @@ class RightsTest {
     }
 
     /** The rights of a Role or ClusterRole that no call in the namespace needed. */
-    private static Set<Right> unused(Chart chart, String role, List<ApiCall> calls, String namespace) {
-        Set<Right> rights = chart.rightsOf(role);
+    private static Set<RbacPermission> unused(Chart chart, String role, List<ApiCall> calls, String namespace) {
+        Set<RbacPermission> rights = chart.rightsOf(role);
         calls.stream()
                 .filter(call -> call.namespace().equals(namespace))
-                .flatMap(Right::neededFor)
+                .flatMap(RbacPermission::neededFor)
                 .forEach(rights::remove);
         return rights;
     }
@@ -114,7 +114,7 @@ class RightsTest {
                 ClusterRedis redis = new ClusterRedis(server.client(), Chart.NAMESPACE)) {
             try (OperatorApp first = new OperatorApp(config, account.client(), nodes(redis))) {
                 first.start();
-                await().atMost(SOON).until(() -> first.notReadyReasons().isEmpty());
+                await().atMost(AWAIT_TIMEOUT).until(() -> first.notReadyReasons().isEmpty());
             }
             damageTheCertificate(server);
             // A new leader looks for refused pods at once.
@@ -122,7 +122,7 @@ class RightsTest {
             RefusedWorkload.create(watched, "Job", "nightly");
             try (OperatorApp next = new OperatorApp(config, account.client(), nodes(redis))) {
                 next.start();
-                await().atMost(SOON).until(() -> next.notReadyReasons().isEmpty());
+                await().atMost(AWAIT_TIMEOUT).until(() -> next.notReadyReasons().isEmpty());
                 other.createLock("elsewhere", "{}");
                 Scenario.run(server, watched, next, redis);
                 askForOwnNodes(server, watched);
@@ -172,18 +172,18 @@ class RightsTest {
                 ClusterRedis redis = new ClusterRedis(server.client(), Chart.NAMESPACE)) {
             try (OperatorApp first = new OperatorApp(config, account.client(), nodes(redis))) {
                 first.start();
-                await().atMost(SOON).until(() -> own.exists(Secret.class, "holdfast-cluster-nodes"));
+                await().atMost(AWAIT_TIMEOUT).until(() -> own.exists(Secret.class, "holdfast-cluster-nodes"));
                 redis.start("holdfast-cluster-0");
                 own.bringUpNodes("cluster", 1);
                 deleted.createLockOnCluster("payments", "{leaseDuration: 1s}");
                 deleted.awaitLock("payments", "Ready", "Ready");
 
                 deleted.delete();
-                await().atMost(SOON).until(() -> !users(own).contains(deleted.name()));
+                await().atMost(AWAIT_TIMEOUT).until(() -> !users(own).contains(deleted.name()));
             }
             try (OperatorApp next = new OperatorApp(config, account.client(), nodes(redis))) {
                 next.start();
-                await().atMost(SOON).until(() -> next.notReadyReasons().isEmpty());
+                await().atMost(AWAIT_TIMEOUT).until(() -> next.notReadyReasons().isEmpty());
                 kept.createLockOnCluster("payments", "{leaseDuration: 1s}");
                 kept.awaitLock("payments", "Ready", "Ready");
 
@@ -191,7 +191,7 @@ class RightsTest {
                 chart.ofKind(RoleBinding.class)
                         .forEach(binding -> server.client().resource(binding).serverSideApply());
                 deleted.createLockOnCluster("payments", "{leaseDuration: 1s}");
-                await().atMost(SOON.multipliedBy(2))
+                await().atMost(AWAIT_TIMEOUT.multipliedBy(2))
                         .untilAsserted(
                                 () -> assertThat(deleted.status("payments")).isPresent());
                 deleted.awaitLock("payments", "Ready", "Ready");
@@ -241,9 +241,9 @@ class RightsTest {
             watched.createLock(PlacedPods.LOCK, "{prefer: [{zone: a}]}");
             pods.create("a", "a", Duration.ofHours(1));
             pods.create("c", "c", Duration.ofHours(1));
-            watched.pods().hold("c", PlacedPods.LOCK, 100);
+            watched.pods().reportHeld("c", PlacedPods.LOCK, 100);
 
-            await().atMost(SOON).until(() -> pods.request("c").equals("100 a"));
+            await().atMost(AWAIT_TIMEOUT).until(() -> pods.request("c").equals("100 a"));
             assertThat(account.calls())
                     .filteredOn(call -> call.status() == FORBIDDEN)
                     .extracting(ApiCall::resource)
@@ -275,7 +275,7 @@ class RightsTest {
                 }
             }
 
-            await().atMost(SOON).until(() -> refusal(() -> bind(account, owner)) == FORBIDDEN);
+            await().atMost(AWAIT_TIMEOUT).until(() -> refusal(() -> bind(account, owner)) == FORBIDDEN);
         } finally {
             whole.uninstall(server.client());
         }

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -38,7 +38,7 @@ class RolloutWarningsTest {
         chart.install(server.client());
         namespace.createLock("probe", "{exposure: {readinessGate: Holder}}");
         // The API server loads a policy with a delay.
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> !warnings(apply("Deployment", "probe", "probe", "replicas: 3"))
                                 .isEmpty()
                         && !warnings(apply("StatefulSet", "probe", "probe", "replicas: 3"))
@@ -94,7 +94,7 @@ class RolloutWarningsTest {
 
     /** Applies again until there is a warning, because the policy sees a new lock with a delay. */
     private List<String> awaitWarnings(String kind, String name, String lock, String settings) {
-        return await().atMost(SOON)
+        return await().atMost(AWAIT_TIMEOUT)
                 .until(() -> warnings(apply(kind, name, lock, settings)), warnings -> !warnings.isEmpty());
     }
 
@@ -157,7 +157,7 @@ class RolloutWarningsTest {
         String lock = "books-" + ++cases;
         namespace.createLock(lock, spec);
         // The policy sees a new lock with a delay.
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> !warningsWithWhenHeld("Deployment", "probe-" + cases, lock, "replicas: 3")
                         .isEmpty());
 

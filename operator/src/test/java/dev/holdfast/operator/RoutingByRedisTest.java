@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -88,7 +88,7 @@ class RoutingByRedisTest {
         leader.start();
         createLockAndPods(2);
         Lease reported = acquire(engine("web-1"), WEB.withHolders(2));
-        pods.hold("web-1", "web", reported.fencingToken(), reported.slot());
+        pods.reportHeld("web-1", "web", reported.fencingToken(), reported.slot());
         CutProxy link = new CutProxy(redis.endpoint());
         started.add(link);
         Redlock silent = engine("web-2", link.endpoint());
@@ -106,7 +106,7 @@ class RoutingByRedisTest {
             assertTraffic(1, 2);
 
             standby.startReconciling();
-            await().during(ROUTE_LIFETIME).atMost(SOON).untilAsserted(() -> assertTraffic(1, 2));
+            await().during(ROUTE_LIFETIME).atMost(AWAIT_TIMEOUT).untilAsserted(() -> assertTraffic(1, 2));
         }
         assertThat(endpoints).isNotEmpty().allSatisfy(it -> assertThat(it).hasSize(2));
         assertThat(StaleClaimsTest.unreachableFor(silent)).isEmpty();
@@ -125,16 +125,16 @@ class RoutingByRedisTest {
         createLockAndPods(1);
         // The withdrawal of this false claim shows that the operator has read Redis with the password.
         Lease ended = acquire(engine("web-1"), WEB);
-        pods.acquire("web-1", "web", ended.fencingToken());
+        pods.reportAcquired("web-1", "web", ended.fencingToken());
         ended.release().get();
-        await().atMost(SOON).until(() -> pods.condition("web-1", "web").getReason(), "Superseded"::equals);
-        pods.campaign("web-1", "web");
+        await().atMost(AWAIT_TIMEOUT).until(() -> pods.condition("web-1", "web").getReason(), "Superseded"::equals);
+        pods.reportCampaigning("web-1", "web");
 
         secrets.areBroken = true;
         proxy.cut();
         Redlock silent = engine("web-2");
         Lease unreported = acquire(silent, WEB);
-        await().atMost(SOON).until(() -> leader.canRoute() && !leader.hasCurrentCaches());
+        await().atMost(AWAIT_TIMEOUT).until(() -> leader.canRoute() && !leader.hasCurrentCaches());
 
         awaitTraffic(2);
         assertThat(StaleClaimsTest.unreachableFor(silent)).isEmpty();
@@ -146,7 +146,7 @@ class RoutingByRedisTest {
 
         unreported.release().get();
         long token = acquire(engine("web-1"), WEB).fencingToken();
-        pods.acquire("web-1", "web", token);
+        pods.reportAcquired("web-1", "web", token);
         awaitTraffic(1);
         namespace.awaitHolder("web", "web-1:" + token);
         assertThat(namespace.lockCondition("web", "Ready").getStatus()).isEqualTo("True");
@@ -155,7 +155,7 @@ class RoutingByRedisTest {
         namespace.createLock("later", "{nodeSet: own, leaseDuration: 3s}");
         secrets.areBroken = false;
 
-        await().atMost(SOON).until(() -> namespace.configuration("later") != null);
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.configuration("later") != null);
         assertThat(leader.informerFailure).isNotDone();
     }
 
@@ -201,7 +201,7 @@ class RoutingByRedisTest {
                 nodes,
                 Set.of(namespace.name()),
                 new NodeSetSettings(
-                        Chart.NAMESPACE, Loops.SECRET_PROPAGATION_TIMEOUT, Optional.empty(), "", false, "sidecar"),
+                        Chart.NAMESPACE, TestReconcileLoops.SECRET_PROPAGATION_TIMEOUT, Optional.empty(), "", false, "sidecar"),
                 Map.of(),
                 Metrics.NOOP);
         started.add(loops);
@@ -213,11 +213,11 @@ class RoutingByRedisTest {
                 "web",
                 "{nodeSet: own, leaseDuration: 3s, holders: %d, exposure: {service: {ports: [{port: 80}]}}}"
                         .formatted(holders));
-        await().atMost(SOON).until(() -> namespace.configuration("web") != null);
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.configuration("web") != null);
         for (int number = 1; number <= 3; number++) {
             pods.create("web-" + number, "10.1.1." + number, "web");
-            pods.noteNodeSets("web-" + number, "web=own");
-            pods.campaign("web-" + number, "web");
+            pods.annotateNodeSets("web-" + number, "web=own");
+            pods.reportCampaigning("web-" + number, "web");
         }
     }
 
@@ -240,11 +240,11 @@ class RoutingByRedisTest {
     }
 
     private static Lease acquire(Redlock engine, Lock lock) throws InterruptedException {
-        return ((Acquired) engine.acquire(lock, SOON)).lease();
+        return ((Acquired) engine.acquire(lock, AWAIT_TIMEOUT)).lease();
     }
 
     private void awaitTraffic(int... numbers) {
-        await().atMost(SOON).untilAsserted(() -> assertTraffic(numbers));
+        await().atMost(AWAIT_TIMEOUT).untilAsserted(() -> assertTraffic(numbers));
     }
 
     /** The Service leads to exactly these pods, and only they have the holder's label. */
@@ -252,7 +252,7 @@ class RoutingByRedisTest {
         assertThat(namespace.endpoints("web"))
                 .containsExactlyInAnyOrderElementsOf(
                         IntStream.of(numbers).mapToObj(it -> "10.1.1." + it).toList());
-        assertThat(pods.labelled("web"))
+        assertThat(pods.podsWithHolderLabel("web"))
                 .containsExactlyInAnyOrderElementsOf(
                         IntStream.of(numbers).mapToObj(it -> "web-" + it).toList());
     }

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -32,8 +32,8 @@ class SchedulerTest {
     @Test
     void requiredNeverSharesAMachineAndPreferredOnlyIfItMust(ApiServer server, @TempDir Path folder) throws Exception {
         TestNamespace namespace = TestNamespace.create(server.client());
-        try (TestMachines machines = new TestMachines(namespace);
-                Loops _ = Loops.start(server, namespace)) {
+        try (TestKubernetesNodes machines = new TestKubernetesNodes(namespace);
+                TestReconcileLoops _ = TestReconcileLoops.start(server, namespace)) {
             // Without zones. By its free room alone, the large machine would get every pod.
             machines.add("large", 64, "{}");
             machines.add("small", 1, "{}");
@@ -46,7 +46,7 @@ class SchedulerTest {
             } finally {
                 scheduler.destroyForcibly().waitFor();
             }
-            await().atMost(SOON)
+            await().atMost(AWAIT_TIMEOUT)
                     .until(
                             () -> namespace
                                     .nodeSetCondition("required", "NodesSpread")
@@ -57,7 +57,7 @@ class SchedulerTest {
     }
 
     /** The machine of each node. */
-    private static List<String> schedule(TestMachines machines, String set) {
+    private static List<String> schedule(TestKubernetesNodes machines, String set) {
         return IntStream.range(0, 3)
                 .mapToObj(slot -> {
                     String node = "holdfast-" + set + '-' + slot;
@@ -65,7 +65,7 @@ class SchedulerTest {
                     pod.getSpec().setSchedulerName(SCHEDULER);
                     machines.namespace().client().resource(pod).create();
                     // Its first condition is PodScheduled, True or False.
-                    Pod decided = await().atMost(SOON)
+                    Pod decided = await().atMost(AWAIT_TIMEOUT)
                             .until(
                                     () -> machines.pod(node),
                                     it -> !it.getStatus().getConditions().isEmpty());

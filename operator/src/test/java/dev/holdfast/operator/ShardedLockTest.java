@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -28,14 +28,14 @@ class ShardedLockTest {
     private ApiServer server;
     private TestNamespace namespace;
     private TestPods pods;
-    private Loops loops;
+    private TestReconcileLoops loops;
 
     @BeforeEach
     void start(ApiServer server) {
         this.server = server;
         namespace = TestNamespace.create(server.client());
         pods = namespace.pods();
-        loops = Loops.start(server, namespace);
+        loops = TestReconcileLoops.start(server, namespace);
         namespace.createNodeSet("default", "{maxLeaseDuration: 1s}");
         namespace.bringUpNodes();
     }
@@ -50,11 +50,11 @@ class ShardedLockTest {
         createLock(4);
         pods.create("a", "10.1.1.1", LOCK);
         pods.create("b", "10.1.1.2", LOCK);
-        pods.own("a", LOCK, 4, 100, 0, 1, 2, 3);
+        pods.reportShards("a", LOCK, 4, 100, 0, 1, 2, 3);
         awaitHeldBy("a (4)");
 
         // The new owner reports before the old one.
-        pods.own("b", LOCK, 4, 200, 2, 3);
+        pods.reportShards("b", LOCK, 4, 200, 2, 3);
         awaitHeldBy("a (2), b (2)");
 
         assertThat(status().holders())
@@ -79,13 +79,13 @@ class ShardedLockTest {
                         "0 a null", "1 a null", "2 a Vanished", "3 a Vanished", "2 b PodDeleted", "3 b PodDeleted");
 
         pods.create("c", "10.1.1.3", LOCK);
-        pods.own("c", LOCK, 4, 300, 0, 1, 2, 3);
+        pods.reportShards("c", LOCK, 4, 300, 0, 1, 2, 3);
         awaitHeldBy("c (4)");
 
         assertThat(pods.condition("a", LOCK).getReason()).isEqualTo("Superseded");
         assertThat(pods.annotation("a", "shards.holdfast.dev/orders")).isEmpty();
-        assertThat(pods.labelled(LOCK)).isEmpty();
-        await().atMost(SOON)
+        assertThat(pods.podsWithHolderLabel(LOCK)).isEmpty();
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThat(namespace.list(Event.class))
                         .filteredOn(event -> event.getInvolvedObject().getName().equals(LOCK))
                         .extracting(Event::getMessage)
@@ -102,7 +102,7 @@ class ShardedLockTest {
         pods.create("released", "10.1.1.1", LOCK);
         pods.create("current", "10.1.1.2", LOCK);
         pods.report("current", LOCK, "Campaigning", "with handOverTimeout, takes part, and has none of 4 shards");
-        pods.own("released", LOCK, 4, 100, 0, 1, 2, 3);
+        pods.reportShards("released", LOCK, 4, 100, 0, 1, 2, 3);
 
         namespace.awaitLock(LOCK, "HandOverTimeoutApplied", "SidecarsIgnoreIt");
         assertThat(namespace.lockCondition(LOCK, "HandOverTimeoutApplied").getMessage())
@@ -120,12 +120,12 @@ class ShardedLockTest {
         List<String> names = List.of("a".repeat(253), "b".repeat(253));
         for (int i = 0; i < names.size(); i++) {
             pods.create(names.get(i), "10.1.1." + (i + 1), LOCK);
-            pods.own(names.get(i), LOCK, 64, 1_798_013_795_033_411L + i, all);
+            pods.reportShards(names.get(i), LOCK, 64, 1_798_013_795_033_411L + i, all);
             awaitHeldBy(names.get(i) + " (64)");
         }
 
         pods.create("c", "10.1.1.3", LOCK);
-        await().atMost(SOON).until(() -> status().candidates() == 3);
+        await().atMost(AWAIT_TIMEOUT).until(() -> status().candidates() == 3);
 
         assertThat(status().transitions()).isEqualTo(128);
         assertThat(status().history())
@@ -140,7 +140,7 @@ class ShardedLockTest {
         pods.create("a", "10.1.1.1", LOCK);
         pods.create("b", "10.1.1.2", LOCK);
         pods.create("c", "10.1.1.3", LOCK);
-        await().atMost(SOON).until(() -> ready().contains("3 pods share 2 shards"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> ready().contains("3 pods share 2 shards"));
         assertThat(namespace.lockCondition(LOCK, "Ready").getStatus()).isEqualTo("True");
 
         namespace.createLock(LOCK, "{mode: Shards, shards: 8, leaseDuration: 1s, lockDelay: 3s}");
@@ -167,12 +167,12 @@ class ShardedLockTest {
         namespace.awaitLock(LOCK, "Ready", "Ready");
         pods.create("a", "10.1.1.1", LOCK);
         namespace.createLock(LOCK, "{nodeSet: long, mode: Shards, shards: 16, leaseDuration: 10s}");
-        await().atMost(SOON).until(() -> "10s".equals(configuration().get("leaseDuration")));
+        await().atMost(AWAIT_TIMEOUT).until(() -> "10s".equals(configuration().get("leaseDuration")));
         loops.close();
         pods.delete("a");
         namespace.createLock(LOCK, "{nodeSet: long, mode: Shards, shards: 32, leaseDuration: 10s}");
 
-        loops = Loops.start(server, namespace, loops.nodes);
+        loops = TestReconcileLoops.start(server, namespace, loops.nodes);
 
         namespace.awaitLock(LOCK, "Ready", "ShardCountChanging");
         assertThat(ready()).contains("when all old leases have expired, in about 50s");
@@ -182,7 +182,7 @@ class ShardedLockTest {
     void aLockThatIsAppliedAgainKeepsTheNumberOfItsPodsAndWaitsForAnotherMode() {
         createLock(4);
         pods.create("a", "10.1.1.1", LOCK);
-        pods.own("a", LOCK, 4, 100, 0, 1, 2, 3);
+        pods.reportShards("a", LOCK, 4, 100, 0, 1, 2, 3);
         awaitHeldBy("a (4)");
         Instant nextSecond = Instant.now().plusSeconds(1);
 
@@ -193,14 +193,14 @@ class ShardedLockTest {
         assertThat(configuration().get("shards")).isEqualTo(4);
 
         // The times of objects have whole seconds.
-        await().atMost(SOON).until(() -> Instant.now().isAfter(nextSecond));
+        await().atMost(AWAIT_TIMEOUT).until(() -> Instant.now().isAfter(nextSecond));
         deleteLock();
         namespace.createLock(LOCK, "{leaseDuration: 1s}");
 
         namespace.awaitLock(LOCK, "Ready", "ModeChanging");
         assertThat(namespace.configuration(LOCK)).isNull();
         assertThat(status().holders()).isEmpty();
-        assertThat(pods.labelled(LOCK)).isEmpty();
+        assertThat(pods.podsWithHolderLabel(LOCK)).isEmpty();
 
         pods.delete("a");
 
@@ -221,11 +221,11 @@ class ShardedLockTest {
                 .client()
                 .resource(requireNonNull(namespace.secret("holdfast-orders-lock")))
                 .delete();
-        loops = Loops.start(server, namespace, loops.nodes);
+        loops = TestReconcileLoops.start(server, namespace, loops.nodes);
     }
 
     private void awaitHeldBy(String pods) {
-        await().atMost(SOON).untilAsserted(() -> assertThat(status().heldBy()).isEqualTo(pods));
+        await().atMost(AWAIT_TIMEOUT).untilAsserted(() -> assertThat(status().heldBy()).isEqualTo(pods));
     }
 
     private DistributedLockStatus status() {

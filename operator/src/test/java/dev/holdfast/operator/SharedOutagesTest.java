@@ -1,7 +1,7 @@
 package dev.holdfast.operator;
 
 import static dev.holdfast.operator.SharedInstallation.NODES;
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -77,25 +77,25 @@ class SharedOutagesTest {
     @Test
     void withoutTheOperatorLocksChangeHandsButKubernetesShowsTheOldHolder() throws Exception {
         // Given
-        a.own.apply("apiVersion: v1\nkind: ServiceAccount\nmetadata: {name: default}");
+        a.asTeam.apply("apiVersion: v1\nkind: ServiceAccount\nmetadata: {name: default}");
         a.createReadyLock("web", "{leaseDuration: 4s, exposure: {service: {ports: [{port: 80}]}}}");
-        a.run("app-1", "web", "10.1.1.1");
-        Pod second = a.run("app-2", "web", "10.1.1.2");
+        a.runPod("app-1", "web", "10.1.1.1");
+        Pod second = a.runPod("app-2", "web", "10.1.1.2");
         try (Redlock holder = a.nodes("web").open("app-1")) {
             Lease first = acquire(holder, "web");
-            a.administered.pods().hold("app-1", "web", first.fencingToken());
-            a.own.awaitHolder("web", "app-1:" + first.fencingToken());
+            a.asAdmin.pods().reportHeld("app-1", "web", first.fencingToken());
+            a.asTeam.awaitHolder("web", "app-1:" + first.fencingToken());
 
             // When
             cluster.stopOperator();
             Lease next;
             try (Redlock restarted = a.nodes("web").open("app-2");
                     PodStatusWriter status = new PodStatusWriter(server, a.name(), "default", second)) {
-                b.own.createLockOnCluster("later", SPEC);
+                b.asTeam.createLockOnCluster("later", SPEC);
                 cluster.redis.replace(NODES.getFirst());
 
                 // Then
-                await().atMost(SOON).until(() -> states(holder).contains(State.QUARANTINED));
+                await().atMost(AWAIT_TIMEOUT).until(() -> states(holder).contains(State.QUARANTINED));
                 awaitAllVotes(holder);
                 awaitRenewal(first);
                 first.close();
@@ -104,22 +104,22 @@ class SharedOutagesTest {
                 assertThat(status.patch("app-2", held("web", next)).code())
                         .as("the condition of a readiness gate")
                         .isEqualTo(200);
-                assertThat(a.own.holderOf("web")).isEqualTo("app-1:" + first.fencingToken());
-                assertThat(a.own.endpoints("web")).containsExactly("10.1.1.1");
-                assertThat(b.own.configuration("later")).isNull();
+                assertThat(a.asTeam.holderOf("web")).isEqualTo("app-1:" + first.fencingToken());
+                assertThat(a.asTeam.endpoints("web")).containsExactly("10.1.1.1");
+                assertThat(b.asTeam.configuration("later")).isNull();
                 Pod pod = b.pod("new", "payments");
-                assertThatThrownBy(() -> b.admit(pod)).hasMessageContaining("but no Holdfast sidecar");
+                assertThatThrownBy(() -> b.dryRunCreate(pod)).hasMessageContaining("but no Holdfast sidecar");
                 pod.getMetadata().getLabels().clear();
                 pod.getMetadata().getAnnotations().clear();
-                assertThat(b.admit(pod).getSpec().getInitContainers()).isEmpty();
+                assertThat(b.dryRunCreate(pod).getSpec().getInitContainers()).isEmpty();
             } finally {
                 cluster.startOperator();
             }
 
-            a.own.awaitHolder("web", "app-2:" + next.fencingToken());
-            assertThat(a.own.endpoints("web")).containsExactly("10.1.1.2");
-            b.own.awaitLock("later", "Ready", "Ready");
-            assertThat(b.admit(b.pod("new", "later")).getSpec().getInitContainers())
+            a.asTeam.awaitHolder("web", "app-2:" + next.fencingToken());
+            assertThat(a.asTeam.endpoints("web")).containsExactly("10.1.1.2");
+            b.asTeam.awaitLock("later", "Ready", "Ready");
+            assertThat(b.dryRunCreate(b.pod("new", "later")).getSpec().getInitContainers())
                     .hasSize(1);
         }
         awaitAllVotesForAll();
@@ -134,10 +134,10 @@ class SharedOutagesTest {
     @Test
     void theLossOfOneNodeStopsNoLockAndOfAMajorityAllButThoseOnOwnNodes() throws Exception {
         // Given
-        b.administered.createNodeSet("own", "{nodes: 1, maxLeaseDuration: 4s}");
-        await().atMost(SOON).until(() -> b.own.exists(Secret.class, "holdfast-own-nodes"));
+        b.asAdmin.createNodeSet("own", "{nodes: 1, maxLeaseDuration: 4s}");
+        await().atMost(AWAIT_TIMEOUT).until(() -> b.asTeam.exists(Secret.class, "holdfast-own-nodes"));
         cluster.redis.start(b.name(), "holdfast-own-0");
-        b.administered.bringUpNodes("own", 1);
+        b.asAdmin.bringUpNodes("own", 1);
         b.createReadyLock("apart", "{nodeSet: own, leaseDuration: 4s}");
         try (Redlock shared = a.nodes("payments").open("app");
                 Redlock apart = b.nodes("apart").open("app")) {
@@ -147,19 +147,19 @@ class SharedOutagesTest {
             // When one is lost
             lose(NODES.getFirst());
 
-            cluster.system.awaitNodeSet("cluster", "AllNodesVoting", "SomeDoNotVote");
+            cluster.operatorNamespace.awaitNodeSet("cluster", "AllNodesVoting", "SomeDoNotVote");
             awaitRenewal(onShared);
             acquire(shared, "another").close();
-            assertThat(a.own.lockCondition("payments", "Ready").getStatus()).isEqualTo("True");
+            assertThat(a.asTeam.lockCondition("payments", "Ready").getStatus()).isEqualTo("True");
 
             // When a majority is lost
             lose(NODES.getLast());
 
-            await().atMost(SOON).until(() -> !onShared.isHeld());
+            await().atMost(AWAIT_TIMEOUT).until(() -> !onShared.isHeld());
             assertThat(tryToAcquire(shared, "another")).isInstanceOf(NoQuorum.class);
-            a.own.awaitLock("payments", "Ready", "NoQuorum");
-            b.own.awaitLock("payments", "Ready", "NoQuorum");
-            assertThat(a.admit(a.pod("new", "payments")).getSpec().getInitContainers())
+            a.asTeam.awaitLock("payments", "Ready", "NoQuorum");
+            b.asTeam.awaitLock("payments", "Ready", "NoQuorum");
+            assertThat(a.dryRunCreate(a.pod("new", "payments")).getSpec().getInitContainers())
                     .hasSize(1);
             awaitRenewal(onOwn);
             b.createReadyLock("also-apart", "{nodeSet: own, leaseDuration: 4s}");
@@ -173,13 +173,13 @@ class SharedOutagesTest {
             assertThat(again.fencingToken()).isGreaterThan(onShared.fencingToken());
             again.close();
         }
-        cluster.system.bringUpNodes("cluster", NODES.size());
+        cluster.operatorNamespace.bringUpNodes("cluster", NODES.size());
         awaitAllVotesForAll();
     }
 
     private void lose(String node) {
         cluster.redis.kill(node);
-        cluster.system.makeUnready(node);
+        cluster.operatorNamespace.makeUnready(node);
     }
 
     @Test
@@ -196,23 +196,23 @@ class SharedOutagesTest {
             limitMemory("35mb");
 
             acquire(sidecar, "another").close();
-            cluster.system.awaitNodeSet("cluster", "CapacitySufficient", "NodesFull");
-            a.own.awaitLock("payments", "Ready", "NoQuorum");
-            assertThat(a.own.lockCondition("payments", "Ready").getMessage()).contains("namespace " + a.name());
-            assertThat(cluster.system
+            cluster.operatorNamespace.awaitNodeSet("cluster", "CapacitySufficient", "NodesFull");
+            a.asTeam.awaitLock("payments", "Ready", "NoQuorum");
+            assertThat(a.asTeam.lockCondition("payments", "Ready").getMessage()).contains("namespace " + a.name());
+            assertThat(cluster.operatorNamespace
                             .nodeSetCondition("cluster", "CapacitySufficient")
                             .getMessage())
                     .contains(a.name())
                     .doesNotContain(b.name());
             assertThat(tryToAcquire(atFault, "another")).asString().contains("out of memory");
             awaitRenewal(own);
-            assertThat(b.own.lockCondition("payments", "Ready").getStatus()).isEqualTo("True");
+            assertThat(b.asTeam.lockCondition("payments", "Ready").getStatus()).isEqualTo("True");
 
             // When the reserve is gone too
             limitMemory("30mb");
 
             assertThat(tryToAcquire(sidecar, "another")).asString().contains("out of memory");
-            b.own.awaitLock("payments", "Ready", "NoQuorum");
+            b.asTeam.awaitLock("payments", "Ready", "NoQuorum");
             awaitRenewal(lease);
             assertThat(released.release().get()).isTrue();
 
@@ -220,7 +220,7 @@ class SharedOutagesTest {
             acquire(sidecar, "report").close();
             awaitRenewal(lease);
             lease.close();
-            a.own.awaitLock("payments", "Ready", "Ready");
+            a.asTeam.awaitLock("payments", "Ready", "Ready");
         } finally {
             limitMemory("36mb");
         }
@@ -241,7 +241,7 @@ class SharedOutagesTest {
                 int at = node;
                 try (NodeLogin login = new NodeLogin(asOperator(), node)) {
                     await("the operator's lasting connection")
-                            .atMost(SOON)
+                            .atMost(AWAIT_TIMEOUT)
                             .untilAsserted(() -> assertThat((byte[]) login.call("CLIENT", "LIST"))
                                     .asString(StandardCharsets.UTF_8)
                                     .containsPattern(" age=[1-9].* cmd=info user=operator"));
@@ -253,8 +253,8 @@ class SharedOutagesTest {
             try (Redlock sidecar = b.nodes("payments").open("late")) {
                 acquire(sidecar, "late").close();
             }
-            cluster.system.awaitNodeSet("cluster", "CapacitySufficient", "TooManyConnections");
-            assertThat(cluster.system
+            cluster.operatorNamespace.awaitNodeSet("cluster", "CapacitySufficient", "TooManyConnections");
+            assertThat(cluster.operatorNamespace
                             .nodeSetCondition("cluster", "CapacitySufficient")
                             .getMessage())
                     .contains(a.name());
@@ -268,7 +268,7 @@ class SharedOutagesTest {
     void aKeyThatIsKeptOutlastsTheRestartOfOneNodeAfterAnother() throws Exception {
         Lock key = Lock.key("jobs/nightly", LEASE);
         try (Redlock job = a.nodes("payments").open("job")) {
-            assertThat(((Acquired) job.acquire(key, SOON))
+            assertThat(((Acquired) job.acquire(key, AWAIT_TIMEOUT))
                             .lease()
                             .releaseAndKeep(Duration.ofHours(1))
                             .get())
@@ -291,14 +291,14 @@ class SharedOutagesTest {
 
     @Test
     void theNodesSecretReturnsUnchangedIfItIsDeletedWhileTheOperatorIsDown() throws Exception {
-        Secret record = Objects.requireNonNull(cluster.system.secret(SharedInstallation.RECORD));
+        Secret record = Objects.requireNonNull(cluster.operatorNamespace.secret(SharedInstallation.USERS_SECRET));
         cluster.stopOperator();
 
         server.client().resource(record).delete();
         cluster.startOperator();
 
-        await().atMost(SOON).until(() -> cluster.system.exists(Secret.class, SharedInstallation.RECORD));
-        Secret restored = Objects.requireNonNull(cluster.system.secret(SharedInstallation.RECORD));
+        await().atMost(AWAIT_TIMEOUT).until(() -> cluster.operatorNamespace.exists(Secret.class, SharedInstallation.USERS_SECRET));
+        Secret restored = Objects.requireNonNull(cluster.operatorNamespace.secret(SharedInstallation.USERS_SECRET));
         // The bounds of quarantines must not return; see QuarantineBoundsTest.
         List.of(record, restored).forEach(secret -> secret.getData().remove("lease-bounds"));
         assertThat(restored.getData()).isEqualTo(record.getData());
@@ -307,7 +307,7 @@ class SharedOutagesTest {
 
     private NodeSet asOperator() {
         NodeSet set = b.nodes("payments");
-        Secret record = Objects.requireNonNull(cluster.system.secret(SharedInstallation.RECORD));
+        Secret record = Objects.requireNonNull(cluster.operatorNamespace.secret(SharedInstallation.USERS_SECRET));
         Credentials operator = new Credentials("operator", SecretStore.value(record, "operator-password"));
         Security security = new Security(() -> Optional.of(operator), Optional.empty());
         return NodeSet.managed("cluster", "any", set.nodes(), LEASE, false, security);
@@ -363,7 +363,7 @@ class SharedOutagesTest {
     }
 
     private static Lease acquire(Redlock sidecar, String lock) throws InterruptedException {
-        Acquisition acquisition = sidecar.acquire(Lock.named(lock, LEASE), SOON);
+        Acquisition acquisition = sidecar.acquire(Lock.named(lock, LEASE), AWAIT_TIMEOUT);
         assertThat(acquisition).isInstanceOf(Acquired.class);
         return ((Acquired) acquisition).lease();
     }
@@ -374,7 +374,7 @@ class SharedOutagesTest {
 
     /** A lease that has expired once is never renewed. */
     private static void awaitRenewal(Lease lease) {
-        await().atMost(SOON).until(() -> lease.renew(LEASE).get(), Renewed.class::isInstance);
+        await().atMost(AWAIT_TIMEOUT).until(() -> lease.renew(LEASE).get(), Renewed.class::isInstance);
     }
 
     private static List<State> states(Redlock sidecar) {
@@ -382,13 +382,13 @@ class SharedOutagesTest {
     }
 
     private static void awaitAllVotes(Redlock sidecar) {
-        await().atMost(SOON).until(() -> states(sidecar).stream().allMatch(State.VOTING::equals));
+        await().atMost(AWAIT_TIMEOUT).until(() -> states(sidecar).stream().allMatch(State.VOTING::equals));
     }
 
     private void awaitAllVotesForAll() {
-        await().atMost(SOON).pollInterval(Duration.ofMillis(300)).untilAsserted(() -> {
+        await().atMost(AWAIT_TIMEOUT).pollInterval(Duration.ofMillis(300)).untilAsserted(() -> {
             cluster.inspectNodes();
-            assertThat(cluster.system
+            assertThat(cluster.operatorNamespace
                             .nodeSetCondition("cluster", "AllNodesVoting")
                             .getReason())
                     .isEqualTo("AllVote");

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -52,7 +52,7 @@ class SilentConnectionsTest {
         namespace.createLock("payments", "{nodeSet: absent, exposure: {service: {ports: [{port: 80}]}}}");
         namespace.pods().create("app-1", "10.1.1.1", "payments");
         namespace.pods().create("app-2", "10.1.1.2", "payments");
-        namespace.pods().hold("app-1", "payments", 100);
+        namespace.pods().reportHeld("app-1", "payments", 100);
     }
 
     @AfterEach
@@ -70,11 +70,11 @@ class SilentConnectionsTest {
         Instant forgotten = Instant.now();
 
         proxy.forget();
-        namespace.pods().hold("app-2", "payments", 200);
+        namespace.pods().reportHeld("app-2", "payments", 200);
 
-        await().atMost(SOON).until(() -> !hasCurrentCaches(leader));
+        await().atMost(AWAIT_TIMEOUT).until(() -> !hasCurrentCaches(leader));
         awaitEndpoint("10.1.1.2");
-        await().atMost(SOON).until(() -> hasCurrentCaches(leader));
+        await().atMost(AWAIT_TIMEOUT).until(() -> hasCurrentCaches(leader));
         assertThat(leader.log()).doesNotContain("stopped reconciling");
         assertThat(server.audit().callsOfAgent(namespace.name()))
                 .filteredOn(call -> call.at().isAfter(forgotten))
@@ -91,7 +91,7 @@ class SilentConnectionsTest {
         Instant forgotten = Instant.now();
 
         proxy.forget();
-        namespace.pods().hold("app-2", "payments", 200);
+        namespace.pods().reportHeld("app-2", "payments", 200);
         awaitEndpoint("10.1.1.2");
         leader.kill();
         server.client()
@@ -100,7 +100,7 @@ class SilentConnectionsTest {
                 .withName(LeaderElection.LEASE_NAME)
                 .delete();
 
-        await().atMost(SOON).until(() -> !hasCurrentCaches(standby));
+        await().atMost(AWAIT_TIMEOUT).until(() -> !hasCurrentCaches(standby));
         await().atMost(TIMEOUT).until(standby::metrics, it -> it.contains("holdfast_operator_leading 1.0"));
         Instant led = Instant.now();
         assertThat(server.audit().callsOfAgent(namespace.name()))
@@ -110,8 +110,8 @@ class SilentConnectionsTest {
                 .extracting(ApiCall::resource)
                 .as("the watches that it has resumed before it leads")
                 .contains("distributedlocks", "pods", "services", "endpointslices");
-        await().atMost(SOON).until(() -> hasCurrentCaches(standby));
-        namespace.pods().hold("app-1", "payments", 300);
+        await().atMost(AWAIT_TIMEOUT).until(() -> hasCurrentCaches(standby));
+        namespace.pods().reportHeld("app-1", "payments", 300);
         awaitEndpoint("10.1.1.1");
     }
 
@@ -123,12 +123,12 @@ class SilentConnectionsTest {
                 .withMasterUrl("https://" + proxy.endpoint())
                 .withOnlyHttpWatches(isPlainHttp)
                 .withRequestTimeout(2000);
-        try (Loops loops = Loops.start(server, namespace, config, new Interceptor() {})) {
+        try (TestReconcileLoops loops = TestReconcileLoops.start(server, namespace, config, new Interceptor() {})) {
             awaitEndpoint("10.1.1.1");
-            await().during(Duration.ofSeconds(7)).atMost(SOON).until(loops.reconcileLoops::hasCurrentCaches);
+            await().during(Duration.ofSeconds(7)).atMost(AWAIT_TIMEOUT).until(loops.reconcileLoops::hasCurrentCaches);
 
             proxy.forget();
-            await().atMost(SOON).until(() -> !loops.reconcileLoops.canRoute());
+            await().atMost(AWAIT_TIMEOUT).until(() -> !loops.reconcileLoops.canRoute());
             assertThat(loops.reconcileLoops.hasCurrentCaches()).isFalse();
             List<Boolean> couldRoute = new CopyOnWriteArrayList<>();
             loops.reconcileLoops.threads.executor.execute(() -> couldRoute.add(loops.reconcileLoops.canRoute()));
@@ -150,7 +150,7 @@ class SilentConnectionsTest {
             }
         };
 
-        assertThatThrownBy(() -> Loops.start(server, namespace, server.operatorConfig(Chart.NAMESPACE), spoilWatches))
+        assertThatThrownBy(() -> TestReconcileLoops.start(server, namespace, server.operatorConfig(Chart.NAMESPACE), spoilWatches))
                 .hasStackTraceContaining("400 on websocket");
     }
 

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -59,9 +59,9 @@ class StaleClaimsTest {
         external = new ExternalServers(1, LEASE);
         cluster.install();
         team = cluster.a;
-        shop = team.administered;
+        shop = team.asAdmin;
         pods = shop.pods();
-        team.own.apply("apiVersion: v1\nkind: ServiceAccount\nmetadata: {name: default}");
+        team.asTeam.apply("apiVersion: v1\nkind: ServiceAccount\nmetadata: {name: default}");
         shop.createNodeSet(
                 "old",
                 "{maxLeaseDuration: 3s, external: {endpoints: ['%s']}}"
@@ -86,15 +86,15 @@ class StaleClaimsTest {
         run("jobs-1", "jobs", "10.1.1.3");
         Lock web = Lock.named("web", LEASE);
         Lease first = acquire(engine(team.nodes("web"), "web-1"), web);
-        pods.acquire("web-1", "web", first.fencingToken());
-        pods.campaign("web-2", "web");
-        pods.campaign("web-3", "web");
+        pods.reportAcquired("web-1", "web", first.fencingToken());
+        pods.reportCampaigning("web-2", "web");
+        pods.reportCampaigning("web-3", "web");
         Redlock owner = engine(team.nodes("jobs"), "jobs-1");
         Lease kept = acquire(owner, Lock.named("jobs", LEASE).shard(0));
         Lease lost = acquire(owner, Lock.named("jobs", LEASE).shard(1));
         reportShards("jobs-1", "jobs", kept, lost);
-        await().atMost(SOON).until(() -> shop.endpoints("web"), List.of("10.1.1.1")::equals);
-        await().atMost(SOON).until(() -> tokens("jobs").size() == 2);
+        await().atMost(AWAIT_TIMEOUT).until(() -> shop.endpoints("web"), List.of("10.1.1.1")::equals);
+        await().atMost(AWAIT_TIMEOUT).until(() -> tokens("jobs").size() == 2);
 
         assertThat(first.release().get()).isTrue();
         assertThat(lost.release().get()).isTrue();
@@ -107,20 +107,20 @@ class StaleClaimsTest {
         assertThat(unreachableFor(silent)).isEmpty();
         String follows = CandidateReport.campaigning(Optional.of("web-2")).conditionMessage();
         pods.report("web-3", "web", "Campaigning", follows);
-        await().atMost(SOON).until(() -> unreachableFor(silent), Set.of("web")::equals);
+        await().atMost(AWAIT_TIMEOUT).until(() -> unreachableFor(silent), Set.of("web")::equals);
         assertThat(shop.status("jobs").orElseThrow().degradedPods()).containsExactly("jobs-1");
         assertThat(shop.status("web").orElseThrow().degradedPods()).containsExactly("web-1", "web-2");
         Runnable areWithdrawn = () -> {
             assertThat(shop.holderOf("web")).isEmpty();
             assertThat(shop.endpoints("web")).isEmpty();
-            assertThat(pods.labelled("web")).isEmpty();
+            assertThat(pods.podsWithHolderLabel("web")).isEmpty();
             assertThat(pods.condition("web-1", "web").getStatus()).isEqualTo("False");
             assertThat(pods.conditionOfType("web-1", "Ready").getStatus()).isEqualTo("False");
             assertThat(tokens("jobs")).containsExactly(kept.fencingToken());
             assertThat(pods.condition("jobs-1", "jobs").getStatus()).isEqualTo("True");
         };
         areWithdrawn.run();
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThat(shop.list(Event.class))
                         .filteredOn(event -> event.getReason().equals("PodNotReporting"))
                         .extracting(event -> event.getType() + ": " + event.getMessage())
@@ -131,17 +131,17 @@ class StaleClaimsTest {
         List<String> versions = versions("web", "jobs");
         cluster.stopOperator();
         cluster.startOperator();
-        await().during(LEASE.multipliedBy(2)).atMost(SOON).until(() -> versions("web", "jobs"), versions::equals);
+        await().during(LEASE.multipliedBy(2)).atMost(AWAIT_TIMEOUT).until(() -> versions("web", "jobs"), versions::equals);
         areWithdrawn.run();
 
-        pods.campaign("web-1", "web");
-        pods.acquire("web-2", "web", second.fencingToken());
+        pods.reportCampaigning("web-1", "web");
+        pods.reportAcquired("web-2", "web", second.fencingToken());
         reportShards("jobs-1", "jobs", kept);
 
-        await().atMost(SOON).until(() -> shop.endpoints("web"), List.of("10.1.1.2")::equals);
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT).until(() -> shop.endpoints("web"), List.of("10.1.1.2")::equals);
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> degraded("web").isEmpty() && degraded("jobs").isEmpty());
-        await().atMost(SOON).until(() -> unreachableFor(silent), Set.of()::equals);
+        await().atMost(AWAIT_TIMEOUT).until(() -> unreachableFor(silent), Set.of()::equals);
         assertThat(shop.status("web").orElseThrow().degradedPods()).isNull();
     }
 
@@ -158,10 +158,10 @@ class StaleClaimsTest {
                 NodeSet.Security.none());
         for (String lock : locks) {
             shop.createLock(lock, "{nodeSet: old, leaseDuration: 3s}");
-            await().atMost(SOON).until(() -> shop.configuration(lock) != null);
+            await().atMost(AWAIT_TIMEOUT).until(() -> shop.configuration(lock) != null);
             run(lock + "-1", lock, "10.1.2." + (leases.size() + 1));
             leases.add(acquire(engine(old, lock + "-1"), Lock.named(lock, LEASE)));
-            pods.acquire(lock + "-1", lock, leases.getLast().fencingToken());
+            pods.reportAcquired(lock + "-1", lock, leases.getLast().fencingToken());
             team.delete(DistributedLock.class, lock);
         }
         team.delete(Secret.class, PodContract.lockObject("without-file"));
@@ -189,21 +189,21 @@ class StaleClaimsTest {
                 engine(team.nodes("batch"), "batch-1"),
                 Lock.named("batch", LEASE).shard(0));
         reportShards("batch-1", "batch", shard);
-        await().atMost(SOON).until(() -> tokens("batch").size() == 1);
-        team.change(DistributedLock.class, "batch", "{\"spec\":{\"suspend\":true}}");
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT).until(() -> tokens("batch").size() == 1);
+        team.mergePatch(DistributedLock.class, "batch", "{\"spec\":{\"suspend\":true}}");
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> pods.annotation("batch-1", "nudge.holdfast.dev/batch"), it -> it.startsWith("20 "));
         shard.release().get();
-        await().atMost(SOON).until(() -> pods.condition("batch-1", "batch").getReason(), "Superseded"::equals);
+        await().atMost(AWAIT_TIMEOUT).until(() -> pods.condition("batch-1", "batch").getReason(), "Superseded"::equals);
 
-        team.change(DistributedLock.class, "batch", "{\"spec\":{\"suspend\":null}}");
+        team.mergePatch(DistributedLock.class, "batch", "{\"spec\":{\"suspend\":null}}");
 
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> pods.annotation("batch-1", "nudge.holdfast.dev/batch"), it -> it.startsWith("30 "));
     }
 
     private void run(String pod, String lock, String address) {
-        team.run(pod, lock, address);
+        team.runPod(pod, lock, address);
         pods.runSidecar(pod);
     }
 
@@ -220,7 +220,7 @@ class StaleClaimsTest {
     }
 
     private static Lease acquire(Redlock engine, Lock lock) throws InterruptedException {
-        return ((Acquired) engine.acquire(lock, SOON)).lease();
+        return ((Acquired) engine.acquire(lock, AWAIT_TIMEOUT)).lease();
     }
 
     /** The leases are those of the first shards. */
@@ -254,7 +254,7 @@ class StaleClaimsTest {
     }
 
     private void awaitNamed(String lock, String names) {
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThat(degraded(lock).orElse(""))
                         .contains(": " + names + ";")
                         .endsWith("restart these pods"));

@@ -1,7 +1,7 @@
 package dev.holdfast.operator;
 
 import static dev.holdfast.operator.SharedInstallation.NODES;
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -59,8 +59,8 @@ class SuspensionTest {
         cluster = new SharedInstallation(server, "{\"maxLeaseDuration\":\"3s\"}");
         cluster.install();
         team = cluster.a;
-        pods = team.administered.pods();
-        team.own.apply("apiVersion: v1\nkind: ServiceAccount\nmetadata: {name: default}");
+        pods = team.asAdmin.pods();
+        team.asTeam.apply("apiVersion: v1\nkind: ServiceAccount\nmetadata: {name: default}");
     }
 
     @AfterAll
@@ -83,23 +83,23 @@ class SuspensionTest {
 
             suspend("web", true);
 
-            await().atMost(SOON)
-                    .until(() -> pods.handover("web-1", "web").equals(first.fencingToken() + " holdfast-suspend"));
-            team.own.awaitLock("web", "Suspended", "HandingOver");
+            await().atMost(AWAIT_TIMEOUT)
+                    .until(() -> pods.handoverAnnotation("web-1", "web").equals(first.fencingToken() + " holdfast-suspend"));
+            team.asTeam.awaitLock("web", "Suspended", "HandingOver");
             assertThat(suspended("web").getMessage()).contains("pod web-1");
-            assertThat(team.own.configuration("web")).containsIgnoringWhitespaces("\"suspend\": true");
+            assertThat(team.asTeam.configuration("web")).containsIgnoringWhitespaces("\"suspend\": true");
             assertThat(pods.annotation("web-2", "nudge.holdfast.dev/web")).startsWith("2 ");
 
             pods.report("web-1", "web", "Suspended", "the lock is suspended");
             assertThat(first.release("holdfast-suspend", Departure.IN_ORDER).get())
                     .isTrue();
 
-            team.own.awaitLock("web", "Suspended", "Suspended");
+            team.asTeam.awaitLock("web", "Suspended", "Suspended");
             assertThat(suspended("web").getObservedGeneration()).isEqualTo(2);
             assertThat(holder.acquire(Lock.named("web", LEASE).withHolders(50), Duration.ZERO))
                     .isNotInstanceOf(Acquired.class);
             assertThat(next).isNotDone();
-            assertThat(team.own.status("web").orElseThrow().history())
+            assertThat(team.asTeam.status("web").orElseThrow().history())
                     .extracting(Turn::ended)
                     .containsExactly("Suspended");
             acquire(neighbour, "web").close();
@@ -109,8 +109,8 @@ class SuspensionTest {
             assertThat(next.get().fencingToken()).isGreaterThan(first.fencingToken());
             assertThat(suspended("web").getStatus()).isEmpty();
             assertThat(pods.annotation("web-1", "nudge.holdfast.dev/web")).startsWith("3 ");
-            await().atMost(SOON)
-                    .until(() -> team.own.status("web").orElseThrow().barred() == null);
+            await().atMost(AWAIT_TIMEOUT)
+                    .until(() -> team.asTeam.status("web").orElseThrow().barred() == null);
             assertThat(events("web")).contains("Suspended", "Resumed").doesNotContain("SuspensionBroken");
         }
     }
@@ -124,12 +124,12 @@ class SuspensionTest {
 
             suspend("job", true);
 
-            team.own.awaitLock("job", "Suspended", "PodKeepsLock");
+            team.asTeam.awaitLock("job", "Suspended", "PodKeepsLock");
             assertThat(suspended("job").getMessage()).contains("pod job-1", "delete it");
-            assertThat(pods.handover("job-1", "job")).isEmpty();
+            assertThat(pods.handoverAnnotation("job-1", "job")).isEmpty();
             assertThat(lease.release().get()).isTrue();
             // The pod's condition stays, as if its machine had failed.
-            team.own.awaitLock("job", "Suspended", "Suspended");
+            team.asTeam.awaitLock("job", "Suspended", "Suspended");
             assertThat(pods.condition("job-1", "job").getReason()).isEqualTo("Superseded");
         }
     }
@@ -137,18 +137,18 @@ class SuspensionTest {
     @Test
     void thePauseOutlastsTheLossOfAMajorityButDoesNotReachALaterLockOfTheSameName() throws Exception {
         team.createReadyLock("books", SUSPENDED);
-        team.own.awaitLock("books", "Suspended", "Suspended");
+        team.asTeam.awaitLock("books", "Suspended", "Suspended");
         try (Redlock sidecar = start("books-1", "books")) {
             CompletableFuture<Lease> next = acquireLater(sidecar, "books");
 
             loseAMajority(sidecar);
 
-            await().atMost(SOON).until(() -> tryToAcquire(sidecar, "books") instanceof Acquisition.Kept);
+            await().atMost(AWAIT_TIMEOUT).until(() -> tryToAcquire(sidecar, "books") instanceof Acquisition.Kept);
             assertThat(next).isNotDone();
             assertThat(events("books")).containsExactly("Suspended");
 
             team.delete(DistributedLock.class, "books");
-            team.administered
+            team.asAdmin
                     .client()
                     .secrets()
                     .inNamespace(team.name())
@@ -164,7 +164,7 @@ class SuspensionTest {
     @Test
     void withoutTheOperatorOnlyTheLossOfAMajorityEndsThePauseAndTheNextOperatorRestoresIt() throws Exception {
         team.createReadyLock("mail", SUSPENDED);
-        team.own.awaitLock("mail", "Suspended", "Suspended");
+        team.asTeam.awaitLock("mail", "Suspended", "Suspended");
         try (Redlock sidecar = start("mail-1", "mail")) {
             cluster.stopOperator();
             Lease lease;
@@ -180,31 +180,31 @@ class SuspensionTest {
             }
 
             // This holder reports nothing, and ignores the request to hand over.
-            team.own.awaitLock("mail", "Suspended", "HandingOver");
+            team.asTeam.awaitLock("mail", "Suspended", "HandingOver");
             assertThat(suspended("mail").getMessage()).contains("pod mail-1");
-            await().atMost(SOON).until(() -> events("mail").contains("SuspensionBroken"));
-            team.own.awaitLock("mail", "Suspended", "LeaseExpiring");
-            team.own.awaitLock("mail", "Suspended", "Suspended");
+            await().atMost(AWAIT_TIMEOUT).until(() -> events("mail").contains("SuspensionBroken"));
+            team.asTeam.awaitLock("mail", "Suspended", "LeaseExpiring");
+            team.asTeam.awaitLock("mail", "Suspended", "Suspended");
             assertThat(lease.isHeld()).isFalse();
         }
     }
 
     @Test
     void aLockOnOwnNodesIsPausedOnlyWhileTheyAnswer() throws Exception {
-        team.administered.createNodeSet("own", "{nodes: 1, maxLeaseDuration: 3s}");
-        await().atMost(SOON).until(() -> team.own.exists(Secret.class, "holdfast-own-nodes"));
+        team.asAdmin.createNodeSet("own", "{nodes: 1, maxLeaseDuration: 3s}");
+        await().atMost(AWAIT_TIMEOUT).until(() -> team.asTeam.exists(Secret.class, "holdfast-own-nodes"));
         cluster.redis.start(team.name(), "holdfast-own-0");
-        team.administered.bringUpNodes("own", 1);
+        team.asAdmin.bringUpNodes("own", 1);
         team.createReadyLock("apart", "{nodeSet: own, leaseDuration: 3s, suspend: true}");
-        team.own.awaitLock("apart", "Suspended", "Suspended");
+        team.asTeam.awaitLock("apart", "Suspended", "Suspended");
         try (Redlock sidecar = team.nodes("apart").open("app")) {
-            await().atMost(SOON).until(() -> tryToAcquire(sidecar, "apart") instanceof Acquisition.Kept);
+            await().atMost(AWAIT_TIMEOUT).until(() -> tryToAcquire(sidecar, "apart") instanceof Acquisition.Kept);
         }
 
         cluster.redis.kill("holdfast-own-0");
-        team.own.createLockOnCluster("late", "{nodeSet: own, leaseDuration: 3s, suspend: true}");
+        team.asTeam.createLockOnCluster("late", "{nodeSet: own, leaseDuration: 3s, suspend: true}");
 
-        team.own.awaitLock("late", "Suspended", "NoQuorum");
+        team.asTeam.awaitLock("late", "Suspended", "NoQuorum");
         assertThat(suspended("late").getMessage()).contains("repair the Redis nodes");
     }
 
@@ -215,26 +215,26 @@ class SuspensionTest {
     }
 
     private static void awaitQuarantine(Redlock sidecar) {
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> sidecar.nodeStatus().stream().anyMatch(node -> node.state() == State.QUARANTINED));
-        await().atMost(SOON).until(() -> sidecar.nodeStatus().stream().allMatch(node -> node.state() == State.VOTING));
+        await().atMost(AWAIT_TIMEOUT).until(() -> sidecar.nodeStatus().stream().allMatch(node -> node.state() == State.VOTING));
     }
 
     private Redlock start(String pod, String lock) {
-        team.run(pod, lock, "10.1.1.1");
+        team.runPod(pod, lock, "10.1.1.1");
         pods.runSidecar(pod);
         return team.nodes(lock).open(pod);
     }
 
     private Lease hold(Redlock sidecar, String lock) throws InterruptedException {
         Lease lease = acquire(sidecar, lock);
-        pods.acquire(sidecar.holder(), lock, lease.fencingToken());
-        team.own.awaitHolder(lock, sidecar.holder() + ':' + lease.fencingToken());
+        pods.reportAcquired(sidecar.holder(), lock, lease.fencingToken());
+        team.asTeam.awaitHolder(lock, sidecar.holder() + ':' + lease.fencingToken());
         return lease;
     }
 
     private static Lease acquire(Redlock sidecar, String lock) throws InterruptedException {
-        return ((Acquired) sidecar.acquire(Lock.named(lock, LEASE), SOON.multipliedBy(2))).lease();
+        return ((Acquired) sidecar.acquire(Lock.named(lock, LEASE), AWAIT_TIMEOUT.multipliedBy(2))).lease();
     }
 
     private static Acquisition tryToAcquire(Redlock sidecar, String lock) throws InterruptedException {
@@ -254,15 +254,15 @@ class SuspensionTest {
     }
 
     private void suspend(String lock, boolean suspend) {
-        team.change(DistributedLock.class, lock, "{\"spec\":{\"suspend\":" + (suspend ? "true" : "null") + "}}");
+        team.mergePatch(DistributedLock.class, lock, "{\"spec\":{\"suspend\":" + (suspend ? "true" : "null") + "}}");
     }
 
     private Condition suspended(String lock) {
-        return team.own.lockCondition(lock, "Suspended");
+        return team.asTeam.lockCondition(lock, "Suspended");
     }
 
     private List<String> events(String lock) {
-        return team.administered.list(Event.class).stream()
+        return team.asAdmin.list(Event.class).stream()
                 .filter(event -> event.getInvolvedObject().getName().equals(lock))
                 .map(Event::getReason)
                 .toList();
@@ -271,10 +271,10 @@ class SuspensionTest {
     @Test
     void aResumedLockWaitsForItsPreferredPod() throws Exception {
         team.createReadyLock("ranked", "{leaseDuration: 3s, suspend: true, prefer: [{size: large}]}");
-        team.own.awaitLock("ranked", "Suspended", "Suspended");
+        team.asTeam.awaitLock("ranked", "Suspended", "Suspended");
         try (Redlock small = start("small", "ranked");
                 Redlock large = start("large", "ranked")) {
-            team.change(Pod.class, "large", "{\"metadata\":{\"labels\":{\"size\":\"large\"}}}");
+            team.mergePatch(Pod.class, "large", "{\"metadata\":{\"labels\":{\"size\":\"large\"}}}");
             pods.report("large", "ranked", "Suspended", "the lock is suspended");
             pods.report("small", "ranked", "Campaigning", "no pod holds it");
 
@@ -292,38 +292,38 @@ class SuspensionTest {
         Lock shard = Lock.named("rows", LEASE).shard(63);
         try (Redlock owner = start("rows-1", "rows");
                 Redlock older = start("rows-2", "rows")) {
-            Lease lease = ((Acquired) owner.acquire(shard, SOON)).lease();
+            Lease lease = ((Acquired) owner.acquire(shard, AWAIT_TIMEOUT)).lease();
             pods.report("rows-1", "rows", "Campaigning", "ready for 8 shards; takes part");
             pods.report("rows-2", "rows", "Campaigning", "takes part");
 
-            team.change(DistributedLock.class, "rows", "{\"spec\":{\"shards\":8}}");
-            await().atMost(SOON)
+            team.mergePatch(DistributedLock.class, "rows", "{\"spec\":{\"shards\":8}}");
+            await().atMost(AWAIT_TIMEOUT)
                     .until(() ->
-                            team.own.lockCondition("rows", "Ready").getMessage().contains("ready for 8: rows-2;"));
-            assertThat(team.own.configuration("rows"))
+                            team.asTeam.lockCondition("rows", "Ready").getMessage().contains("ready for 8: rows-2;"));
+            assertThat(team.asTeam.configuration("rows"))
                     .containsIgnoringWhitespaces("\"nextShards\":8")
                     .doesNotContain("suspend");
 
             cluster.stopOperator();
             pods.report("rows-2", "rows", "Campaigning", "ready for 8 shards; takes part");
             cluster.startOperator();
-            await().atMost(SOON)
+            await().atMost(AWAIT_TIMEOUT)
                     .until(() -> older.inspect(Lock.named("rows", LEASE), 0).get() instanceof Redlock.Inspection.Kept);
             await().during(LEASE)
-                    .untilAsserted(() -> assertThat(team.own.configuration("rows"))
+                    .untilAsserted(() -> assertThat(team.asTeam.configuration("rows"))
                             .containsIgnoringWhitespaces("\"shards\":64", "suspend"));
 
             cluster.stopOperator();
             lease.close();
             cluster.startOperator();
-            await().atMost(SOON)
+            await().atMost(AWAIT_TIMEOUT)
                     .untilAsserted(
-                            () -> assertThat(team.own.configuration("rows")).doesNotContain("suspend"));
+                            () -> assertThat(team.asTeam.configuration("rows")).doesNotContain("suspend"));
             cluster.stopOperator();
             cluster.startOperator();
 
-            team.own.awaitLock("rows", "Ready", "Ready");
-            assertThat(team.own.configuration("rows"))
+            team.asTeam.awaitLock("rows", "Ready", "Ready");
+            assertThat(team.asTeam.configuration("rows"))
                     .containsIgnoringWhitespaces("\"shards\":8")
                     .doesNotContain("nextShards");
             acquire(older, "rows").close();
@@ -332,7 +332,7 @@ class SuspensionTest {
 
     @Test
     void aRollbackThatCouldNotResumeALockOrShareASetIsRefused() {
-        var client = cluster.system.client();
+        var client = cluster.operatorNamespace.client();
         var operator = client.resource(Chart.deployment());
         operator.serverSideApply();
         var definition = client.apiextensions().v1().customResourceDefinitions().withName("redisnodesets.holdfast.dev");
@@ -352,13 +352,13 @@ class SuspensionTest {
         });
         try {
             team.createReadyLock("parts", "{mode: Shards, shards: 4, leaseDuration: 3s, suspend: true}");
-            team.own.awaitLock("parts", "Suspended", "Suspended");
+            team.asTeam.awaitLock("parts", "Suspended", "Suspended");
             awaitRefusal(toOlder, "/parts is paused");
             awaitRefusal(toOldest, "could never resume it");
             suspend("parts", false);
-            await().atMost(SOON).ignoreExceptions().untilAsserted(toOlder::run);
+            await().atMost(AWAIT_TIMEOUT).ignoreExceptions().untilAsserted(toOlder::run);
 
-            team.administered.createNodeSet(
+            team.asAdmin.createNodeSet(
                     "eu",
                     "{external: {clusters: [fra, dub], endpoints: ['"
                             + team.nodes("parts").nodes().getFirst() + "']}}");
@@ -397,31 +397,31 @@ class SuspensionTest {
     }
 
     private static void awaitRefusal(Runnable step, String why) {
-        await().atMost(SOON).untilAsserted(() -> assertThatThrownBy(step::run).hasMessageContaining(why));
+        await().atMost(AWAIT_TIMEOUT).untilAsserted(() -> assertThatThrownBy(step::run).hasMessageContaining(why));
     }
 
     @Test
     void aLockIsDegradedWhileAPodWithWhenHeldDoesNotRunExactlyWhileItHolds() {
         team.createReadyLock("blind", SPEC);
-        team.run("blind-1", "blind", "10.1.1.9");
+        team.runPod("blind-1", "blind", "10.1.1.9");
         pods.annotate("blind-1", "holdfast.dev/start", "WhenHeld");
-        pods.hold("blind-1", "blind", 7);
+        pods.reportHeld("blind-1", "blind", 7);
 
         showContainer("blind-1", "{\"waiting\":{\"reason\":\"ImagePullBackOff\"}}");
-        team.own.awaitLock("blind", "Degraded", "HolderNotRunning");
-        assertThat(team.own.lockCondition("blind", "Degraded").getMessage()).contains("blind-1", "ImagePullBackOff");
+        team.asTeam.awaitLock("blind", "Degraded", "HolderNotRunning");
+        assertThat(team.asTeam.lockCondition("blind", "Degraded").getMessage()).contains("blind-1", "ImagePullBackOff");
 
         showContainer("blind-1", "{\"running\":{\"startedAt\":\"2026-01-01T12:00:00Z\"}}");
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() ->
-                        team.own.lockCondition("blind", "Degraded").getStatus().isEmpty());
+                        team.asTeam.lockCondition("blind", "Degraded").getStatus().isEmpty());
 
-        pods.loseQuorum("blind-1", "blind");
-        team.own.awaitLock("blind", "Degraded", "RunsWithoutLock");
+        pods.reportNoQuorum("blind-1", "blind");
+        team.asTeam.awaitLock("blind", "Degraded", "RunsWithoutLock");
     }
 
     private void showContainer(String pod, String state) {
-        team.administered
+        team.asAdmin
                 .client()
                 .pods()
                 .inNamespace(team.name())

@@ -1,9 +1,9 @@
 package dev.holdfast.operator;
 
 import static dev.holdfast.operator.SharedInstallation.NODES;
-import static dev.holdfast.operator.SharedInstallation.RECORD;
-import static dev.holdfast.operator.Tenant.CREDENTIALS;
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.SharedInstallation.USERS_SECRET;
+import static dev.holdfast.operator.Tenant.CREDENTIALS_SECRET;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -101,11 +101,11 @@ class TenantsTest {
         a.createReadyLock("payments", EXPOSED);
         b.createReadyLock("payments", EXPOSED);
         sidecarOfB = b.nodes("payments").open("app");
-        leaseOfB = ((Acquired) sidecarOfB.acquire(Lock.named("payments", LEASE), SOON)).lease();
-        passwordOfB = b.login("password");
-        b.run("app", "payments", ADDRESS_OF_B);
-        b.administered.pods().hold("app", "payments", leaseOfB.fencingToken());
-        await().atMost(SOON).until(() -> b.own.endpoints("payments"), List.of(ADDRESS_OF_B)::equals);
+        leaseOfB = ((Acquired) sidecarOfB.acquire(Lock.named("payments", LEASE), AWAIT_TIMEOUT)).lease();
+        passwordOfB = b.credential("password");
+        b.runPod("app", "payments", ADDRESS_OF_B);
+        b.asAdmin.pods().reportHeld("app", "payments", leaseOfB.fencingToken());
+        await().atMost(AWAIT_TIMEOUT).until(() -> b.asTeam.endpoints("payments"), List.of(ADDRESS_OF_B)::equals);
     }
 
     @AfterAll
@@ -123,27 +123,27 @@ class TenantsTest {
         awaitRenewalOfB();
 
         awaitLoopOfClusterRedis();
-        assertThat(b.login("password")).isEqualTo(passwordOfB);
+        assertThat(b.credential("password")).isEqualTo(passwordOfB);
 
         String lock = newLock();
         b.createReadyLock(lock, "{}");
-        assertThat(b.admit(b.pod("next", lock)).getSpec().getInitContainers())
+        assertThat(b.dryRunCreate(b.pod("next", lock)).getSpec().getInitContainers())
                 .extracting(Container::getName)
                 .containsExactly("holdfast");
-        cluster.system.awaitNodeSet("cluster", "AllNodesVoting", "AllVote");
-        assertThat(b.own.holderOf("payments")).isEqualTo("app:" + leaseOfB.fencingToken());
-        assertThat(b.own.endpoints("payments")).containsExactly(ADDRESS_OF_B);
+        cluster.operatorNamespace.awaitNodeSet("cluster", "AllNodesVoting", "AllVote");
+        assertThat(b.asTeam.holderOf("payments")).isEqualTo("app:" + leaseOfB.fencingToken());
+        assertThat(b.asTeam.endpoints("payments")).containsExactly(ADDRESS_OF_B);
     }
 
     /** Only that loop removes a foreign key from a login. It has worked on the users of all namespaces by then. */
     private void awaitLoopOfClusterRedis() {
-        b.change(Secret.class, CREDENTIALS, data("extra", "x"));
-        await().atMost(SOON).until(() -> b.login("extra").isEmpty());
+        b.mergePatch(Secret.class, CREDENTIALS_SECRET, data("extra", "x"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> b.credential("extra").isEmpty());
     }
 
     private void awaitRenewalOfB() {
         await().pollDelay(Duration.ZERO)
-                .atMost(SOON)
+                .atMost(AWAIT_TIMEOUT)
                 .until(() -> leaseOfB.renew(LEASE).get(), Renewed.class::isInstance);
     }
 
@@ -185,7 +185,7 @@ class TenantsTest {
 
     private boolean mayA(String verb, String group, String resource, String namespace) {
         String[] parts = (resource + '/').split("/", -1);
-        return a.own.client()
+        return a.asTeam.client()
                 .authorization()
                 .v1()
                 .selfSubjectAccessReview()
@@ -212,7 +212,7 @@ class TenantsTest {
 
         try (Redlock sidecar = nodes.open("app");
                 NodeLogin login = new NodeLogin(nodes, 0)) {
-            Acquired sameName = (Acquired) sidecar.acquire(Lock.named("payments", LEASE), SOON);
+            Acquired sameName = (Acquired) sidecar.acquire(Lock.named("payments", LEASE), AWAIT_TIMEOUT);
             sameName.lease().close();
             assertThat(login.call("GET", key(nodes, "node"))).isInstanceOf(byte[].class);
             assertThat(List.of(
@@ -237,15 +237,15 @@ class TenantsTest {
         String foreign = CertificateRenewal.current(Purpose.NODES, Map.of(), "", List.of(node.host()), Instant.now())
                 .authorities();
 
-        logIn(node, a.login("password"), authority).close();
+        logIn(node, a.credential("password"), authority).close();
 
-        assertThatThrownBy(() -> logIn(node, a.login("password"), Optional.empty()))
+        assertThatThrownBy(() -> logIn(node, a.credential("password"), Optional.empty()))
                 .isInstanceOf(JedisConnectionException.class);
-        assertThatThrownBy(() -> logIn(node, a.login("password"), Optional.of(() -> foreign.getBytes(UTF_8))))
+        assertThatThrownBy(() -> logIn(node, a.credential("password"), Optional.of(() -> foreign.getBytes(UTF_8))))
                 .hasStackTraceContaining("PKIX");
-        assertThatThrownBy(() -> logIn(new Endpoint("127.0.0.1", node.port()), a.login("password"), authority))
+        assertThatThrownBy(() -> logIn(new Endpoint("127.0.0.1", node.port()), a.credential("password"), authority))
                 .hasStackTraceContaining("No subject alternative names matching");
-        assertThat(Objects.requireNonNull(a.own.secret(CREDENTIALS)).getData())
+        assertThat(Objects.requireNonNull(a.asTeam.secret(CREDENTIALS_SECRET)).getData())
                 .as("with a key, a team could pose as a node")
                 .containsOnlyKeys("username", "password", "ca.crt");
     }
@@ -260,19 +260,19 @@ class TenantsTest {
     void aTeamChangesItsPasswordAndTheOthersKeepTheirConnections() {
         NodeSet nodes = a.nodes("payments");
         Optional<Supplier<byte[]>> authority = nodes.security().certificateAuthority();
-        String old = a.login("password");
+        String old = a.credential("password");
         try (NodeLogin ofA = new NodeLogin(nodes, 0);
                 NodeLogin ofB = new NodeLogin(b.nodes("payments"), 0)) {
 
-            a.delete(Secret.class, CREDENTIALS);
+            a.delete(Secret.class, CREDENTIALS_SECRET);
 
-            await().atMost(SOON).until(() -> !List.of("", old).contains(a.login("password")));
+            await().atMost(AWAIT_TIMEOUT).until(() -> !List.of("", old).contains(a.credential("password")));
             for (Endpoint node : nodes.nodes()) {
-                await().atMost(SOON)
+                await().atMost(AWAIT_TIMEOUT)
                         .untilAsserted(() -> assertThatThrownBy(
                                         () -> logIn(node, old, authority).close())
                                 .hasMessageContaining("WRONGPASS"));
-                logIn(node, a.login("password"), authority).close();
+                logIn(node, a.credential("password"), authority).close();
             }
             assertThatThrownBy(() -> ofA.call("TIME")).isInstanceOf(JedisConnectionException.class);
             assertThat(ofB.call("TIME")).isInstanceOf(List.class);
@@ -282,10 +282,10 @@ class TenantsTest {
 
     @Test
     void noConfigMapHasAPasswordAnAddressOrASetting() {
-        Pod injected = a.admit(a.pod("app", "payments"));
-        List<StatefulSet> nodes = cluster.system.list(StatefulSet.class);
+        Pod injected = a.dryRunCreate(a.pod("app", "payments"));
+        List<StatefulSet> nodes = cluster.operatorNamespace.list(StatefulSet.class);
 
-        assertThat(Stream.of(a.own, b.own, cluster.system).flatMap(it -> it.list(ConfigMap.class).stream()))
+        assertThat(Stream.of(a.asTeam, b.asTeam, cluster.operatorNamespace).flatMap(it -> it.list(ConfigMap.class).stream()))
                 .isEmpty();
         assertThat(nodes).hasSameSizeAs(NODES);
         assertThat(Serialization.asJson(nodes)).doesNotContainIgnoringCase("configMap");
@@ -297,32 +297,32 @@ class TenantsTest {
 
     @Test
     void networkPoliciesAdmitOnlyTheOperatorAndPodsThatUseTheNodes() {
-        b.administered.createNodeSet("own", "{nodes: 1}");
-        await().atMost(SOON).until(() -> b.own.exists(StatefulSet.class, "holdfast-own-0"));
-        Map<String, String> sharedNode = podOf(cluster.system.list(StatefulSet.class));
-        Map<String, String> nodeOfB = podOf(b.own.list(StatefulSet.class));
+        b.asAdmin.createNodeSet("own", "{nodes: 1}");
+        await().atMost(AWAIT_TIMEOUT).until(() -> b.asTeam.exists(StatefulSet.class, "holdfast-own-0"));
+        Map<String, String> sharedNode = podOf(cluster.operatorNamespace.list(StatefulSet.class));
+        Map<String, String> nodeOfB = podOf(b.asTeam.list(StatefulSet.class));
         Map<String, String> injected =
-                a.admit(a.pod("app", "payments")).getMetadata().getLabels();
+                a.dryRunCreate(a.pod("app", "payments")).getMetadata().getLabels();
         Map<String, String> operator =
                 Chart.deployment().getSpec().getTemplate().getMetadata().getLabels();
-        Ingress shared = new Ingress(cluster.system);
-        Ingress ofB = new Ingress(b.administered);
+        Ingress shared = new Ingress(cluster.operatorNamespace);
+        Ingress ofB = new Ingress(b.asAdmin);
 
         for (Tenant team : List.of(a, b)) {
-            assertThat(shared.admits(team.name(), injected, sharedNode, REDIS_PORT))
+            assertThat(shared.allows(team.name(), injected, sharedNode, REDIS_PORT))
                     .isTrue();
-            assertThat(ofB.admits(team.name(), injected, nodeOfB, REDIS_PORT)).isEqualTo(team.equals(b));
+            assertThat(ofB.allows(team.name(), injected, nodeOfB, REDIS_PORT)).isEqualTo(team.equals(b));
             for (Map<String, String> other : List.of(Map.<String, String>of(), operator, sharedNode)) {
-                assertThat(shared.admits(team.name(), other, sharedNode, REDIS_PORT))
+                assertThat(shared.allows(team.name(), other, sharedNode, REDIS_PORT))
                         .isFalse();
-                assertThat(ofB.admits(team.name(), other, nodeOfB, REDIS_PORT)).isFalse();
+                assertThat(ofB.allows(team.name(), other, nodeOfB, REDIS_PORT)).isFalse();
             }
         }
-        assertThat(shared.admits(Chart.NAMESPACE, operator, sharedNode, REDIS_PORT))
+        assertThat(shared.allows(Chart.NAMESPACE, operator, sharedNode, REDIS_PORT))
                 .isTrue();
-        assertThat(ofB.admits(Chart.NAMESPACE, operator, nodeOfB, REDIS_PORT)).isTrue();
-        b.own.list(RedisNodeSet.class)
-                .forEach(set -> b.administered.client().resource(set).delete());
+        assertThat(ofB.allows(Chart.NAMESPACE, operator, nodeOfB, REDIS_PORT)).isTrue();
+        b.asTeam.list(RedisNodeSet.class)
+                .forEach(set -> b.asAdmin.client().resource(set).delete());
     }
 
     private static Map<String, String> podOf(List<StatefulSet> nodes) {
@@ -341,7 +341,7 @@ class TenantsTest {
 
                 for (int round = 1; round <= 10; round++) {
                     int expected = round * 100;
-                    await().atMost(SOON).until(() -> acquired.get() >= expected);
+                    await().atMost(AWAIT_TIMEOUT).until(() -> acquired.get() >= expected);
                     awaitRenewalOfB();
                 }
             } finally {
@@ -365,55 +365,55 @@ class TenantsTest {
 
     @Test
     void objectsThatATeamEditsOrDeletesComeBack() {
-        String configuration = Objects.requireNonNull(a.own.configuration("payments"));
+        String configuration = Objects.requireNonNull(a.asTeam.configuration("payments"));
 
-        a.change(
+        a.mergePatch(
                 Secret.class,
                 "holdfast-payments-lock",
                 data("payments.json", configuration.replace("Leader", "Mutex")));
-        a.change(Secret.class, CREDENTIALS, data("username", b.login("username")));
+        a.mergePatch(Secret.class, CREDENTIALS_SECRET, data("username", b.credential("username")));
         a.delete(Service.class, "payments");
 
-        await().atMost(SOON).until(() -> configuration.equals(a.own.configuration("payments")));
-        await().atMost(SOON).until(() -> a.login("username"), ("ns:" + a.name())::equals);
-        await().atMost(SOON).until(() -> a.own.exists(Service.class, "payments"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> configuration.equals(a.asTeam.configuration("payments")));
+        await().atMost(AWAIT_TIMEOUT).until(() -> a.credential("username"), ("ns:" + a.name())::equals);
+        await().atMost(AWAIT_TIMEOUT).until(() -> a.asTeam.exists(Service.class, "payments"));
         assertThatTeamBGoesOn();
     }
 
     @Test
     void objectsThatATeamCreatesFirstOrMakesImmutableStopOnlyItsOwnLocks() {
-        a.own.apply("""
+        a.asTeam.apply("""
                 apiVersion: v1
                 kind: Secret
                 metadata: {name: holdfast-taken-lock}
                 """);
         a.createReadyLock("frozen", "{}");
-        a.change(Secret.class, "holdfast-frozen-lock", "{\"immutable\":true}");
-        a.change(Secret.class, CREDENTIALS, "{\"immutable\":true,\"data\":{\"username\":null}}");
+        a.mergePatch(Secret.class, "holdfast-frozen-lock", "{\"immutable\":true}");
+        a.mergePatch(Secret.class, CREDENTIALS_SECRET, "{\"immutable\":true,\"data\":{\"username\":null}}");
 
-        a.own.createLockOnCluster("taken", "{}");
-        a.own.createLockOnCluster("frozen", "{leaseDuration: 5s}");
+        a.asTeam.createLockOnCluster("taken", "{}");
+        a.asTeam.createLockOnCluster("frozen", "{leaseDuration: 5s}");
 
-        a.own.awaitLock("taken", "Ready", "ObjectRefused");
-        a.own.awaitLock("frozen", "Ready", "ObjectRefused");
-        assertThat(a.own.lockCondition("frozen", "Ready").getMessage()).contains("immutable");
+        a.asTeam.awaitLock("taken", "Ready", "ObjectRefused");
+        a.asTeam.awaitLock("frozen", "Ready", "ObjectRefused");
+        assertThat(a.asTeam.lockCondition("frozen", "Ready").getMessage()).contains("immutable");
         assertThatTeamBGoesOn();
         a.delete(DistributedLock.class, "taken");
         a.delete(DistributedLock.class, "frozen");
-        a.delete(Secret.class, CREDENTIALS);
+        a.delete(Secret.class, CREDENTIALS_SECRET);
         awaitLoginOfA();
     }
 
     /** A new lock makes the operator try at once. */
     private void awaitLoginOfA() {
         a.createReadyLock(newLock(), "{}");
-        await().atMost(SOON).until(() -> !a.login("username").isEmpty());
+        await().atMost(AWAIT_TIMEOUT).until(() -> !a.credential("username").isEmpty());
     }
 
     @Test
     void forgedLabelsAndOwnersGiveNothing() {
         String everything = "user thief on #" + NodeUser.hash("thief") + " ~* &* +@all";
-        a.own.apply("""
+        a.asTeam.apply("""
                 apiVersion: v1
                 kind: Secret
                 metadata:
@@ -437,14 +437,14 @@ class TenantsTest {
                   labels: {app.kubernetes.io/managed-by: holdfast, app.kubernetes.io/component: holder}
                   ownerReferences: [%2$s]
                 spec: {ports: [{port: 80}]}
-                """.formatted(owner(cluster.system.nodeSet("cluster")), owner(b.own.lock("payments")), everything));
-        a.run("rival", "payments", "10.1.1.1");
-        a.administered.pods().hold("rival", "payments", leaseOfB.fencingToken() + 1);
+                """.formatted(owner(cluster.operatorNamespace.nodeSet("cluster")), owner(b.asTeam.lock("payments")), everything));
+        a.runPod("rival", "payments", "10.1.1.1");
+        a.asAdmin.pods().reportHeld("rival", "payments", leaseOfB.fencingToken() + 1);
 
-        a.own.awaitHolder("payments", "rival:" + (leaseOfB.fencingToken() + 1));
+        a.asTeam.awaitHolder("payments", "rival:" + (leaseOfB.fencingToken() + 1));
         assertThatTeamBGoesOn();
         assertThat(cluster.users()).doesNotContain("thief");
-        assertThat(SecretStore.value(Objects.requireNonNull(a.own.secret(RECORD)), "operator-password"))
+        assertThat(SecretStore.value(Objects.requireNonNull(a.asTeam.secret(USERS_SECRET)), "operator-password"))
                 .isEqualTo("thief");
     }
 
@@ -461,53 +461,53 @@ class TenantsTest {
     void objectsThatAFinalizerKeepsStopNoOtherTeam() {
         a.createReadyLock("kept", EXPOSED);
         List<Map.Entry<Class<? extends HasMetadata>, String>> objects = List.of(
-                Map.entry(Secret.class, CREDENTIALS),
+                Map.entry(Secret.class, CREDENTIALS_SECRET),
                 Map.entry(Secret.class, "holdfast-kept-lock"),
                 Map.entry(Service.class, "kept"),
                 Map.entry(DistributedLock.class, "kept"));
 
         for (var object : objects) {
-            a.change(object.getKey(), object.getValue(), "{\"metadata\":{\"finalizers\":[\"example.com/keep\"]}}");
+            a.mergePatch(object.getKey(), object.getValue(), "{\"metadata\":{\"finalizers\":[\"example.com/keep\"]}}");
             a.delete(object.getKey(), object.getValue());
         }
 
         assertThatTeamBGoesOn();
-        objects.forEach(object -> a.change(object.getKey(), object.getValue(), "{\"metadata\":{\"finalizers\":null}}"));
+        objects.forEach(object -> a.mergePatch(object.getKey(), object.getValue(), "{\"metadata\":{\"finalizers\":null}}"));
         awaitLoginOfA();
     }
 
     @Test
     void aQuotaThatRefusesTheOperatorStopsOnlyItsOwnNamespace() {
-        a.administered.apply("""
+        a.asAdmin.apply("""
                 apiVersion: v1
                 kind: ResourceQuota
                 metadata: {name: full}
                 spec: {hard: {count/secrets: "0"}}
                 """);
-        ResourceQuota quota = a.own.list(ResourceQuota.class).getFirst();
+        ResourceQuota quota = a.asTeam.list(ResourceQuota.class).getFirst();
         // No controller counts here.
         quota.setStatus(new ResourceQuotaStatus(
                 quota.getSpec().getHard(), quota.getSpec().getHard()));
-        a.administered.client().resource(quota).updateStatus();
+        a.asAdmin.client().resource(quota).updateStatus();
         Secret probe = new SecretBuilder()
                 .withNewMetadata()
                 .withName("probe")
                 .withNamespace(a.name())
                 .endMetadata()
                 .build();
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThatThrownBy(
-                                () -> a.own.client().resource(probe).dryRun().create())
+                                () -> a.asTeam.client().resource(probe).dryRun().create())
                         .hasMessageContaining("exceeded quota"));
 
-        a.own.createLockOnCluster("over", "{}");
-        a.own.awaitLock("over", "Ready", "ObjectRefused");
-        assertThat(a.own.lockCondition("over", "Ready").getMessage()).contains("exceeded quota");
-        a.delete(Secret.class, CREDENTIALS);
+        a.asTeam.createLockOnCluster("over", "{}");
+        a.asTeam.awaitLock("over", "Ready", "ObjectRefused");
+        assertThat(a.asTeam.lockCondition("over", "Ready").getMessage()).contains("exceeded quota");
+        a.delete(Secret.class, CREDENTIALS_SECRET);
 
         assertThatTeamBGoesOn();
-        assertThat(a.own.secret(CREDENTIALS)).isNull();
-        a.administered.client().resource(quota).delete();
+        assertThat(a.asTeam.secret(CREDENTIALS_SECRET)).isNull();
+        a.asAdmin.client().resource(quota).delete();
         awaitLoginOfA();
     }
 
@@ -517,12 +517,12 @@ class TenantsTest {
         try (ServerSocket silent = new ServerSocket(0, 1000, InetAddress.ofLiteral("127.0.0.1"))) {
             String spec = "{external: {endpoints: ['127.0.0.1:" + silent.getLocalPort() + "']}}";
             try {
-                IntStream.range(0, 40).forEach(set -> a.administered.createNodeSet("silent-" + set, spec));
+                IntStream.range(0, 40).forEach(set -> a.asAdmin.createNodeSet("silent-" + set, spec));
 
                 assertThatTeamBGoesOn();
-                a.own.awaitNodeSet("silent-39", "Ready", "NoQuorum");
+                a.asTeam.awaitNodeSet("silent-39", "Ready", "NoQuorum");
             } finally {
-                a.administered
+                a.asAdmin
                         .client()
                         .resources(RedisNodeSet.class)
                         .inNamespace(a.name())
@@ -535,11 +535,11 @@ class TenantsTest {
     void hundredsOfLocksStopNoOtherTeam() {
         try (ExecutorService threads = Executors.newFixedThreadPool(8)) {
             IntStream.range(0, 200)
-                    .forEach(lock -> threads.execute(() -> a.own.createLockOnCluster("many-" + lock, "{}")));
+                    .forEach(lock -> threads.execute(() -> a.asTeam.createLockOnCluster("many-" + lock, "{}")));
         }
 
         assertThatTeamBGoesOn();
-        a.own.awaitLock("many-199", "Ready", "Ready");
+        a.asTeam.awaitLock("many-199", "Ready", "Ready");
     }
 
     /** A node tells the operator in one reply on which namespaces' locks it votes. */
@@ -569,7 +569,7 @@ class TenantsTest {
     /** {@code RoomForUsersTest} shows how many real namespaces fit. Here a few large users take their room. */
     @Test
     void aNamespaceBeyondTheLimitIsToldSoAndTheOthersGoOn() {
-        Tenant newcomer = cluster.newcomer;
+        Tenant newcomer = cluster.tenantWithoutLocks;
         List<String> hashes =
                 IntStream.range(0, 380).mapToObj(i -> NodeUser.hash("" + i)).toList();
         changeUsers(users -> Stream.concat(
@@ -579,13 +579,13 @@ class TenantsTest {
         try {
             assertThatTeamBGoesOn();
 
-            newcomer.own.createLockOnCluster("payments", "{}");
+            newcomer.asTeam.createLockOnCluster("payments", "{}");
 
-            newcomer.own.awaitLock("payments", "Ready", "ObjectRefused");
-            assertThat(newcomer.own.lockCondition("payments", "Ready").getMessage())
+            newcomer.asTeam.awaitLock("payments", "Ready", "ObjectRefused");
+            assertThat(newcomer.asTeam.lockCondition("payments", "Ready").getMessage())
                     .startsWith("the cluster's Redis has no room for another namespace");
             assertThat(cluster.users()).doesNotContain(newcomer.name());
-            a.delete(Secret.class, CREDENTIALS);
+            a.delete(Secret.class, CREDENTIALS_SECRET);
             awaitLoginOfA();
         } finally {
             changeUsers(users -> users.filter(user -> !user.name().startsWith("ns:large-")));
@@ -596,17 +596,17 @@ class TenantsTest {
 
     private void changeUsers(UnaryOperator<Stream<NodeUser>> change) {
         // The operator may write the Secret in between.
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .ignoreExceptionsInstanceOf(KubernetesClientException.class)
                 .untilAsserted(() -> {
-                    Secret record = Objects.requireNonNull(cluster.system.secret(RECORD));
+                    Secret record = Objects.requireNonNull(cluster.operatorNamespace.secret(USERS_SECRET));
                     List<NodeUser> users = NodeUser.parse(SecretStore.value(record, "users.acl"));
                     record.getData()
                             .put(
                                     "users.acl",
                                     SecretStore.encode(NodeUser.file(
                                             change.apply(users.stream()).toList())));
-                    cluster.system.client().resource(record).update();
+                    cluster.operatorNamespace.client().resource(record).update();
                 });
     }
 
@@ -621,7 +621,7 @@ class TenantsTest {
                 "api/v1/namespaces/%s/pods/odd", "v1",
                 "apis/holdfast.dev/v1alpha1/namespaces/%s/distributedlocks/odd", "holdfast.dev/v1alpha1");
         a.createReadyLock("odd", EXPOSED);
-        a.run("odd", "odd", "10.1.1.2");
+        a.runPod("odd", "odd", "10.1.1.2");
         try {
             objects.forEach((path, version) -> assertThat(a.send("PATCH", path, """
                     {"metadata":{"managedFields":[{"manager":"odd","operation":"Update","apiVersion":"%s",

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -55,14 +55,14 @@ class TwoClustersTest {
 
     @BeforeAll
     void start(ApiServer first) throws Exception {
-        second = RealApiServer.another();
+        second = RealApiServer.startSecondServer();
         servers = new ExternalServers(3, Duration.ofSeconds(15));
         addresses = servers.set().nodes().stream().map(Object::toString).toList();
         String namespace = "shop-" + UUID.randomUUID();
         fra = new NamedCluster(first, namespace);
         dub = new NamedCluster(second, namespace);
-        fra.run("fra");
-        dub.run("dub");
+        fra.startOperator("fra");
+        dub.startOperator("dub");
         // This lock is older than the shared set, as one is that must move.
         dub.shop.createNodeSet("old", "{external: {endpoints: ['" + addresses.getFirst() + "']}}");
         dub.shop.createLock("billing", "{nodeSet: old}");
@@ -95,7 +95,7 @@ class TwoClustersTest {
         dub.shop.createNodeSet("eu", set("15s", addresses));
 
         awaitSet(fra, "eu", "ClustersAgree", "SameServers", "the clusters fra, dub reach the same servers");
-        await().atMost(SOON).until(() -> fra.shop.configuration("payments") != null);
+        await().atMost(AWAIT_TIMEOUT).until(() -> fra.shop.configuration("payments") != null);
         awaitLock(fra, "payments", "StandbyReady", "NoStandby", "no lock of this name on the set");
     }
 
@@ -120,14 +120,14 @@ class TwoClustersTest {
 
         dub.deleteLock("payments");
         dub.shop.createLock("payments", PAYMENTS.formatted(""));
-        await().atMost(SOON).until(() -> dub.shop.configuration("payments") != null);
+        await().atMost(AWAIT_TIMEOUT).until(() -> dub.shop.configuration("payments") != null);
     }
 
     @Test
     @Order(3)
     void sharedLockWaitsUntilItsNamesakeOnOtherNodesAndThatOnesPodsAreGone() {
         dub.pods.create("billing-0", "10.1.2.1", "billing");
-        dub.pods.noteNodeSets("billing-0", "billing=old");
+        dub.pods.annotateNodeSets("billing-0", "billing=old");
         fra.shop.createLock("billing", "{nodeSet: eu}");
 
         awaitLock(
@@ -138,9 +138,9 @@ class TwoClustersTest {
                 "cluster dub has a lock of this name on other Redis nodes");
 
         dub.deleteLock("billing");
-        await().during(Duration.ofSeconds(5)).atMost(SOON).until(() -> fra.shop.configuration("billing") == null);
+        await().during(Duration.ofSeconds(5)).atMost(AWAIT_TIMEOUT).until(() -> fra.shop.configuration("billing") == null);
         dub.pods.delete("billing-0");
-        await().atMost(SOON).until(() -> fra.shop.configuration("billing") != null);
+        await().atMost(AWAIT_TIMEOUT).until(() -> fra.shop.configuration("billing") != null);
     }
 
     @Test
@@ -161,7 +161,7 @@ class TwoClustersTest {
         List.of(fra, dub).forEach(cluster -> cluster.shop.createLock("orders", "{nodeSet: eu, mode: Mutex}"));
         fra.pods.create("orders-0", "10.1.3.1", "orders");
 
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(
                         () -> dub.shop.lockCondition("orders", "StandbyReady").getMessage(),
                         "cluster dub has no candidate"::equals);
@@ -202,7 +202,7 @@ class TwoClustersTest {
     @Test
     @Order(6)
     void passiveClusterShowsTheHolderAndNotItsNamesake() {
-        await().atMost(SOON.multipliedBy(3))
+        await().atMost(AWAIT_TIMEOUT.multipliedBy(3))
                 .until(() ->
                         fra.shop.nodeSetCondition("eu", "Ready").getStatus().equals("True"));
         inFra = fra.campaign("payments-0", "payments");
@@ -219,7 +219,7 @@ class TwoClustersTest {
         assertThat(passive.holders()).isEmpty();
         assertThat(passive.clusters())
                 .containsExactly(new ClusterShare("fra", 1, null), new ClusterShare("dub", 1, null));
-        assertThat(dub.pods.labelled("payments")).isEmpty();
+        assertThat(dub.pods.podsWithHolderLabel("payments")).isEmpty();
         assertThat(dub.shop.endpoints("payments")).isEmpty();
         assertThat(dub.shop
                         .client()
@@ -260,7 +260,7 @@ class TwoClustersTest {
                 .extracting(Turn::pod)
                 .containsExactly("payments-0.fra", "payments-0", "payments-0.fra");
         assertThat(dub.shop.lockCondition("payments", "HandedOver").getStatus()).isEqualTo("True");
-        dub.pods.campaign("payments-0", "payments");
+        dub.pods.reportCampaigning("payments-0", "payments");
     }
 
     /** No pod of any cluster takes over, so only the nodes show the end. */
@@ -268,7 +268,7 @@ class TwoClustersTest {
     @Order(7)
     void claimThatTheSharedNodesContradictIsWithdrawn() {
         fra.shop.createLock("stale", "{nodeSet: eu, leaseDuration: 2s}");
-        await().atMost(SOON).until(() -> fra.shop.configuration("stale") != null);
+        await().atMost(AWAIT_TIMEOUT).until(() -> fra.shop.configuration("stale") != null);
         Election election = fra.campaign("stale-0", "stale");
         long token = awaitLeading(election);
         fra.shop.awaitHolder("stale", "stale-0:" + token);
@@ -291,12 +291,12 @@ class TwoClustersTest {
         awaitLock(fra, "payments", "Held", "NotHeld", "it has spec.suspend in cluster dub");
         assertThat(fra.shop.configuration("payments")).containsIgnoringWhitespaces("\"suspend\": true");
         // In one cluster, the operator would lift a bar after pods have campaigned in vain for three seconds.
-        await().during(Duration.ofSeconds(5)).atMost(SOON).until(() -> !leads(inFra) && !leads(inDub));
+        await().during(Duration.ofSeconds(5)).atMost(AWAIT_TIMEOUT).until(() -> !leads(inFra) && !leads(inDub));
 
         dub.shop.createLock("payments", PAYMENTS.formatted(""));
 
-        await().atMost(SOON).until(() -> leads(inFra) || leads(inDub));
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT).until(() -> leads(inFra) || leads(inDub));
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(
                         () -> assertThat(fra.shop.configuration("payments")).doesNotContain("suspend"));
     }
@@ -312,7 +312,7 @@ class TwoClustersTest {
             Thread.sleep(170); // The pairs come at all moments between two reports of an operator.
         }
 
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .during(Duration.ofSeconds(6))
                 .untilAsserted(() -> assertThat(names)
                         .allMatch(name ->
@@ -322,7 +322,7 @@ class TwoClustersTest {
     @Test
     @Order(100)
     void lockThatComesAfterItsSharedSetWasDeletedWaitsForAPerson() {
-        dub.run("dub");
+        dub.startOperator("dub");
         dub.deleteLock("payments");
         dub.shop.client().pods().inNamespace(dub.shop.name()).withGracePeriod(0).delete();
         dub.shop.list(RedisNodeSet.class).stream()
@@ -335,14 +335,14 @@ class TwoClustersTest {
 
         awaitLock(dub, "payments", "Ready", "SharedSetDeleted", "delete the Secret holdfast-payments-shared");
         assertThat(dub.shop.configuration("payments")).isNull();
-        await().atMost(SOON).until(() -> dub.shop.configuration("unrelated") != null);
+        await().atMost(AWAIT_TIMEOUT).until(() -> dub.shop.configuration("unrelated") != null);
         dub.shop
                 .client()
                 .secrets()
                 .inNamespace(dub.shop.name())
                 .withName("holdfast-payments-shared")
                 .delete();
-        await().atMost(SOON).until(() -> dub.shop.configuration("payments") != null);
+        await().atMost(AWAIT_TIMEOUT).until(() -> dub.shop.configuration("payments") != null);
     }
 
     @Test
@@ -356,7 +356,7 @@ class TwoClustersTest {
                 .getMetadata()
                 .getUid();
 
-        dub.run("fra");
+        dub.startOperator("fra");
         dub.shop.createLock("ledger", "{nodeSet: eu}");
 
         awaitSet(dub, "eu", "Ready", "ClusterNameTaken", "holdfast.dev/replaces-cluster=" + original);
@@ -373,7 +373,7 @@ class TwoClustersTest {
     /** Does what a sidecar does with the operator's request. */
     private static void obey(NamedCluster cluster, Election holder, String successor) {
         ResignRequest wanted = new ResignRequest(awaitLeading(holder), successor);
-        await().atMost(SOON).until(() -> cluster.pods.handover("payments-0", "payments"), wanted.text()::equals);
+        await().atMost(AWAIT_TIMEOUT).until(() -> cluster.pods.handoverAnnotation("payments-0", "payments"), wanted.text()::equals);
         holder.handOver(wanted.token(), successor);
     }
 
@@ -382,12 +382,12 @@ class TwoClustersTest {
     }
 
     private static long awaitLeading(Election election) {
-        Leadership leading = await().atMost(SOON).until(election::leadership, Leadership.Leading.class::isInstance);
+        Leadership leading = await().atMost(AWAIT_TIMEOUT).until(election::leadership, Leadership.Leading.class::isInstance);
         return ((Leadership.Leading) leading).fencingToken();
     }
 
     private static void awaitSet(NamedCluster cluster, String set, String type, String reason, String text) {
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThat(cluster.shop.nodeSetCondition(set, type))
                         .satisfies(it -> assertThat(it.getReason() + ": " + it.getMessage())
                                 .startsWith(reason)
@@ -395,7 +395,7 @@ class TwoClustersTest {
     }
 
     private static void awaitLock(NamedCluster cluster, String lock, String type, String reason, String text) {
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() -> assertThat(cluster.shop.lockCondition(lock, type))
                         .satisfies(it -> assertThat(it.getReason() + ": " + it.getMessage())
                                 .startsWith(reason)

@@ -14,7 +14,7 @@ final class Account implements AutoCloseable {
     private static final String NAME = "holdfast-operator";
 
     private final ApiServer server;
-    private final String agent = "operator-" + System.nanoTime();
+    private final String userAgent = "operator-" + System.nanoTime();
     private final KubernetesClient client;
 
     Account(ApiServer server) {
@@ -23,7 +23,7 @@ final class Account implements AutoCloseable {
     }
 
     private Config config(ApiServer server) {
-        return server.configOf(token(server.client())).withUserAgent(agent).build();
+        return server.configOf(token(server.client())).withUserAgent(userAgent).build();
     }
 
     static String token(KubernetesClient administrator) {
@@ -41,7 +41,7 @@ final class Account implements AutoCloseable {
     }
 
     List<ApiCall> calls() {
-        List<ApiCall> calls = server.audit().callsOfAgent(agent);
+        List<ApiCall> calls = server.audit().callsOfAgent(userAgent);
         if (calls.stream()
                 .anyMatch(call -> !call.user().equals("system:serviceaccount:" + Chart.NAMESPACE + ':' + NAME))) {
             throw new AssertionError("a call has another user");

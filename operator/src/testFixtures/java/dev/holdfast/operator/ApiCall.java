@@ -22,7 +22,7 @@ record ApiCall(
         String name,
         int status) {
 
-    private static final Set<String> READING = Set.of("get", "list", "watch");
+    private static final Set<String> READ_VERBS = Set.of("get", "list", "watch");
 
     static ApiCall parse(JsonNode event) {
         JsonNode object = event.path("objectRef");
@@ -40,11 +40,11 @@ record ApiCall(
     }
 
     boolean isWrite() {
-        return !READING.contains(verb);
+        return !READ_VERBS.contains(verb);
     }
 
     /** Leader election renews a lease all the time. */
-    boolean isElection() {
+    boolean isLeaseRequest() {
         return resource.equals("leases");
     }
 }

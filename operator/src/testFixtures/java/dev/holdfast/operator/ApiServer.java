@@ -114,7 +114,7 @@ public final class ApiServer implements AutoCloseable {
 
     /** Waits for the command with which the operator asks to adopt objects, as on OpenShift, and runs it. */
     void grantAdoption(Supplier<Condition> condition) {
-        String message = await().atMost(TestNamespace.SOON)
+        String message = await().atMost(TestNamespace.AWAIT_TIMEOUT)
                 .until(() -> String.valueOf(condition.get().getMessage()), it -> it.contains("create role "));
         for (String command : message.substring(message.indexOf("kubectl -n")).split(" && ", -1)) {
             assertThatCode(() -> kubectl(command.replaceFirst("kubectl ", "").split(" ")))

@@ -30,7 +30,7 @@ record Chart(List<HasMetadata> objects) {
     static final String NAMESPACE = "holdfast-system";
 
     /** The oldest supported version. */
-    private static final String KUBERNETES = "1.30.0";
+    private static final String MIN_KUBERNETES_VERSION = "1.30.0";
 
     private static final KubernetesSerialization YAML = new KubernetesSerialization();
 
@@ -82,7 +82,7 @@ record Chart(List<HasMetadata> objects) {
                 .template()
                 .withName("holdfast")
                 .withNamespace(NAMESPACE)
-                .withKubeVersion(KUBERNETES);
+                .withKubeVersion(MIN_KUBERNETES_VERSION);
         values.forEach(template::set);
         return template.call();
     }
@@ -115,7 +115,7 @@ record Chart(List<HasMetadata> objects) {
     }
 
     /** Of a Role or ClusterRole. */
-    Set<Right> rightsOf(String role) {
+    Set<RbacPermission> rightsOf(String role) {
         return Stream.concat(
                         ofKind(ClusterRole.class).stream()
                                 .filter(it -> it.getMetadata().getName().equals(role))
@@ -124,7 +124,7 @@ record Chart(List<HasMetadata> objects) {
                                 .filter(it -> it.getMetadata().getName().equals(role))
                                 .map(Role::getRules))
                 .flatMap(List::stream)
-                .flatMap(Right::of)
+                .flatMap(RbacPermission::of)
                 .collect(Collectors.toCollection(HashSet::new));
     }
 

@@ -29,7 +29,7 @@ final class FakeNodes implements NodeClient {
     private final Function<RedisNodeSet, String> recorded;
     private final Optional<NodeClient> clusterRedis;
     /** Whether a node of this name runs. */
-    volatile Predicate<String> runs = _ -> true;
+    volatile Predicate<String> isRunning = _ -> true;
 
     /** @param recorded reads the reason of a set's condition Bootstrapped */
     FakeNodes(Function<RedisNodeSet, String> recorded) {
@@ -100,7 +100,7 @@ final class FakeNodes implements NodeClient {
     }
 
     private Node node(RedisNodeSet set, String name, String address) {
-        return set.getSpec().external() != null || runs.test(name)
+        return set.getSpec().external() != null || isRunning.test(name)
                 ? new Node(name, address, State.Voting, null)
                 : new Node(name, address, State.Unreachable, "it does not run");
     }

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 record Ingress(TestNamespace namespace) {
 
     /** Whether a pod of any namespace can connect to a port of a pod of this one. Pods are given by their labels. */
-    boolean admits(String fromNamespace, Map<String, String> from, Map<String, String> to, int port) {
+    boolean allows(String fromNamespace, Map<String, String> from, Map<String, String> to, int port) {
         List<NetworkPolicy> isolating = namespace.list(NetworkPolicy.class).stream()
                 .filter(policy -> policy.getSpec().getPolicyTypes().contains("Ingress")
                         && matches(policy.getSpec().getPodSelector(), to))

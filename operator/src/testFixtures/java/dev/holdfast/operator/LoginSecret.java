@@ -43,12 +43,12 @@ record LoginSecret(TestNamespace namespace) {
                 .unlock()
                 .createOr(NonDeletingOperation::update);
         if (namespace.exists(RedisNodeSet.class, "eu")) {
-            lookAgain();
+            triggerReread();
         }
     }
 
     /** The operator does not watch the Secret, and reads it only every half minute by itself. */
-    void lookAgain() {
+    void triggerReread() {
         namespace
                 .client()
                 .resources(RedisNodeSet.class)
@@ -60,7 +60,7 @@ record LoginSecret(TestNamespace namespace) {
     }
 
     /** What a kubelet would mount into the pod of a node, by file name. */
-    Map<String, byte[]> mountedBy(StatefulSet node) {
+    Map<String, byte[]> mountedFiles(StatefulSet node) {
         Map<String, byte[]> files = new HashMap<>();
         for (var source : node.getSpec()
                 .getTemplate()

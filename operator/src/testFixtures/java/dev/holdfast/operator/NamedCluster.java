@@ -49,10 +49,10 @@ final class NamedCluster implements AutoCloseable {
     }
 
     /** Starts the operator, or starts it again with another name. */
-    void run(String name) {
+    void startOperator(String name) {
         stop();
         var settings = new NodeSetSettings(
-                "holdfast-system", Loops.SECRET_PROPAGATION_TIMEOUT, Optional.empty(), name, false, "sidecar");
+                "holdfast-system", TestReconcileLoops.SECRET_PROPAGATION_TIMEOUT, Optional.empty(), name, false, "sidecar");
         operator = new ReconcileLoops(clients, nodes, Set.of(shop.name()), settings, Map.of(), Metrics.NOOP);
         operator.start();
     }
@@ -80,12 +80,12 @@ final class NamedCluster implements AutoCloseable {
                 .open(pod);
         engines.add(engine);
         pods.create(pod, "10.1.1." + engines.size(), lock);
-        pods.campaign(pod, lock);
+        pods.reportCampaigning(pod, lock);
         Election election = new Election(engine, Lock.named(lock, file.leaseDuration()));
         election.observe(event -> {
             if (event instanceof ElectionEvent.Acquired
                     && election.leadership() instanceof Leadership.Leading leading) {
-                pods.acquire(pod, lock, leading.fencingToken());
+                pods.reportAcquired(pod, lock, leading.fencingToken());
             } else if (event instanceof ElectionEvent.Lost lost && lost.reason() == ElectionEvent.Reason.HANDED_OVER) {
                 pods.report(pod, lock, "Campaigning", "no pod holds it");
             }

@@ -26,7 +26,7 @@ final class OperatorProcess implements AutoCloseable {
     static final int HEAP_MIB = 128;
 
     /** As in the image. */
-    private static final List<String> OPTIONS = List.of(
+    private static final List<String> JVM_OPTIONS = List.of(
             "--enable-native-access=ALL-UNNAMED",
             "-XX:+UseSerialGC",
             "-XX:TieredStopAtLevel=1",
@@ -51,7 +51,7 @@ final class OperatorProcess implements AutoCloseable {
         this.webhookPort = FreePorts.pair();
         this.healthPort = webhookPort + 1;
         this.log = directory.resolve(pod + ".log");
-        this.process = CommandLine.java(OPTIONS.toArray(String[]::new))
+        this.process = CommandLine.java(JVM_OPTIONS.toArray(String[]::new))
                 .with("-Xmx" + heapMib + "m", "-ea:dev.holdfast...", "-cp", Jdk.classPath(), main.getName())
                 .with(arguments.toArray(String[]::new))
                 .unsetEnvMatching("(HOLDFAST_|KUBE).*")
@@ -144,7 +144,7 @@ final class OperatorProcess implements AutoCloseable {
     }
 
     /** Whether a probe succeeds; false if the process does not answer. */
-    boolean answers(String path) {
+    boolean probeSucceeds(String path) {
         try {
             return get(path).statusCode() == 200;
         } catch (IOException _) {
@@ -166,7 +166,7 @@ final class OperatorProcess implements AutoCloseable {
         }
     }
 
-    boolean leads() {
+    boolean isLeader() {
         return metrics().lines().anyMatch("holdfast_operator_leading 1.0"::equals);
     }
 

@@ -46,7 +46,7 @@ record PlacedPods(TestNamespace namespace) {
                 .patch(PatchContext.of(PatchType.STRATEGIC_MERGE), """
                         {"metadata":{"labels":{"zone":"%s"}},
                          "status":{"conditions":[{"type":"ContainersReady","status":"True","lastTransitionTime":"%s"}]}}""".formatted(zone, ready));
-        namespace.pods().campaign(name, LOCK);
+        namespace.pods().reportCampaigning(name, LOCK);
     }
 
     void setUnready(String name, Instant since) {
@@ -64,12 +64,12 @@ record PlacedPods(TestNamespace namespace) {
     void handOver(String from, String to, long token) {
         namespace.pods().report(from, LOCK, "Campaigning", "follows");
         namespace.pods().annotate(to, PodContract.fencingTokenAnnotation(LOCK), Long.toString(token));
-        namespace.pods().acquire(to, LOCK, token);
+        namespace.pods().reportAcquired(to, LOCK, token);
         namespace.awaitHolder(LOCK, to + ':' + token);
     }
 
     String request(String pod) {
-        return namespace.pods().handover(pod, LOCK);
+        return namespace.pods().handoverAnnotation(pod, LOCK);
     }
 
     /** The messages of the namespace's Events with this reason. */
@@ -81,7 +81,7 @@ record PlacedPods(TestNamespace namespace) {
     }
 
     /** How the lock's first turn has ended. */
-    String firstEnd() {
+    String firstTermEndReason() {
         var turn = Objects.requireNonNull(namespace.status(LOCK).orElseThrow().history())
                 .getFirst();
         return turn.ended() + ": " + turn.message();

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.awaitility.Awaitility.await;
 
 import java.util.List;
@@ -41,7 +41,7 @@ final class PodCreationLoop implements AutoCloseable {
     /** Waits for more attempts, or for a failure. */
     void awaitMore(int count) {
         int before = attempts.get();
-        await().atMost(SOON).until(() -> attempts.get() >= before + count || !failures.isEmpty());
+        await().atMost(AWAIT_TIMEOUT).until(() -> attempts.get() >= before + count || !failures.isEmpty());
     }
 
     List<Throwable> failures() {

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.extension.ParameterResolver;
  */
 public final class RealApiServer implements ExecutionCondition, ParameterResolver {
 
-    private static final String KEY = "api-server";
+    private static final String STORE_KEY = "api-server";
 
     @Override
     public ConditionEvaluationResult evaluateExecutionCondition(ExtensionContext context) {
@@ -34,12 +34,12 @@ public final class RealApiServer implements ExecutionCondition, ParameterResolve
         // Stopped with the root context, after every extension of a test class.
         ApiServer server = context.getRoot()
                 .getStore(ExtensionContext.Namespace.create(RealApiServer.class))
-                .getOrComputeIfAbsent(KEY, _ -> new ApiServer(), ApiServer.class);
+                .getOrComputeIfAbsent(STORE_KEY, _ -> new ApiServer(), ApiServer.class);
         return parameter.getParameter().getType() == ApiServer.class ? server : server.client();
     }
 
     /** Starts the API server of a second cluster. The caller closes it. */
-    static ApiServer another() {
+    static ApiServer startSecondServer() {
         return new ApiServer();
     }
 }

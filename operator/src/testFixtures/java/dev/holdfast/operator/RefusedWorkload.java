@@ -10,11 +10,11 @@ import java.time.temporal.ChronoUnit;
 /** A workload whose only pod was refused a minute ago. The test API server has no controllers, so this writes their status and Event. */
 record RefusedWorkload(KubernetesClient client, HasMetadata resource) {
 
-    static final String QUOTA = "pods \"app-1\" is forbidden: exceeded quota: full";
+    static final String QUOTA_MESSAGE = "pods \"app-1\" is forbidden: exceeded quota: full";
 
     /** With the lock {@code payments}, refused by a quota. */
     static RefusedWorkload create(TestNamespace namespace, String kind, String name) {
-        return create(namespace, kind, name, "holdfast.dev/locks: payments", QUOTA);
+        return create(namespace, kind, name, "holdfast.dev/locks: payments", QUOTA_MESSAGE);
     }
 
     /** @param annotations of its pods, in YAML */

@@ -18,13 +18,13 @@ import java.util.stream.Stream;
  */
 public record Released(Path folder) {
 
-    private static final Path ALL = Path.of("../compatibility");
+    private static final Path COMPATIBILITY_FOLDER = Path.of("../compatibility");
     /** The folders with objects of the API server. */
-    private static final List<String> OBJECTS = List.of("resources", "managed", "secrets", "pods");
+    private static final List<String> OBJECT_FOLDERS = List.of("resources", "managed", "secrets", "pods");
 
     /** All released versions, for {@code @MethodSource}. */
     public static Stream<Released> versions() {
-        return files(ALL).filter(Files::isDirectory).map(Released::new);
+        return files(COMPATIBILITY_FOLDER).filter(Files::isDirectory).map(Released::new);
     }
 
     /** The versions whose folder has a whole installation. The later folders have only what is new. */
@@ -40,7 +40,7 @@ public record Released(Path folder) {
 
     /** The version of this commit. */
     public static Released version(String commit) {
-        return new Released(ALL.resolve(commit));
+        return new Released(COMPATIBILITY_FOLDER.resolve(commit));
     }
 
     /** The objects of this kind that the version wrote, in all namespaces. */
@@ -55,7 +55,7 @@ public record Released(Path folder) {
 
     /** All objects as JSON. */
     Stream<String> objects() {
-        return OBJECTS.stream()
+        return OBJECT_FOLDERS.stream()
                 .map(folder::resolve)
                 .filter(Files::isDirectory)
                 .flatMap(Released::files)

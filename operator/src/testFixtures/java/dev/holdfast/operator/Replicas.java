@@ -47,7 +47,7 @@ final class Replicas {
                 webhookCertificate,
                 0,
                 0,
-                Loops.SECRET_PROPAGATION_TIMEOUT,
+                TestReconcileLoops.SECRET_PROPAGATION_TIMEOUT,
                 Map.of(),
                 "",
                 Optional.empty(),

@@ -23,11 +23,11 @@ import org.jspecify.annotations.Nullable;
 public final class RestrictedV2 {
 
     /** The range of the pod's namespace. The first is also its group. */
-    private static final long FIRST_USER = 1_000_660_000;
+    private static final long MIN_UID = 1_000_660_000;
 
-    private static final long LAST_USER = FIRST_USER + 9_999;
+    private static final long MAX_UID = MIN_UID + 9_999;
 
-    private static final Set<String> VOLUMES = Set.of(
+    private static final Set<String> ALLOWED_VOLUME_TYPES = Set.of(
             "configMap",
             "csi",
             "downwardAPI",
@@ -59,20 +59,20 @@ public final class RestrictedV2 {
         refuseIf(isTrue(pod.getHostPID()), "hostPID");
         refuseIf(isTrue(pod.getHostIPC()), "hostIPC");
         Long group = context.getFsGroup();
-        refuseIf(group != null && group != FIRST_USER, "fsGroup " + group);
+        refuseIf(group != null && group != MIN_UID, "fsGroup " + group);
         refuseIf(context.getSeLinuxOptions() != null, "seLinuxOptions");
         check(context.getSeccompProfile());
         pod.getVolumes().stream()
                 .flatMap(volume -> JSON.<JsonNode>valueToTree(volume).properties().stream())
                 .map(Map.Entry::getKey)
-                .filter(field -> !field.equals("name") && !VOLUMES.contains(field))
+                .filter(field -> !field.equals("name") && !ALLOWED_VOLUME_TYPES.contains(field))
                 .forEach(type -> refused.add("volume of type " + type));
     }
 
     private void check(Container container, PodSecurityContext pod) {
         SecurityContext context = Objects.requireNonNullElse(container.getSecurityContext(), new SecurityContext());
         Long user = context.getRunAsUser() == null ? pod.getRunAsUser() : context.getRunAsUser();
-        refuseIf(user != null && (user < FIRST_USER || user > LAST_USER), "runAsUser " + user);
+        refuseIf(user != null && (user < MIN_UID || user > MAX_UID), "runAsUser " + user);
         refuseIf(isTrue(context.getPrivileged()), "privileged");
         refuseIf(isTrue(context.getAllowPrivilegeEscalation()), "allowPrivilegeEscalation");
         refuseIf(context.getSeLinuxOptions() != null, "seLinuxOptions");

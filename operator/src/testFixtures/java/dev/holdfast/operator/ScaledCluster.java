@@ -22,8 +22,8 @@ import java.util.stream.IntStream;
 final class ScaledCluster implements AutoCloseable {
 
     static final int NAMESPACES = 50;
-    static final int LOCKS_EACH = 20;
-    static final int LOCKS = NAMESPACES * LOCKS_EACH;
+    static final int LOCKS_PER_NAMESPACE = 20;
+    static final int LOCKS = NAMESPACES * LOCKS_PER_NAMESPACE;
 
     private static final int THREADS = 16;
 
@@ -68,8 +68,8 @@ final class ScaledCluster implements AutoCloseable {
     }
 
     HeldLock lock(int number) {
-        String name = "lock-" + number % LOCKS_EACH;
-        return new HeldLock(namespaces.get(number / LOCKS_EACH), name, "app-" + number % LOCKS_EACH);
+        String name = "lock-" + number % LOCKS_PER_NAMESPACE;
+        return new HeldLock(namespaces.get(number / LOCKS_PER_NAMESPACE), name, "app-" + number % LOCKS_PER_NAMESPACE);
     }
 
     void createLocks() throws InterruptedException, ExecutionException {
@@ -100,7 +100,7 @@ final class ScaledCluster implements AutoCloseable {
             lock.namespace().pods().create(lock.pod(), "10.1." + host, lock.name());
             lock.hold(1);
             lock.namespace().pods().create(lock.pod() + "-standby", "10.2." + host, lock.name());
-            lock.namespace().pods().campaign(lock.pod() + "-standby", lock.name());
+            lock.namespace().pods().reportCampaigning(lock.pod() + "-standby", lock.name());
         });
     }
 

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -39,10 +39,10 @@ record Scenario(ApiServer server, TestNamespace namespace, ClusterRedis redis) {
 
     private void lockOnTheClustersRedis() throws Exception {
         TestNamespace operator = new TestNamespace(server.client(), Chart.NAMESPACE);
-        await().atMost(SOON).until(() -> operator.exists(Secret.class, "holdfast-cluster-nodes"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> operator.exists(Secret.class, "holdfast-cluster-nodes"));
         server.client().resource(operator.outdatedPodOf("holdfast-cluster-0")).create();
         redis.start("holdfast-cluster-0");
-        await().atMost(SOON).until(() -> operator.votes("holdfast-cluster-0"), "True"::equals);
+        await().atMost(AWAIT_TIMEOUT).until(() -> operator.votingCondition("holdfast-cluster-0"), "True"::equals);
         operator.bringUpNodes("cluster", 1);
         namespace.createLockOnCluster("shared", "{leaseDuration: 1s}");
         namespace.awaitLock("shared", "Ready", "Ready");
@@ -86,13 +86,13 @@ record Scenario(ApiServer server, TestNamespace namespace, ClusterRedis redis) {
                 "payments",
                 workloads.statefulSet("app", "payments", "replicas: 1", "app-1"),
                 Map.of());
-        pods.hold("app-1", "payments", 100);
+        pods.reportHeld("app-1", "payments", 100);
         namespace.awaitHolder("payments", "app-1:100");
-        pods.hold("app-2", "payments", 200);
+        pods.reportHeld("app-2", "payments", 200);
         namespace.awaitHolder("payments", "app-2:200");
-        await().atMost(SOON).until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.2")));
-        await().atMost(SOON).until(() -> pods.labelled("payments").equals(List.of("app-2")));
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.endpoints("payments").equals(List.of("10.1.1.2")));
+        await().atMost(AWAIT_TIMEOUT).until(() -> pods.podsWithHolderLabel("payments").equals(List.of("app-2")));
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> pods.condition("app-1", "payments").getStatus().equals("False"));
     }
 
@@ -102,7 +102,7 @@ record Scenario(ApiServer server, TestNamespace namespace, ClusterRedis redis) {
                 .inNamespace(namespace.name())
                 .withName("holdfast-default-credentials")
                 .delete();
-        await().atMost(SOON).until(() -> namespace.secret("holdfast-default-credentials") != null);
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.secret("holdfast-default-credentials") != null);
         server.client()
                 .secrets()
                 .inNamespace(namespace.name())
@@ -111,7 +111,7 @@ record Scenario(ApiServer server, TestNamespace namespace, ClusterRedis redis) {
                     secret.getData().put("users.acl", "");
                     return secret;
                 });
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> !Objects.requireNonNull(namespace.secret("holdfast-durable-nodes"))
                         .getData()
                         .getOrDefault("users.acl", "")
@@ -120,7 +120,7 @@ record Scenario(ApiServer server, TestNamespace namespace, ClusterRedis redis) {
 
     private void changeALeaseDuration() {
         namespace.createLock("orders", "{mode: Mutex, nodeSet: durable, leaseDuration: 7s}");
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> Objects.requireNonNull(namespace.configuration("orders"))
                         .contains("\"7s\""));
     }
@@ -128,7 +128,7 @@ record Scenario(ApiServer server, TestNamespace namespace, ClusterRedis redis) {
     private void changeANodeTemplate() {
         server.client().resource(namespace.outdatedPodOf("holdfast-durable-0")).create();
         namespace.createNodeSet("durable", "{nodes: 1, storage: {size: 1Gi}, image: 'redis:7.2'}");
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> server.client()
                         .apps()
                         .statefulSets()
@@ -143,34 +143,34 @@ record Scenario(ApiServer server, TestNamespace namespace, ClusterRedis redis) {
                         .getImage()
                         .equals("redis:7.2"));
         namespace.makeOutdated("holdfast-durable-0");
-        await().atMost(SOON)
+        await().atMost(AWAIT_TIMEOUT)
                 .until(() -> server.audit().calls().stream()
                         .anyMatch(call -> call.resource().equals("pods/eviction")
                                 && call.namespace().equals(namespace.name())));
     }
 
     private void moveANode() {
-        try (TestMachines machines = new TestMachines(namespace)) {
+        try (TestKubernetesNodes machines = new TestKubernetesNodes(namespace)) {
             machines.add("a", "b", "c");
-            machines.bind("holdfast-crowded-1", "csi: {driver: disks.example.com, volumeHandle: disk}");
+            machines.bindVolume("holdfast-crowded-1", "csi: {driver: disks.example.com, volumeHandle: disk}");
             namespace.createNodeSet("crowded", "{storage: {size: 1Gi}}");
-            machines.run("crowded", "a", "a", "b");
-            await().atMost(SOON).until(() -> machines.isEvicted("holdfast-crowded-1"));
+            machines.runNodeSet("crowded", "a", "a", "b");
+            await().atMost(AWAIT_TIMEOUT).until(() -> machines.isEvicted("holdfast-crowded-1"));
         }
     }
 
     private void switchABudgetOff() {
         namespace.createNodeSet("default", "{podDisruptionBudget: false}");
-        await().atMost(SOON).until(() -> !namespace.exists(PodDisruptionBudget.class, "holdfast-default"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> !namespace.exists(PodDisruptionBudget.class, "holdfast-default"));
     }
 
     private void deleteExposureAndPods() {
         namespace.createLock("payments", "{}");
-        await().atMost(SOON).until(() -> !namespace.exists(Service.class, "payments"));
-        await().atMost(SOON).until(() -> !namespace.exists(EndpointSlice.class, "payments-holder"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> !namespace.exists(Service.class, "payments"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> !namespace.exists(EndpointSlice.class, "payments-holder"));
         namespace.pods().delete("app-1");
         namespace.pods().delete("app-2");
-        await().atMost(SOON).until(() -> !namespace.exists(RoleBinding.class, "holdfast-payments-lock"));
+        await().atMost(AWAIT_TIMEOUT).until(() -> !namespace.exists(RoleBinding.class, "holdfast-payments-lock"));
         namespace.awaitHolder("payments", "");
     }
 
@@ -178,7 +178,7 @@ record Scenario(ApiServer server, TestNamespace namespace, ClusterRedis redis) {
     private void callTheWebhook(OperatorApp replica) throws Exception {
         namespace.createLock("lonely", "{nodeSet: absent}");
         HttpsClient webhook = new HttpsClient(
-                replica.webhookPort(), "holdfast-webhook." + Chart.NAMESPACE + ".svc", Webhooks.authority(server));
+                replica.webhookPort(), "holdfast-webhook." + Chart.NAMESPACE + ".svc", Webhooks.caBundle(server));
         for (String lock : List.of("lonely", "unknown")) {
             assertThat(webhook.post("/mutate", "application/json", Webhooks.review(namespace.name(), lock))
                             .status())

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
@@ -30,9 +30,9 @@ final class SharedInstallation implements AutoCloseable {
 
     static final List<String> NODES = List.of("holdfast-cluster-0", "holdfast-cluster-1", "holdfast-cluster-2");
     /** The Secret with the users of all namespaces. */
-    static final String RECORD = "holdfast-cluster-nodes";
+    static final String USERS_SECRET = "holdfast-cluster-nodes";
 
-    private static final Pattern ROLE = Pattern.compile("(?s)```yaml\n([^`]*name: holdfast-locks[^`]*)```");
+    private static final Pattern ROLE_MANIFEST_PATTERN = Pattern.compile("(?s)```yaml\n([^`]*name: holdfast-locks[^`]*)```");
 
     /** The API server reaches this machine under the name in the certificate. */
     private static final String WEBHOOK_SERVICE = """
@@ -45,9 +45,9 @@ final class SharedInstallation implements AutoCloseable {
     final Tenant a;
     final Tenant b;
     /** Has no lock at first, and so no user on the nodes. */
-    final Tenant newcomer;
+    final Tenant tenantWithoutLocks;
 
-    final TestNamespace system;
+    final TestNamespace operatorNamespace;
     final ClusterRedis redis;
 
     private final ApiServer server;
@@ -55,20 +55,20 @@ final class SharedInstallation implements AutoCloseable {
     private final ClusterRole roleForLocks;
     private final OperatorConfig config;
     /** What the running operator consists of, in the order of its start. */
-    private final List<Runnable> endsOfOperator = new ArrayList<>();
+    private final List<Runnable> operatorStopActions = new ArrayList<>();
 
     /** @param clusterNodeSet the spec of the cluster's Redis, as JSON */
     SharedInstallation(ApiServer server, String clusterNodeSet) throws IOException {
         this.server = server;
-        this.system = new TestNamespace(server.client(), Chart.NAMESPACE);
+        this.operatorNamespace = new TestNamespace(server.client(), Chart.NAMESPACE);
         this.redis = new ClusterRedis(server.client(), Chart.NAMESPACE);
         this.a = new Tenant(server, "team-a", redis);
         this.b = new Tenant(server, "team-b", redis);
-        this.newcomer = new Tenant(server, "team-c", redis);
+        this.tenantWithoutLocks = new Tenant(server, "team-c", redis);
         // An operator for all namespaces would also work on what other tests have left.
-        this.chart = Chart.render(a.name(), b.name(), newcomer.name());
+        this.chart = Chart.render(a.name(), b.name(), tenantWithoutLocks.name());
         this.roleForLocks = Serialization.unmarshal(
-                ROLE.matcher(Files.readString(Path.of("../helm/holdfast/README.md")))
+                ROLE_MANIFEST_PATTERN.matcher(Files.readString(Path.of("../helm/holdfast/README.md")))
                         .results()
                         .findFirst()
                         .orElseThrow()
@@ -94,7 +94,7 @@ final class SharedInstallation implements AutoCloseable {
     }
 
     private List<Tenant> tenants() {
-        return List.of(a, b, newcomer);
+        return List.of(a, b, tenantWithoutLocks);
     }
 
     /** Returns when the nodes vote and the API server asks the webhook. */
@@ -103,45 +103,45 @@ final class SharedInstallation implements AutoCloseable {
                 .flatMap(configuration -> configuration.getWebhooks().stream())
                 .forEach(webhook -> webhook.getClientConfig().getService().setPort(config.webhookPort()));
         chart.install(server.client());
-        system.apply(WEBHOOK_SERVICE);
+        operatorNamespace.apply(WEBHOOK_SERVICE);
         server.client().resource(roleForLocks).serverSideApply();
         tenants().forEach(Tenant::grantEdit);
         startOperator();
-        await().atMost(SOON).until(() -> system.exists(Secret.class, RECORD));
+        await().atMost(AWAIT_TIMEOUT).until(() -> operatorNamespace.exists(Secret.class, USERS_SECRET));
         for (String node : NODES) {
             redis.start(node);
         }
-        system.bringUpNodes("cluster", NODES.size());
-        system.awaitNodeSet("cluster", "AllNodesVoting", "AllVote");
-        await().atMost(SOON)
+        operatorNamespace.bringUpNodes("cluster", NODES.size());
+        operatorNamespace.awaitNodeSet("cluster", "AllNodesVoting", "AllVote");
+        await().atMost(AWAIT_TIMEOUT)
                 .untilAsserted(() ->
-                        assertThatThrownBy(() -> b.admit(b.pod("probe", ""))).hasMessageContaining("names no lock"));
+                        assertThatThrownBy(() -> b.dryRunCreate(b.pod("probe", ""))).hasMessageContaining("names no lock"));
     }
 
     void startOperator() throws InterruptedException {
         Account account = new Account(server);
         RedisNodeClient nodes = redis.nodes();
         OperatorApp replica = new OperatorApp(config, account.client(), nodes);
-        endsOfOperator.addAll(List.of(account::close, nodes::close, replica::close));
+        operatorStopActions.addAll(List.of(account::close, nodes::close, replica::close));
         replica.start();
-        await().atMost(SOON).until(() -> replica.notReadyReasons().isEmpty() && replica.isLeading());
+        await().atMost(AWAIT_TIMEOUT).until(() -> replica.notReadyReasons().isEmpty() && replica.isLeading());
     }
 
     /** Afterwards no replica runs. */
     void stopOperator() {
-        endsOfOperator.reversed().forEach(Runnable::run);
-        endsOfOperator.clear();
+        operatorStopActions.reversed().forEach(Runnable::run);
+        operatorStopActions.clear();
     }
 
     /** Makes the operator inspect the nodes now. Otherwise it does every 30 seconds while they are well. */
     void inspectNodes() {
         // Each change of a namespace's login starts the loop of the cluster's Redis, which removes this key again.
-        b.change(Secret.class, Tenant.CREDENTIALS, "{\"data\":{\"inspect\":\"eA==\"}}");
+        b.mergePatch(Secret.class, Tenant.CREDENTIALS_SECRET, "{\"data\":{\"inspect\":\"eA==\"}}");
     }
 
     /** The file with the users of the nodes. */
     String users() {
-        return SecretStore.value(Objects.requireNonNull(system.secret(RECORD)), "users.acl");
+        return SecretStore.value(Objects.requireNonNull(operatorNamespace.secret(USERS_SECRET)), "users.acl");
     }
 
     @Override

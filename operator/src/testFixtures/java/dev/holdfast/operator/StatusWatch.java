@@ -17,7 +17,7 @@ import java.util.function.Consumer;
  */
 final class StatusWatch implements AutoCloseable {
 
-    private final Map<String, Long> shown = new ConcurrentHashMap<>();
+    private final Map<String, Long> firstSeenAt = new ConcurrentHashMap<>();
     private final Map<String, Boolean> ready = new ConcurrentHashMap<>();
     private final SharedIndexInformer<DistributedLock> locks;
     private final SharedIndexInformer<Secret> configurations;
@@ -52,7 +52,7 @@ final class StatusWatch implements AutoCloseable {
         String key =
                 lock.getMetadata().getNamespace() + '/' + lock.getMetadata().getName();
         if (lock.getStatus().holder() != null) {
-            shown.putIfAbsent(key + '#' + lock.getStatus().holder().fencingToken(), now);
+            firstSeenAt.putIfAbsent(key + '#' + lock.getStatus().holder().fencingToken(), now);
         }
         ready.put(key, lock.getStatus().conditions().stream().anyMatch(StatusWatch::isReady));
     }
@@ -67,7 +67,7 @@ final class StatusWatch implements AutoCloseable {
         String text = SecretStore.value(secret, name + ".json");
         if (!text.isEmpty()) {
             String lease = text.replaceAll("(?s).*\"leaseDuration\" : \"(\\w+)\".*", "$1");
-            shown.putIfAbsent(secret.getMetadata().getNamespace() + '/' + name + '=' + lease, now);
+            firstSeenAt.putIfAbsent(secret.getMetadata().getNamespace() + '/' + name + '=' + lease, now);
         }
     }
 
@@ -75,12 +75,12 @@ final class StatusWatch implements AutoCloseable {
         return ready.values().stream().filter(it -> it).count();
     }
 
-    boolean hasShown(String key) {
-        return shown.containsKey(key);
+    boolean hasSeen(String key) {
+        return firstSeenAt.containsKey(key);
     }
 
-    long whenShown(String key) {
-        return shown.getOrDefault(key, Long.MAX_VALUE);
+    long firstSeenTime(String key) {
+        return firstSeenAt.getOrDefault(key, Long.MAX_VALUE);
     }
 
     @Override

@@ -29,14 +29,14 @@ import java.util.stream.Stream;
 /** A team with one namespace, and a user who has the role {@code edit} there. */
 final class Tenant implements AutoCloseable {
 
-    static final String CREDENTIALS = "holdfast-cluster";
+    static final String CREDENTIALS_SECRET = "holdfast-cluster";
 
     private static final String RBAC = "rbac.authorization.k8s.io";
 
     /** The namespace with the rights of the team. */
-    final TestNamespace own;
+    final TestNamespace asTeam;
     /** The namespace with the rights of administrators, kubelets and controllers. */
-    final TestNamespace administered;
+    final TestNamespace asAdmin;
 
     private final KubernetesClient client;
     private final ClusterRedis redis;
@@ -44,22 +44,22 @@ final class Tenant implements AutoCloseable {
     Tenant(ApiServer server, String team, ClusterRedis redis) {
         // All tests share the API server.
         String name = team + '-' + UUID.randomUUID().toString().substring(0, 8);
-        this.administered = TestNamespace.create(server.client(), name);
+        this.asAdmin = TestNamespace.create(server.client(), name);
         this.client = new KubernetesClientBuilder()
                 .withConfig(server.config().withImpersonateUsername(name).build())
                 .build();
-        this.own = new TestNamespace(client, name);
+        this.asTeam = new TestNamespace(client, name);
         this.redis = redis;
     }
 
     String name() {
-        return own.name();
+        return asTeam.name();
     }
 
     /** No controller aggregates roles here. So this binds each role that {@code edit} or its part {@code view} has. */
     void grantEdit() {
         Stream.of("edit", "view")
-                .flatMap(whole -> administered
+                .flatMap(whole -> asAdmin
                         .client()
                         .rbac()
                         .clusterRoles()
@@ -74,7 +74,7 @@ final class Tenant implements AutoCloseable {
 
     /** @param kind Role or ClusterRole */
     void grant(String kind, String role) {
-        administered
+        asAdmin
                 .client()
                 .resource(new RoleBindingBuilder()
                         .withNewMetadata()
@@ -89,8 +89,8 @@ final class Tenant implements AutoCloseable {
 
     /** Creates a lock on the cluster's Redis, and waits until pods can acquire it. */
     void createReadyLock(String lock, String spec) {
-        own.createLockOnCluster(lock, spec);
-        own.awaitLock(lock, "Ready", "Ready");
+        asTeam.createLockOnCluster(lock, spec);
+        asTeam.awaitLock(lock, "Ready", "Ready");
     }
 
     /** A pod that asks for a sidecar, as the team writes it. */
@@ -113,14 +113,14 @@ final class Tenant implements AutoCloseable {
     }
 
     /** The pod that the API server would create. Throws if it refuses the pod. */
-    Pod admit(Pod pod) {
+    Pod dryRunCreate(Pod pod) {
         return client.resource(pod).dryRun().create();
     }
 
     /** Creates a pod, and gives it an address like a kubelet. */
-    Pod run(String pod, String lock, String address) {
+    Pod runPod(String pod, String lock, String address) {
         Pod created = client.resource(pod(pod, lock)).create();
-        administered
+        asAdmin
                 .client()
                 .resource(created)
                 .subresource("status")
@@ -129,7 +129,7 @@ final class Tenant implements AutoCloseable {
     }
 
     /** @param patch a JSON merge patch */
-    void change(Class<? extends HasMetadata> kind, String object, String patch) {
+    void mergePatch(Class<? extends HasMetadata> kind, String object, String patch) {
         client.resources(kind).inNamespace(name()).withName(object).patch(PatchContext.of(PatchType.JSON_MERGE), patch);
     }
 
@@ -152,21 +152,21 @@ final class Tenant implements AutoCloseable {
     }
 
     /** A value of the namespace's login on the cluster's Redis; empty if there is none. */
-    String login(String key) {
-        return value(CREDENTIALS, key);
+    String credential(String key) {
+        return value(CREDENTIALS_SECRET, key);
     }
 
     private String value(String secret, String key) {
-        Secret found = own.secret(secret);
+        Secret found = asTeam.secret(secret);
         return found == null ? "" : SecretStore.value(found, key);
     }
 
     /** The nodes of a lock as its sidecars find them in their files. Like them, it reads a password when it connects. */
     NodeSet nodes(String lock) {
-        JsonNode set = Serialization.unmarshal(Objects.requireNonNull(own.configuration(lock)), JsonNode.class)
+        JsonNode set = Serialization.unmarshal(Objects.requireNonNull(asTeam.configuration(lock)), JsonNode.class)
                 .required("nodeSet");
         String name = set.required("name").asText();
-        String secret = name.equals("cluster") ? CREDENTIALS : "holdfast-" + name + "-credentials";
+        String secret = name.equals("cluster") ? CREDENTIALS_SECRET : "holdfast-" + name + "-credentials";
         return new NodeSet(
                 name,
                 set.required("uid").asText(),
@@ -188,7 +188,7 @@ final class Tenant implements AutoCloseable {
     @Override
     public void close() {
         client.close();
-        administered.client().pods().inNamespace(name()).delete();
-        administered.delete();
+        asAdmin.client().pods().inNamespace(name()).delete();
+        asAdmin.delete();
     }
 }

@@ -40,7 +40,7 @@ import org.jspecify.annotations.Nullable;
 record TestNamespace(KubernetesClient client, String name) {
 
     /** Long enough for a busy machine. */
-    static final Duration SOON = Duration.ofSeconds(30);
+    static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(30);
 
     static TestNamespace create(KubernetesClient client) {
         return create(client, "test-" + UUID.randomUUID());
@@ -137,7 +137,7 @@ record TestNamespace(KubernetesClient client, String name) {
     void bringUpNodes(String set, int size) {
         for (int slot = 0; slot < size; slot++) {
             String node = "holdfast-" + set + '-' + slot;
-            await().atMost(SOON).until(() -> exists(StatefulSet.class, node));
+            await().atMost(AWAIT_TIMEOUT).until(() -> exists(StatefulSet.class, node));
             makeReady(node);
         }
     }
@@ -159,7 +159,7 @@ record TestNamespace(KubernetesClient client, String name) {
     }
 
     /** The pod condition that shows whether it votes; empty if there is none. */
-    String votes(String node) {
+    String votingCondition(String node) {
         return client.pods().inNamespace(name).withName(node + "-0").get().getStatus().getConditions().stream()
                 .filter(condition -> condition.getType().equals("holdfast.dev/votes"))
                 .map(PodCondition::getStatus)
@@ -344,14 +344,14 @@ record TestNamespace(KubernetesClient client, String name) {
     }
 
     void awaitLock(String lock, String type, String reason) {
-        await().atMost(SOON).until(() -> lockCondition(lock, type).getReason(), reason::equals);
+        await().atMost(AWAIT_TIMEOUT).until(() -> lockCondition(lock, type).getReason(), reason::equals);
     }
 
     void awaitNodeSet(String set, String type, String reason) {
-        await().atMost(SOON).until(() -> nodeSetCondition(set, type).getReason(), reason::equals);
+        await().atMost(AWAIT_TIMEOUT).until(() -> nodeSetCondition(set, type).getReason(), reason::equals);
     }
 
     void awaitHolder(String lock, String holder) {
-        await().atMost(SOON).until(() -> holderOf(lock), holder::equals);
+        await().atMost(AWAIT_TIMEOUT).until(() -> holderOf(lock), holder::equals);
     }
 }

@@ -111,12 +111,12 @@ record TestPods(KubernetesClient client, String namespace) {
     }
 
     /** Notes the node set of each lock, like the webhook. */
-    void noteNodeSets(String pod, String sets) {
+    void annotateNodeSets(String pod, String sets) {
         annotate(pod, PodContract.NODE_SETS_ANNOTATION, sets);
     }
 
     /** Its sidecar waits for the lock. */
-    void campaign(String pod, String lock) {
+    void reportCampaigning(String pod, String lock) {
         patchStatus(pod, PatchType.STRATEGIC_MERGE, """
                 {"status":{"conditions":[{"type":"%s","status":"False","reason":"Campaigning","message":"follows",\
                 "lastTransitionTime":"2026-01-01T00:00:00Z"}]}}""".formatted(PodContract.conditionType(lock)));
@@ -126,7 +126,7 @@ record TestPods(KubernetesClient client, String namespace) {
     void waitToStart(String pod, String lock) {
         annotate(pod, PodContract.START_ANNOTATION, "WhenHeld");
         patchStatus(pod, PatchType.JSON_MERGE, "{\"status\":{\"phase\":\"Pending\"}}");
-        campaign(pod, lock);
+        reportCampaigning(pod, lock);
     }
 
     void setContainersReady(String pod, boolean ready) {
@@ -135,7 +135,7 @@ record TestPods(KubernetesClient client, String namespace) {
     }
 
     /** The annotation that requests a hand-over; empty if there is none. */
-    String handover(String pod, String lock) {
+    String handoverAnnotation(String pod, String lock) {
         return annotation(pod, PodContract.resignAnnotation(lock));
     }
 
@@ -170,16 +170,16 @@ record TestPods(KubernetesClient client, String namespace) {
     }
 
     /** Its sidecar reports this without a resource version, so there are no conflicts. */
-    void hold(String pod, String lock, long token) {
-        hold(pod, lock, Long.toString(token));
+    void reportHeld(String pod, String lock, long token) {
+        reportHeld(pod, lock, Long.toString(token));
     }
 
     /** Holds one of several slots. */
-    void hold(String pod, String lock, long token, int slot) {
-        hold(pod, lock, token + " " + slot);
+    void reportHeld(String pod, String lock, long token, int slot) {
+        reportHeld(pod, lock, token + " " + slot);
     }
 
-    private void hold(String pod, String lock, String token) {
+    private void reportHeld(String pod, String lock, String token) {
         patchStatus(pod, PatchType.STRATEGIC_MERGE, """
                 {"metadata":{"annotations":{"fencing-token.holdfast.dev/%1$s":"%2$s"}},
                  "status":{"conditions":[{"type":"holdfast.dev/%1$s","status":"True","reason":"Held","message":"holds it",
@@ -199,12 +199,12 @@ record TestPods(KubernetesClient client, String namespace) {
     }
 
     /** Its sidecar reports now that it holds. */
-    void acquire(String pod, String lock, long token) {
+    void reportAcquired(String pod, String lock, long token) {
         report(pod, lock, "Held", "holds with fencing token " + token);
     }
 
     /** Its sidecar reports now that it owns these shards, each with this token. */
-    void own(String pod, String lock, int of, long token, int... shards) {
+    void reportShards(String pod, String lock, int of, long token, int... shards) {
         Instant now = Instant.now().truncatedTo(ChronoUnit.SECONDS);
         ShardReport report = new ShardReport(
                 of,
@@ -219,11 +219,11 @@ record TestPods(KubernetesClient client, String namespace) {
     }
 
     /** Its sidecar has reported this for a long time. */
-    void loseQuorum(String pod, String lock) {
-        loseQuorum(pod, lock, "no quorum");
+    void reportNoQuorum(String pod, String lock) {
+        reportNoQuorum(pod, lock, "no quorum");
     }
 
-    void loseQuorum(String pod, String lock, String message) {
+    void reportNoQuorum(String pod, String lock, String message) {
         patchStatus(pod, PatchType.STRATEGIC_MERGE, """
                 {"status":{"conditions":[{"type":"holdfast.dev/%s","status":"False","reason":"NoQuorum",
                   "message":"%s","lastTransitionTime":"2026-01-01T00:00:00Z"}]}}""".formatted(lock, message));
@@ -254,7 +254,7 @@ record TestPods(KubernetesClient client, String namespace) {
     }
 
     /** The kubelet has not reported the sidecar yet. */
-    void hideSidecar(String pod) {
+    void clearSidecarStatus(String pod) {
         patchStatus(pod, PatchType.JSON_MERGE, "{\"status\":{\"initContainerStatuses\":[]}}");
     }
 
@@ -278,7 +278,7 @@ record TestPods(KubernetesClient client, String namespace) {
     }
 
     /** The pods with the holder's label. */
-    List<String> labelled(String lock) {
+    List<String> podsWithHolderLabel(String lock) {
         return client
                 .pods()
                 .inNamespace(namespace)

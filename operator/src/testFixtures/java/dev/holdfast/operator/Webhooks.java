@@ -14,7 +14,7 @@ final class Webhooks {
     private Webhooks() {}
 
     /** The CA that the operator has written into the webhook's configuration. */
-    static String authority(ApiServer server) {
+    static String caBundle(ApiServer server) {
         return new String(
                 Base64.getDecoder()
                         .decode(server.client()

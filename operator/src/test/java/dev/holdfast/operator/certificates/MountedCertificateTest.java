@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.holdfast.operator.certificates.OtherAuthority.Leaf;
-import dev.holdfast.operator.certificates.OtherAuthority.Spec;
+import dev.holdfast.operator.certificates.OtherAuthority.LeafSpec;
 import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -42,7 +42,7 @@ class MountedCertificateTest {
     }
 
     private Leaf issue() throws Exception {
-        return authority.issue(Spec.of(NAME));
+        return authority.issue(LeafSpec.of(NAME));
     }
 
     private static ChainAndKey served(Leaf leaf) {
@@ -83,7 +83,7 @@ class MountedCertificateTest {
     @ParameterizedTest
     @CsvSource({"EC, PRIVATE KEY", "EC, EC PRIVATE KEY", "RSA, PRIVATE KEY", "RSA, RSA PRIVATE KEY"})
     void everyKeyFormatIsServedWithTheWholeChain(String algorithm, String form) throws Exception {
-        Leaf leaf = authority.issue(Spec.of(NAME).withKey(algorithm));
+        Leaf leaf = authority.issue(LeafSpec.of(NAME).withKey(algorithm));
         String key = form.equals("PRIVATE KEY") ? leaf.pem() : leaf.traditionalPem();
         assertThat(key).startsWith("-----BEGIN " + form + "-----");
         // openssl writes this before an EC key.
@@ -100,7 +100,7 @@ class MountedCertificateTest {
     @ParameterizedTest
     @ValueSource(strings = {"*.holdfast-system.svc", "Holdfast-Webhook.Holdfast-System.svc"})
     void aNameThatAnApiServerAcceptsIsAccepted(String name) throws Exception {
-        secret.put(authority.issue(Spec.of(name)));
+        secret.put(authority.issue(LeafSpec.of(name)));
 
         certificate.check();
 
@@ -149,7 +149,7 @@ class MountedCertificateTest {
         secret.put(good);
         certificate.check();
 
-        secret.put(authority.issue(Spec.of("elsewhere.svc")));
+        secret.put(authority.issue(LeafSpec.of("elsewhere.svc")));
         certificate.check();
 
         assertThat(pairs).containsExactly(served(good));
@@ -159,7 +159,7 @@ class MountedCertificateTest {
     @Test
     void anExpiredCertificateIsReportedUntilThereIsANewOne() throws Exception {
         Instant end = start.plus(Duration.ofHours(1));
-        secret.put(authority.issue(Spec.of(NAME).during(start.minus(Duration.ofHours(1)), end)));
+        secret.put(authority.issue(LeafSpec.of(NAME).during(start.minus(Duration.ofHours(1)), end)));
         certificate.check();
         assertThat(certificate.obstacle()).isEmpty();
 
@@ -171,7 +171,7 @@ class MountedCertificateTest {
                                 .startsWith(
                                         "the webhook's certificate has expired, and there is no new one: the certificate expired at "));
 
-        secret.put(authority.issue(Spec.of(NAME)));
+        secret.put(authority.issue(LeafSpec.of(NAME)));
         certificate.check();
         assertThat(certificate.obstacle()).isEmpty();
         assertThat(pairs).hasSize(2);

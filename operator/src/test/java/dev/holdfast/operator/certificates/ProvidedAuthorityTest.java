@@ -1,6 +1,6 @@
 package dev.holdfast.operator.certificates;
 
-import static dev.holdfast.operator.certificates.OpensslAuthority.EC;
+import static dev.holdfast.operator.certificates.OpensslAuthority.EC_KEY_COMMAND;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -50,8 +50,8 @@ class ProvidedAuthorityTest {
 
     @Test
     void aCertificateIsRenewedBeforeItsEndAndForAnotherHostOrKey() throws Exception {
-        OpensslAuthority old = OpensslAuthority.create(scratch, EC, "");
-        OpensslAuthority next = OpensslAuthority.create(scratch, EC, "");
+        OpensslAuthority old = OpensslAuthority.create(scratch, EC_KEY_COMMAND, "");
+        OpensslAuthority next = OpensslAuthority.create(scratch, EC_KEY_COMMAND, "");
         String both = next.certificate() + old.certificate();
         ChainAndKey issued =
                 ProvidedAuthority.read(old.certificate(), old.key(), now).current(NONE, "a", now);
@@ -68,8 +68,8 @@ class ProvidedAuthorityTest {
 
     @Test
     void aCaThatCannotSignIsRefusedWithAdvice() throws Exception {
-        OpensslAuthority good = OpensslAuthority.create(scratch, EC, "");
-        OpensslAuthority leaf = OpensslAuthority.create(scratch, EC, "-addext basicConstraints=CA:FALSE");
+        OpensslAuthority good = OpensslAuthority.create(scratch, EC_KEY_COMMAND, "");
+        OpensslAuthority leaf = OpensslAuthority.create(scratch, EC_KEY_COMMAND, "-addext basicConstraints=CA:FALSE");
         OpensslAuthority edwards = OpensslAuthority.create(scratch, "genpkey -algorithm ed25519", "");
         String encrypted = OpensslAuthority.openssl(scratch, "pkey -in ca.key -aes256 -passout pass:word");
 

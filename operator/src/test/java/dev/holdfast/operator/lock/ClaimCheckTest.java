@@ -63,7 +63,7 @@ class ClaimCheckTest {
     private static void watch(ClaimCheck check, String set) {
         DistributedLock lock = ShardedPods.lock("{leaseDuration: 10s}");
         lock.getMetadata().setNamespace(set);
-        Pod pod = ShardedPods.running("orders-1", ShardedPods.AFTER_LOCK, "");
+        Pod pod = ShardedPods.running("orders-1", ShardedPods.AFTER_LOCK_CREATION, "");
         UsedNodes nodes = new UsedNodes(new ResourceID(set, set), set, Optional.empty());
         check.check(lock, Optional.of(nodes), LockHolders.of("orders", Set.of(pod)), 1);
     }

@@ -1,6 +1,6 @@
 package dev.holdfast.operator.lock;
 
-import static dev.holdfast.operator.lock.ShardedPods.AFTER_LOCK;
+import static dev.holdfast.operator.lock.ShardedPods.AFTER_LOCK_CREATION;
 import static dev.holdfast.operator.lock.ShardedPods.owning;
 import static dev.holdfast.operator.lock.ShardedPods.running;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -27,7 +27,7 @@ import org.junit.jupiter.api.Test;
 
 class ShardClaimsTest {
 
-    private static final Instant START = Instant.parse(AFTER_LOCK);
+    private static final Instant START = Instant.parse(AFTER_LOCK_CREATION);
 
     private final DistributedLock lock = ShardedPods.lock("{mode: Shards, shards: 64}");
 
@@ -46,7 +46,7 @@ class ShardClaimsTest {
                         .mapToObj(shard -> new OwnedShard(shard, random.nextInt(1, 6), START))
                         .toList();
                 claimed.forEach(owned -> greatest.merge(owned.shard(), owned.token(), Math::max));
-                pods.add(owning(running("pod-" + i, AFTER_LOCK, ""), new ShardReport(64, claimed)));
+                pods.add(owning(running("pod-" + i, AFTER_LOCK_CREATION, ""), new ShardReport(64, claimed)));
             }
 
             LockHolders owners = ShardClaims.of(lock, 64, pods);
@@ -141,7 +141,7 @@ class ShardClaimsTest {
         List<OwnedShard> owned = IntStream.of(shards)
                 .mapToObj(shard -> new OwnedShard(shard, token, START.plusSeconds(second)))
                 .toList();
-        return owning(running(name, AFTER_LOCK, ""), new ShardReport(64, owned));
+        return owning(running(name, AFTER_LOCK_CREATION, ""), new ShardReport(64, owned));
     }
 
     private static Pod restarted(Pod pod) {

@@ -1,7 +1,7 @@
 package dev.holdfast.operator.lock;
 
-import static dev.holdfast.operator.lock.ShardedPods.AFTER_LOCK;
-import static dev.holdfast.operator.lock.ShardedPods.BEFORE_LOCK;
+import static dev.holdfast.operator.lock.ShardedPods.AFTER_LOCK_CREATION;
+import static dev.holdfast.operator.lock.ShardedPods.BEFORE_LOCK_CREATION;
 import static dev.holdfast.operator.lock.ShardedPods.owning;
 import static dev.holdfast.operator.lock.ShardedPods.running;
 import static dev.holdfast.operator.lock.ShardedPods.starting;
@@ -42,12 +42,12 @@ class ShardMigrationTest {
 
     @Test
     void aNewLockDoesNotWaitForItsOwnPods() {
-        assertThat(check(DELETED, starting("a", AFTER_LOCK, "orders=8"))).isEqualTo("32 Ready");
+        assertThat(check(DELETED, starting("a", AFTER_LOCK_CREATION, "orders=8"))).isEqualTo("32 Ready");
     }
 
     @Test
     void anotherNumberWaitsForAllPodsAndThenForTheLongerLease() {
-        assertThat(check(SIXTEEN, starting("a", AFTER_LOCK, "orders=16"))).isEqualTo("16 ShardCountChanging");
+        assertThat(check(SIXTEEN, starting("a", AFTER_LOCK_CREATION, "orders=16"))).isEqualTo("16 ShardCountChanging");
         String shorter = SIXTEEN.replace("20s", "10s");
         assertThat(check(shorter)).isEqualTo("16 ShardCountChanging");
 
@@ -62,10 +62,10 @@ class ShardMigrationTest {
     /** The lock's lease is 10 s, and its nodes allow 60 s. */
     @ParameterizedTest
     @CsvSource({
-        "1, true, " + AFTER_LOCK + ", 10",
-        "2, true, " + AFTER_LOCK + ", 60",
-        "1, true, " + BEFORE_LOCK + ", 60",
-        "1, false, " + AFTER_LOCK + ", 60"
+        "1, true, " + AFTER_LOCK_CREATION + ", 10",
+        "2, true, " + AFTER_LOCK_CREATION + ", 60",
+        "1, true, " + BEFORE_LOCK_CREATION + ", 60",
+        "1, false, " + AFTER_LOCK_CREATION + ", 60"
     })
     void withoutARecordEveryLeaseCountsThatAPodMayHave(
             long generation, boolean hasSecret, String created, int seconds) {
@@ -82,7 +82,7 @@ class ShardMigrationTest {
     void aPodThatComesDuringTheWaitStartsItAgain() {
         check(SIXTEEN);
         pass(60);
-        assertThat(check(SIXTEEN, starting("a", AFTER_LOCK, "orders=16"))).isEqualTo("16 ShardCountChanging");
+        assertThat(check(SIXTEEN, starting("a", AFTER_LOCK_CREATION, "orders=16"))).isEqualTo("16 ShardCountChanging");
         assertThat(check(SIXTEEN)).isEqualTo("16 ShardCountChanging");
     }
 
@@ -91,7 +91,7 @@ class ShardMigrationTest {
         check(SIXTEEN);
         pass(60);
         lock = ShardedPods.lock("{mode: Shards, shards: 16}");
-        assertThat(check(SIXTEEN, running("a", AFTER_LOCK, "orders=16"))).isEqualTo("16 Ready");
+        assertThat(check(SIXTEEN, running("a", AFTER_LOCK_CREATION, "orders=16"))).isEqualTo("16 Ready");
 
         lock = ShardedPods.lock("{mode: Shards, shards: 32}");
         assertThat(check(SIXTEEN)).isEqualTo("16 ShardCountChanging");
@@ -112,12 +112,12 @@ class ShardMigrationTest {
     void aLockThatIsAppliedAgainGoesByItsOldPods(String spec, String note, String result) {
         lock = ShardedPods.lock(spec);
 
-        assertThat(check(DELETED, starting("a", BEFORE_LOCK, note))).isEqualTo(result);
+        assertThat(check(DELETED, starting("a", BEFORE_LOCK_CREATION, note))).isEqualTo(result);
     }
 
     @Test
     void whatASidecarReportsCountsMoreThanTheNoteOfTheWebhook() {
-        Pod pod = owning(running("a", BEFORE_LOCK, "orders=32"), new ShardReport(16, List.of()));
+        Pod pod = owning(running("a", BEFORE_LOCK_CREATION, "orders=32"), new ShardReport(16, List.of()));
 
         assertThat(check(DELETED, pod)).isEqualTo("16 ShardCountChanging");
         assertThat(check(SIXTEEN.replace("16", "32"), pod)).isEqualTo("32 ShardCountChanging");
@@ -125,7 +125,7 @@ class ShardMigrationTest {
 
     @Test
     void aDeletedSecretGetsTheNumberOfTheStatusAgain() {
-        Pod idle = running("a", AFTER_LOCK, "orders=16");
+        Pod idle = running("a", AFTER_LOCK_CREATION, "orders=16");
         check(SIXTEEN, idle);
         migration = new ShardMigration(new LeaseExpiryWait(nanos::get));
 
@@ -134,8 +134,8 @@ class ShardMigrationTest {
 
     @Test
     void anotherModeWaitsForTheOldPodsAndTheLongestLeaseAlsoInAnotherReplica() {
-        Pod fresh = starting("b", AFTER_LOCK, "orders=32");
-        assertThat(check(DELETED, running("a", BEFORE_LOCK, ""), fresh)).isEqualTo("0 ModeChanging");
+        Pod fresh = starting("b", AFTER_LOCK_CREATION, "orders=32");
+        assertThat(check(DELETED, running("a", BEFORE_LOCK_CREATION, ""), fresh)).isEqualTo("0 ModeChanging");
         migration = new ShardMigration(new LeaseExpiryWait(nanos::get));
         assertThat(check(DELETED, fresh)).isEqualTo("0 ModeChanging");
 
@@ -148,7 +148,7 @@ class ShardMigrationTest {
     /** The garbage collector is slower than the next {@code kubectl apply}. */
     @Test
     void aNewPodThatGotTheSecretOfTheEarlierLockCountsAsOld() {
-        Pod fresh = running("b", AFTER_LOCK, "orders=32");
+        Pod fresh = running("b", AFTER_LOCK_CREATION, "orders=32");
         assertThat(check("{\"mode\":\"Leader\"}", fresh)).isEqualTo("0 ModeChanging");
         check(DELETED, fresh);
         pass(600);
@@ -160,7 +160,7 @@ class ShardMigrationTest {
     void aMoveToOtherNodesKeepsItsReason() {
         nodes = new Waiting(Waiting.NODE_SET_REPLACED, "");
 
-        assertThat(check(DELETED, running("a", BEFORE_LOCK, ""))).isEqualTo("0 NodeSetReplaced");
+        assertThat(check(DELETED, running("a", BEFORE_LOCK_CREATION, ""))).isEqualTo("0 NodeSetReplaced");
     }
 
     @Test

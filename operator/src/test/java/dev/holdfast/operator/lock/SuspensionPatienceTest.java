@@ -21,7 +21,7 @@ class SuspensionPatienceTest {
     void onlyAPauseForAnotherNumberOfShardsWaitsForTheRoundsOfPodsThatTakePart(
             String fields, String message, int seconds) {
         Pod owner = ShardedPods.owning(
-                ShardedPods.running("a", ShardedPods.AFTER_LOCK, "orders=16"), new ShardReport(16, List.of()));
+                ShardedPods.running("a", ShardedPods.AFTER_LOCK_CREATION, "orders=16"), new ShardReport(16, List.of()));
         owner.getStatus().getConditions().getFirst().setMessage(message + "holds 8 of 16 shards of orders");
 
         assertThat(Suspension.patience(

@@ -2,7 +2,7 @@ package dev.holdfast.operator.lock;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.holdfast.operator.lock.FaultSchedule.Exposed;
+import dev.holdfast.operator.lock.FaultSchedule.Exposure;
 import dev.holdfast.operator.lock.FaultSchedule.Fault;
 import dev.holdfast.operator.lock.FaultSchedule.Kind;
 import dev.holdfast.operator.lock.FaultSchedule.Target;
@@ -63,7 +63,7 @@ class TrafficSimulationTest {
         Fault fault = Fault.lasting(kind, Target.ALL, CRASH_AT - 10, resource);
         Fault crash = Fault.lasting(Kind.CRASHED_POD, Target.ACTIVE, CRASH_AT);
         for (long seed = 0; seed < 10; seed++) {
-            Result result = passes(new FaultSchedule(seed, Exposed.SERVICE, 1, 3, 10, List.of(fault, crash)));
+            Result result = passes(new FaultSchedule(seed, Exposure.SERVICE, 1, 3, 10, List.of(fault, crash)));
 
             assertThat(result.terms()).as("%s", result).isEqualTo(2);
             assertThat(result.lastProblemAt()).as("%s", result).isLessThanOrEqualTo(CRASH_AT + seconds);
@@ -74,7 +74,7 @@ class TrafficSimulationTest {
     void lockStaysWhenAllKubernetesNodesReturnTogether() {
         Fault outage = new Fault(Kind.CUT_OFF_NODE, Target.ALL, List.of(), 30, 130);
         for (long seed = 0; seed < 10; seed++) {
-            Result result = passes(new FaultSchedule(seed, Exposed.SERVICE, 1, 3, 10, List.of(outage)));
+            Result result = passes(new FaultSchedule(seed, Exposure.SERVICE, 1, 3, 10, List.of(outage)));
 
             assertThat(result.terms()).as("%s", result).isEqualTo(1);
         }
@@ -86,7 +86,7 @@ class TrafficSimulationTest {
                 Fault.lasting(Kind.CUT_OFF_NODE, Target.STANDBY, 10),
                 Fault.lasting(Kind.UNREADY_POD, Target.ACTIVE, 70));
 
-        Result result = passes(new FaultSchedule(0, Exposed.GATE, 1, 2, 10, faults));
+        Result result = passes(new FaultSchedule(0, Exposure.GATE, 1, 2, 10, faults));
 
         assertThat(result.terms()).as("%s", result).isEqualTo(1);
     }

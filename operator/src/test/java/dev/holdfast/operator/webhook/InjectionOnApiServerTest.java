@@ -268,10 +268,10 @@ class InjectionOnApiServerTest {
 
         Pod first = create(given);
         JsonNode second =
-                Review.response(handler.handle(autoscaler.lastReview()).body());
+                AdmissionReviews.response(handler.handle(autoscaler.lastReview()).body());
         client.resource(copyOf(first)).create();
         JsonNode ofCopy =
-                Review.response(handler.handle(autoscaler.lastReview()).body());
+                AdmissionReviews.response(handler.handle(autoscaler.lastReview()).body());
 
         assertThat(second.path("allowed").asBoolean()).isTrue();
         assertThat(second.has("auditAnnotations")).isFalse();
@@ -470,7 +470,7 @@ class InjectionOnApiServerTest {
 
     /** The scenario's pod, changed so that the user's own part is restricted. */
     private static Pod hardened(Scenario scenario) {
-        return hardened(Objects.requireNonNull(Review.JSON.convertValue(scenario.pod(), Pod.class)));
+        return hardened(Objects.requireNonNull(AdmissionReviews.JSON.convertValue(scenario.pod(), Pod.class)));
     }
 
     private static Pod hardened(Pod pod) {

@@ -24,7 +24,7 @@ class IstioTest {
 
         JsonNode response = PLAIN.review(pod);
 
-        assertThat(Review.patched(pod, response)
+        assertThat(AdmissionReviews.patched(pod, response)
                         .at("/metadata/annotations/sidecar.istio.io~1nativeSidecar")
                         .asText())
                 .isEqualTo(expected);
@@ -34,7 +34,7 @@ class IstioTest {
 
     @Test
     void stopAcceptsItsOwnProbeAsIstioRedirectsItAndNoOther() {
-        JsonNode pod = STOP.outcome();
+        JsonNode pod = STOP.mutatedPod();
         String name = pod.at("/spec/containers/0/name").asText();
         pod.withObject("/spec/containers/0/livenessProbe/httpGet")
                 .put("path", "/app-health/" + name + "/livez")

@@ -73,6 +73,6 @@ class LockDependentDecisionsTest {
     metadata: {labels: {holdfast.dev/inject: "true"}, annotations: {holdfast.dev/locks: pay, %s}}
     spec: {containers: [{name: app, image: app}]}
     """.formatted(annotation), Pod.class);
-        return new PodInjector(Scenario.SETTINGS, new GivenLocks(List.of(found))).decide(pod, "team");
+        return new PodInjector(Scenario.SETTINGS, new YamlLockLookup(List.of(found))).decide(pod, "team");
     }
 }

@@ -49,7 +49,7 @@ class ModeTablePodsTest {
     }
 
     private static Injection decide(String spec, String annotation) {
-        GivenLocks locks = GivenLocks.parse("""
+        YamlLockLookup locks = YamlLockLookup.parse("""
                 kind: DistributedLock
                 metadata: {name: payments}
                 spec: %s

@@ -8,7 +8,7 @@ import dev.holdfast.operator.certificates.MountedCertificate;
 import dev.holdfast.operator.certificates.MountedSecret;
 import dev.holdfast.operator.certificates.OtherAuthority;
 import dev.holdfast.operator.certificates.OtherAuthority.Leaf;
-import dev.holdfast.operator.certificates.OtherAuthority.Spec;
+import dev.holdfast.operator.certificates.OtherAuthority.LeafSpec;
 import io.vertx.core.Vertx;
 import java.nio.file.Path;
 import java.time.InstantSource;
@@ -43,7 +43,7 @@ class MountedKeysTest {
     @CsvSource({"EC, false", "EC, true", "RSA, false", "RSA, true"})
     void aMountedCertificateIsPresented(String algorithm, boolean traditional) throws Exception {
         OtherAuthority authority = OtherAuthority.create();
-        Leaf leaf = authority.issue(Spec.of(IssuedCertificates.HOST).withKey(algorithm));
+        Leaf leaf = authority.issue(LeafSpec.of(IssuedCertificates.HOST).withKey(algorithm));
         MountedSecret secret = new MountedSecret(directory);
         secret.put(Map.of("tls.crt", leaf.chain(), "tls.key", traditional ? leaf.traditionalPem() : leaf.pem()));
         try (MountedCertificate certificate = new MountedCertificate(
@@ -54,7 +54,7 @@ class MountedKeysTest {
             certificate.start();
             await().until(() -> certificate.obstacle().isEmpty());
 
-            assertThat(new HttpsClient(server.port(), authority.pem()).presented())
+            assertThat(new HttpsClient(server.port(), authority.pem()).serverCertificate())
                     .isEqualTo(leaf.certificate());
         }
     }

@@ -37,7 +37,7 @@ class PodInjectorTest {
     private static final ResourceRequirements RESOURCES = new ResourceRequirementsBuilder()
             .withLimits(Map.of("cpu", new Quantity("1")))
             .build();
-    private static final GivenLocks LOCKS = new Scenario(Scenario.FOLDERS.resolve("bare-pod")).locks();
+    private static final YamlLockLookup LOCKS = new Scenario(Scenario.FOLDERS.resolve("bare-pod")).locks();
     private final Pod pod = new PodBuilder()
             .withNewMetadata()
             .addToLabels("holdfast.dev/inject", "true")
@@ -112,7 +112,7 @@ class PodInjectorTest {
     private static List<Injection> decideAboutPodsOf(Released version) {
         List<HasMetadata> resources = new ArrayList<>(version.list(DistributedLock.class));
         resources.addAll(version.list(RedisNodeSet.class));
-        PodInjector injector = new PodInjector(settings(Set.of()), new GivenLocks(resources));
+        PodInjector injector = new PodInjector(settings(Set.of()), new YamlLockLookup(resources));
 
         return version.list(Pod.class).stream()
                 .map(injected -> injector.decide(injected, "shop"))
@@ -144,7 +144,7 @@ class PodInjectorTest {
     /** The Secret that its volume needs would never exist. */
     @Test
     void withoutTheClustersRedisALockMustNameANodeSet() {
-        GivenLocks locks = GivenLocks.parse("kind: DistributedLock\nmetadata: {name: payments}\nspec: {}");
+        YamlLockLookup locks = YamlLockLookup.parse("kind: DistributedLock\nmetadata: {name: payments}\nspec: {}");
         InjectionSettings without = new InjectionSettings(
                 "sidecar", "Always", "", RESOURCES, Set.of(), false, true, AutoCpu.NEVER, true, List.of());
 

@@ -46,7 +46,7 @@ class ScenariosTest {
                         .map(JsonNode::asText)
                         .collect(Collectors.joining("\n")))
                 : Optional.empty();
-        JsonNode outcome = Review.patched(pod, response);
+        JsonNode outcome = AdmissionReviews.patched(pod, response);
         scenario.update("denied.txt", denied.map(text -> text + '\n'));
         scenario.update("warnings.txt", warnings.map(text -> text + '\n'));
         scenario.update(
@@ -60,7 +60,7 @@ class ScenariosTest {
     @MethodSource("dev.holdfast.operator.webhook.Scenario#injected")
     void secondCallChangesNothing(Scenario scenario) {
         // Given
-        JsonNode injected = scenario.outcome();
+        JsonNode injected = scenario.mutatedPod();
 
         // When
         JsonNode response = scenario.review(injected);
@@ -78,7 +78,7 @@ class ScenariosTest {
         JsonNode pod = scenario.pod();
 
         // When
-        JsonNode patch = Review.patch(scenario.review(pod));
+        JsonNode patch = AdmissionReviews.patch(scenario.review(pod));
 
         // Then
         assertThat(patch).isNotEmpty().allSatisfy(operation -> {
@@ -98,7 +98,7 @@ class ScenariosTest {
     @ParameterizedTest
     @MethodSource("dev.holdfast.operator.webhook.Scenario#injected")
     void openShiftAcceptsTheAddedPart(Scenario scenario) {
-        assertThat(refusals(scenario.outcome())).isEqualTo(refusals(scenario.pod()));
+        assertThat(refusals(scenario.mutatedPod())).isEqualTo(refusals(scenario.pod()));
     }
 
     /** The constraints anyuid, nonroot and hostmount-anyuid list no seccomp profile, and so refuse each one. */
@@ -120,12 +120,12 @@ class ScenariosTest {
 
         // When
         String body = new AdmissionHandler(Scenario.SETTINGS, openShift, (_, _) -> {})
-                .handle(Review.bytes(Review.of(scenario.pod(), Scenario.NAMESPACE)))
+                .handle(AdmissionReviews.bytes(AdmissionReviews.of(scenario.pod(), Scenario.NAMESPACE)))
                 .body();
 
         // Then
-        JsonNode pod = Review.patched(scenario.pod(), Review.response(body));
-        assertThat(scenario.outcome().findValues("seccompProfile")).hasSize(2);
+        JsonNode pod = AdmissionReviews.patched(scenario.pod(), AdmissionReviews.response(body));
+        assertThat(scenario.mutatedPod().findValues("seccompProfile")).hasSize(2);
         assertThat(pod.findValues("seccompProfile")).isEmpty();
         assertThat(pod.findValues("runAsNonRoot")).hasSize(2);
         assertThat(refusals(pod)).isEmpty();
@@ -133,14 +133,14 @@ class ScenariosTest {
 
     private static Set<String> refusals(JsonNode pod) {
         return RestrictedV2.refusals(
-                Objects.requireNonNull(Review.JSON.convertValue(pod, Pod.class)).getSpec());
+                Objects.requireNonNull(AdmissionReviews.JSON.convertValue(pod, Pod.class)).getSpec());
     }
 
     @ParameterizedTest
     @MethodSource("dev.holdfast.operator.webhook.Scenario#injected")
     void sidecarReadsItsConfiguration(Scenario scenario, @TempDir Path folder) throws Exception {
         // Given
-        JsonNode pod = scenario.outcome();
+        JsonNode pod = scenario.mutatedPod();
         MountedSidecar sidecar = MountedSidecar.of(pod, scenario.locks(), folder);
 
         // When
@@ -165,7 +165,7 @@ class ScenariosTest {
     void sidecarOfACopyWithoutLabelsHasNoLocks(@TempDir Path folder) throws Exception {
         // Given
         Scenario scenario = new Scenario(Scenario.FOLDERS.resolve("deployment-pod"));
-        JsonNode copy = scenario.outcome();
+        JsonNode copy = scenario.mutatedPod();
         copy.withObject("/metadata").remove("labels");
 
         // When

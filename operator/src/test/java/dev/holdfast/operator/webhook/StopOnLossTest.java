@@ -90,7 +90,7 @@ class StopOnLossTest {
     private static JsonNode with(JsonNode pod, String path, String fields) {
         JsonNode changed = pod.deepCopy();
         ObjectNode values =
-                Review.JSON.valueToTree(new KubernetesSerialization().unmarshal("---\n" + fields, Object.class));
+                AdmissionReviews.JSON.valueToTree(new KubernetesSerialization().unmarshal("---\n" + fields, Object.class));
         ((ObjectNode) changed.at(path)).setAll(values);
         return changed;
     }
@@ -106,7 +106,7 @@ class StopOnLossTest {
     private static JsonNode injected(JsonNode pod, String lock) {
         JsonNode response = review(pod, lock);
         assertThat(response.path("allowed").asBoolean()).as("%s", response).isTrue();
-        return Review.patched(pod, response);
+        return AdmissionReviews.patched(pod, response);
     }
 
     private static String refusal(JsonNode pod, String lock) {
@@ -116,9 +116,9 @@ class StopOnLossTest {
     }
 
     private static JsonNode review(JsonNode pod, String lock) {
-        GivenLocks locks = GivenLocks.parse("kind: DistributedLock\nmetadata: {name: nightly}\nspec: {" + lock + "}");
-        return Review.response(new AdmissionHandler(Scenario.SETTINGS, locks, (_, _) -> {})
-                .handle(Review.bytes(Review.of(pod, Scenario.NAMESPACE)))
+        YamlLockLookup locks = YamlLockLookup.parse("kind: DistributedLock\nmetadata: {name: nightly}\nspec: {" + lock + "}");
+        return AdmissionReviews.response(new AdmissionHandler(Scenario.SETTINGS, locks, (_, _) -> {})
+                .handle(AdmissionReviews.bytes(AdmissionReviews.of(pod, Scenario.NAMESPACE)))
                 .body());
     }
 }

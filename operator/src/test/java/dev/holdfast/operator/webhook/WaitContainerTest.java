@@ -40,9 +40,9 @@ class WaitContainerTest {
                 List.of());
         var handler = new AdmissionHandler(settings, WHEN_HELD.locks(), (_, _) -> {});
         JsonNode pod = WHEN_HELD.pod();
-        return Review.patched(
+        return AdmissionReviews.patched(
                 pod,
-                Review.response(handler.handle(Review.bytes(Review.of(pod, Scenario.NAMESPACE)))
+                AdmissionReviews.response(handler.handle(AdmissionReviews.bytes(AdmissionReviews.of(pod, Scenario.NAMESPACE)))
                         .body()));
     }
 
@@ -57,13 +57,13 @@ class WaitContainerTest {
 
     @Test
     void aCopyOfABlockedPodWithoutItsSidecarGetsANewOneAndMayStart() {
-        JsonNode copy = WHEN_HELD.outcome();
+        JsonNode copy = WHEN_HELD.mutatedPod();
         ((ArrayNode) copy.at("/spec/initContainers")).remove(0);
         copy.withObject("/metadata/annotations")
                 .put("holdfast.dev/may-start", "")
                 .put("holdfast.dev/sidecar-health-port", "9000");
 
-        JsonNode pod = Review.patched(copy, WHEN_HELD.review(copy));
+        JsonNode pod = AdmissionReviews.patched(copy, WHEN_HELD.review(copy));
 
         assertThat(initContainers(pod)).containsExactly("holdfast", "holdfast-wait");
         assertThat(pod.at("/spec/initContainers/1/env/0/value").asText()).isEqualTo("9000");
@@ -73,11 +73,11 @@ class WaitContainerTest {
 
     @Test
     void aContainerOfALaterWebhookCanBeBlockedToo() {
-        JsonNode later = WHEN_HELD.outcome();
+        JsonNode later = WHEN_HELD.mutatedPod();
         ObjectNode added = ((ArrayNode) later.at("/spec/containers")).insertObject(0);
         added.put("name", "agent").put("image", "agent");
 
-        JsonNode agent = Review.patched(later, WHEN_HELD.review(later)).at("/spec/containers/0");
+        JsonNode agent = AdmissionReviews.patched(later, WHEN_HELD.review(later)).at("/spec/containers/0");
 
         assertThat(agent.at("/env/0/name").asText()).isEqualTo("HOLDFAST_MAY_START");
         assertThat(agent.at("/volumeMounts/0/subPathExpr").asText()).isEqualTo("$(HOLDFAST_MAY_START)");

@@ -1,10 +1,10 @@
 package dev.holdfast.operator.webhook;
 
-import static dev.holdfast.operator.webhook.SlowCallers.POST;
-import static dev.holdfast.operator.webhook.SlowCallers.answer;
+import static dev.holdfast.operator.webhook.SlowCallers.REQUEST_HEAD;
+import static dev.holdfast.operator.webhook.SlowCallers.readResponse;
 import static dev.holdfast.operator.webhook.SlowCallers.post;
 import static dev.holdfast.operator.webhook.SlowCallers.send;
-import static dev.holdfast.operator.webhook.SlowCallers.unfinished;
+import static dev.holdfast.operator.webhook.SlowCallers.incompleteRequest;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -75,16 +75,16 @@ class WebhookLimitsTest {
     void reviewsOfEachSizeAreAnsweredWhileUnfinishedOnesFillTheRoom() throws Exception {
         listen(512, BYTES, NEVER);
         // From the same address, as behind a proxy.
-        Socket oldest = apiServer.secure(unfinished(131_000));
+        Socket oldest = apiServer.connectTls(incompleteRequest(131_000));
         for (int i = 0; i < 16; i++) {
-            apiServer.secure(unfinished(1_000_000));
-            apiServer.secure(unfinished(131_000));
-            apiServer.secure(POST + "Transfer-Encoding: chunked\r\n\r\n1\r\n \r\n");
+            apiServer.connectTls(incompleteRequest(1_000_000));
+            apiServer.connectTls(incompleteRequest(131_000));
+            apiServer.connectTls(REQUEST_HEAD + "Transfer-Encoding: chunked\r\n\r\n1\r\n \r\n");
         }
 
-        assertThat(answer(oldest)).startsWith("HTTP/1.1 503").contains("16777216 bytes are under way");
+        assertThat(readResponse(oldest)).startsWith("HTTP/1.1 503").contains("16777216 bytes are under way");
         for (int padding : List.of(0, 200_000, 1_500_000)) {
-            assertThat(answer(apiServer.secure(post(" ".repeat(padding) + review()))))
+            assertThat(readResponse(apiServer.connectTls(post(" ".repeat(padding) + review()))))
                     .startsWith(OK)
                     .contains("JSONPatch");
         }
@@ -94,40 +94,40 @@ class WebhookLimitsTest {
     void addressWithTheMostBytesGivesWayEvenIfAnotherRequestIsOlder() throws Exception {
         listen(512, 1_000_000, NEVER);
         String request = post(" ".repeat(50_000) + review());
-        Socket older = apiServer.secure(request.substring(0, 40_000));
-        Socket first = pod.secure(unfinished(400_000));
-        pod.secure(unfinished(400_000));
-        pod.secure(unfinished(400_000));
+        Socket older = apiServer.connectTls(request.substring(0, 40_000));
+        Socket first = pod.connectTls(incompleteRequest(400_000));
+        pod.connectTls(incompleteRequest(400_000));
+        pod.connectTls(incompleteRequest(400_000));
 
-        assertThat(answer(first)).startsWith("HTTP/1.1 503");
+        assertThat(readResponse(first)).startsWith("HTTP/1.1 503");
         send(older, request.substring(40_000));
-        assertThat(answer(older)).startsWith(OK);
+        assertThat(readResponse(older)).startsWith(OK);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"handshake", "idle", "headers", "body"})
     void addressWithTheMostConnectionsGivesWay(String stopsAt) throws Exception {
         listen(8, BYTES, NEVER);
-        Socket pooled = apiServer.secure(GET);
-        assertThat(answer(pooled)).startsWith("HTTP/1.1 405");
+        Socket pooled = apiServer.connectTls(GET);
+        assertThat(readResponse(pooled)).startsWith("HTTP/1.1 405");
         Socket oldest = stop(stopsAt);
         for (int i = 0; i < 12; i++) {
             stop(stopsAt);
         }
 
-        assertThat(answer(oldest)).matches(stopsAt.equals("body") ? "(?s)HTTP/1.1 503.*8 connections.*" : "");
-        assertThat(answer(oldest)).isEmpty();
+        assertThat(readResponse(oldest)).matches(stopsAt.equals("body") ? "(?s)HTTP/1.1 503.*8 connections.*" : "");
+        assertThat(readResponse(oldest)).isEmpty();
         send(pooled, post(review()));
-        assertThat(answer(pooled)).startsWith(OK);
-        assertThat(answer(apiServer.secure(post(review())))).startsWith(OK);
+        assertThat(readResponse(pooled)).startsWith(OK);
+        assertThat(readResponse(apiServer.connectTls(post(review())))).startsWith(OK);
     }
 
     private Socket stop(String at) throws Exception {
         return switch (at) {
-            case "handshake" -> pod.plain("\026\003\001");
-            case "idle" -> pod.secure("");
-            case "headers" -> pod.secure(POST);
-            default -> pod.secure(unfinished(1000));
+            case "handshake" -> pod.connectPlain("\026\003\001");
+            case "idle" -> pod.connectTls("");
+            case "headers" -> pod.connectTls(REQUEST_HEAD);
+            default -> pod.connectTls(incompleteRequest(1000));
         };
     }
 
@@ -135,7 +135,7 @@ class WebhookLimitsTest {
     @Test
     void callerWhoseBytesKeepComingIsToldToTryAgain() throws Exception {
         listen(512, BYTES, Duration.ofSeconds(2));
-        Socket fast = apiServer.secure(POST + "Content-Length: 3000000\r\n\r\n");
+        Socket fast = apiServer.connectTls(REQUEST_HEAD + "Content-Length: 3000000\r\n\r\n");
 
         await().pollInterval(Duration.ofMillis(100)).until(() -> {
             boolean isAnswered = hasAnswer(fast);
@@ -145,7 +145,7 @@ class WebhookLimitsTest {
             return isAnswered;
         });
 
-        assertThat(answer(fast)).contains("503").contains("try again");
+        assertThat(readResponse(fast)).contains("503").contains("try again");
     }
 
     /** Reads the first byte of the answer, if it has come. */
@@ -163,11 +163,11 @@ class WebhookLimitsTest {
     @Test
     void unfinishedRequestsEndAtTheirDeadlineButIdleConnectionsStay() throws Exception {
         listen(512, BYTES, Duration.ofSeconds(2));
-        Socket pooled = apiServer.secure(GET);
-        assertThat(answer(pooled)).startsWith("HTTP/1.1 405");
+        Socket pooled = apiServer.connectTls(GET);
+        assertThat(readResponse(pooled)).startsWith("HTTP/1.1 405");
         Socket handshake = stop("handshake");
         Socket headers = stop("headers");
-        Socket dripping = pod.secure(POST + "Content-Length: 100000\r\n\r\n");
+        Socket dripping = pod.connectTls(REQUEST_HEAD + "Content-Length: 100000\r\n\r\n");
         Socket body = stop("body");
         Thread drip = Thread.ofVirtual()
                 .start(() -> await().forever().until(() -> {
@@ -175,11 +175,11 @@ class WebhookLimitsTest {
                     return dripping.isClosed();
                 }));
 
-        assertThat(answer(body)).startsWith("HTTP/1.1 408").contains("within 2000 ms");
-        assertThat(answer(dripping)).doesNotContain(OK);
-        assertThat(List.of(answer(handshake), answer(headers), answer(body))).containsOnly("");
+        assertThat(readResponse(body)).startsWith("HTTP/1.1 408").contains("within 2000 ms");
+        assertThat(readResponse(dripping)).doesNotContain(OK);
+        assertThat(List.of(readResponse(handshake), readResponse(headers), readResponse(body))).containsOnly("");
         send(pooled, GET);
-        assertThat(answer(pooled)).startsWith("HTTP/1.1 405");
+        assertThat(readResponse(pooled)).startsWith("HTTP/1.1 405");
         dripping.close();
         drip.join();
     }
@@ -189,58 +189,58 @@ class WebhookLimitsTest {
         listen(512, BYTES, NEVER);
         List<Socket> ofPod = new ArrayList<>();
         for (int i = 0; i < 12; i++) {
-            ofPod.add(pod.secure(post(held("pod"))));
+            ofPod.add(pod.connectTls(post(held("pod"))));
         }
         for (int i = 0; i < 8; i++) {
             assertThat(lookedUp.take()).isEqualTo("held-pod");
         }
-        Socket large = apiServer.secure(post(held("api")));
+        Socket large = apiServer.connectTls(post(held("api")));
 
-        assertThat(answer(apiServer.secure(post(review())))).startsWith(OK);
+        assertThat(readResponse(apiServer.connectTls(post(review())))).startsWith(OK);
         assertThat(lookedUp).isEmpty();
         lookups.release(2);
         assertThat(List.of(lookedUp.take(), lookedUp.take())).containsExactlyInAnyOrder("held-pod", "held-api");
         lookups.release(1000);
-        assertThat(answer(large)).startsWith(OK);
-        assertThat(ofPod).allSatisfy(socket -> assertThat(answer(socket)).startsWith(OK));
+        assertThat(readResponse(large)).startsWith(OK);
+        assertThat(ofPod).allSatisfy(socket -> assertThat(readResponse(socket)).startsWith(OK));
     }
 
     @Test
     void shortReviewOfManyObjectsTakesTheWholeLaneAndOthersWaitUntilTheirDeadline() throws Exception {
         listen(512, BYTES, Duration.ofSeconds(2));
         String objects = "{\"more\":[" + "{},".repeat(40_000) + "{}],";
-        Socket running = pod.secure(post(objects + held("pod").strip().substring(1)));
+        Socket running = pod.connectTls(post(objects + held("pod").strip().substring(1)));
         lookedUp.take();
 
-        assertThat(answer(pod.secure(post(held("pod")))))
+        assertThat(readResponse(pod.connectTls(post(held("pod")))))
                 .startsWith("HTTP/1.1 503")
                 .contains("too many requests wait");
         lookups.release(1000);
-        assertThat(answer(running)).startsWith(OK);
+        assertThat(readResponse(running)).startsWith(OK);
     }
 
     @Test
     void unreadAnswersGiveWay() throws Exception {
         listen(512, 2_500_000, NEVER);
         // The answer repeats the uid.
-        String request = post(review().replace(Review.UID, "x".repeat(1_000_000)));
+        String request = post(review().replace(AdmissionReviews.UID, "x".repeat(1_000_000)));
         List<Socket> unread = new ArrayList<>();
         for (int i = 0; i < 3; i++) {
-            unread.add(pod.secure(request));
+            unread.add(pod.connectTls(request));
             assertThat(unread.getLast().getInputStream().read()).isEqualTo('H');
         }
 
-        assertThat(answer(unread.getFirst()).length()).isLessThan(1_000_000);
-        assertThat(answer(unread.getLast()).length()).isGreaterThan(1_000_000);
+        assertThat(readResponse(unread.getFirst()).length()).isLessThan(1_000_000);
+        assertThat(readResponse(unread.getLast()).length()).isGreaterThan(1_000_000);
     }
 
     @Test
     void requestBeforeTheLastAnswerEndsTheConnection() throws Exception {
         listen(512, BYTES, NEVER);
-        Socket hasty = pod.secure(post(review()) + GET.repeat(100));
+        Socket hasty = pod.connectTls(post(review()) + GET.repeat(100));
 
-        assertThat(answer(hasty)).startsWith(OK);
-        assertThat(answer(hasty)).isEmpty();
+        assertThat(readResponse(hasty)).startsWith(OK);
+        assertThat(readResponse(hasty)).isEmpty();
     }
 
     @Test
@@ -248,32 +248,32 @@ class WebhookLimitsTest {
         listen(512, BYTES, NEVER);
         String chunks = "Transfer-Encoding: chunked\r\n\r\n300001\r\n" + " ".repeat(0x300001);
 
-        assertThat(answer(pod.secure(POST + "a:\r\n".repeat(100)))).contains(" 431 ");
-        assertThat(answer(pod.secure(POST + chunks))).startsWith("HTTP/1.1 413");
+        assertThat(readResponse(pod.connectTls(REQUEST_HEAD + "a:\r\n".repeat(100)))).contains(" 431 ");
+        assertThat(readResponse(pod.connectTls(REQUEST_HEAD + chunks))).startsWith("HTTP/1.1 413");
     }
 
     @Test
     void bracesInStringsAreNoEntries() throws Exception {
         listen(512, BYTES, NEVER);
-        ObjectNode review = Review.of(PLAIN.pod(), Scenario.NAMESPACE);
+        ObjectNode review = AdmissionReviews.of(PLAIN.pod(), Scenario.NAMESPACE);
         review.withObject("/request/object/metadata/annotations").put("note", "\\\"" + "{}".repeat(6000) + "\\");
         String containers = review.toString().replace("\"containers\":[", "\"containers\":[" + "{},".repeat(6000));
         String utf16 = new String(containers.getBytes(StandardCharsets.UTF_16LE), StandardCharsets.ISO_8859_1);
 
-        assertThat(answer(pod.secure(post(review.toString())))).startsWith(OK);
-        assertThat(answer(pod.secure(post(containers))))
+        assertThat(readResponse(pod.connectTls(post(review.toString())))).startsWith(OK);
+        assertThat(readResponse(pod.connectTls(post(containers))))
                 .startsWith("HTTP/1.1 400")
                 .contains("at most 5000 containers");
-        assertThat(answer(pod.secure(post(utf16)))).startsWith("HTTP/1.1 400").contains("UTF-8");
+        assertThat(readResponse(pod.connectTls(post(utf16)))).startsWith("HTTP/1.1 400").contains("UTF-8");
     }
 
     private static String review() {
-        return Review.of(PLAIN.pod(), Scenario.NAMESPACE).toString();
+        return AdmissionReviews.of(PLAIN.pod(), Scenario.NAMESPACE).toString();
     }
 
     /** A large review whose lookup waits for the test. */
     private static String held(String name) {
-        ObjectNode review = Review.of(PLAIN.pod(), Scenario.NAMESPACE);
+        ObjectNode review = AdmissionReviews.of(PLAIN.pod(), Scenario.NAMESPACE);
         review.withObject("/request/object/metadata/annotations").put("holdfast.dev/locks", "held-" + name);
         return " ".repeat(250_000) + review;
     }

@@ -65,10 +65,10 @@ class WebhookServerTest {
 
         // Then
         assertThat(reply.status()).isEqualTo(200);
-        JsonNode response = Review.response(reply.body());
-        assertThat(response.path("uid").asText()).isEqualTo(Review.UID);
+        JsonNode response = AdmissionReviews.response(reply.body());
+        assertThat(response.path("uid").asText()).isEqualTo(AdmissionReviews.UID);
         assertThat(response.path("patchType").asText()).isEqualTo("JSONPatch");
-        assertThat(Review.patched(PLAIN.pod(), response)).isEqualTo(PLAIN.yaml("expected.yaml"));
+        assertThat(AdmissionReviews.patched(PLAIN.pod(), response)).isEqualTo(PLAIN.yaml("expected.yaml"));
         assertThat(counted).containsExactly("inject opted-in");
     }
 
@@ -114,13 +114,13 @@ class WebhookServerTest {
     @Test
     void renewedCertificateIsPresentedAtTheNextConnection() throws Exception {
         // Given
-        X509Certificate before = client().presented();
+        X509Certificate before = client().serverCertificate();
 
         // When
         present(CERTIFICATES.renewed());
 
         // Then
-        assertThat(client().presented()).isNotEqualTo(before);
+        assertThat(client().serverCertificate()).isNotEqualTo(before);
         assertThat(client().post("/mutate", "application/json", review().toString())
                         .status())
                 .isEqualTo(200);
@@ -183,7 +183,7 @@ class WebhookServerTest {
         String padded = " ".repeat(200_000) + review();
         try {
             for (int i = 0; i < 16; i++) {
-                unfinished.add(client().begin("/mutate", padded));
+                unfinished.add(client().sendIncompleteRequest("/mutate", padded));
             }
 
             // Then
@@ -217,7 +217,7 @@ class WebhookServerTest {
 
         for (ObjectNode review : List.of(update, deployment, binding)) {
             // When
-            JsonNode response = Review.response(client().post("/mutate", "application/json", review.toString())
+            JsonNode response = AdmissionReviews.response(client().post("/mutate", "application/json", review.toString())
                     .body());
 
             // Then
@@ -239,7 +239,7 @@ class WebhookServerTest {
         review.withObject("/request/object/metadata/annotations").put("holdfast.dev/locks", lock);
 
         // When
-        JsonNode response = Review.response(
+        JsonNode response = AdmissionReviews.response(
                 client().post("/mutate", "application/json", review.toString()).body());
 
         // Then
@@ -256,7 +256,7 @@ class WebhookServerTest {
         review.withObject("/request/object").remove("spec");
 
         // When
-        JsonNode response = Review.response(
+        JsonNode response = AdmissionReviews.response(
                 client().post("/mutate", "application/json", review.toString()).body());
 
         // Then
@@ -275,7 +275,7 @@ class WebhookServerTest {
         HttpsReply reply = client().post("/mutate", "application/json", review().toString());
 
         // Then
-        assertThat(Review.response(reply.body()).path("allowed").asBoolean()).isTrue();
+        assertThat(AdmissionReviews.response(reply.body()).path("allowed").asBoolean()).isTrue();
         assertThat(waiting).allSatisfy(call -> assertThat(call.get().status()).isEqualTo(200));
     }
 
@@ -298,12 +298,12 @@ class WebhookServerTest {
                 .toList();
 
         // When
-        JsonNode response = Review.response(post(review()).get().body());
+        JsonNode response = AdmissionReviews.response(post(review()).get().body());
 
         // Then
         assertThat(response.path("allowed").asBoolean()).isTrue();
         assertThat(others)
-                .allSatisfy(call -> assertThat(Review.response(call.get().body())
+                .allSatisfy(call -> assertThat(AdmissionReviews.response(call.get().body())
                                 .path("status")
                                 .path("message")
                                 .asText())
@@ -331,7 +331,7 @@ class WebhookServerTest {
     }
 
     private static ObjectNode review() {
-        return Review.of(PLAIN.pod(), Scenario.NAMESPACE);
+        return AdmissionReviews.of(PLAIN.pod(), Scenario.NAMESPACE);
     }
 
     /** The search for lock {@code slow} takes too long, and that for {@code broken} fails. */

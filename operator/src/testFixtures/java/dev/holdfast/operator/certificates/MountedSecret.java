@@ -8,7 +8,7 @@ import java.util.Map;
 
 /** A Secret as a kubelet mounts it. One link replaces all files at once. */
 public final class MountedSecret {
-    private static final String CURRENT = "..data";
+    private static final String DATA_LINK = "..data";
 
     private final Path directory;
     private int version;
@@ -35,11 +35,11 @@ public final class MountedSecret {
             Files.writeString(next.resolve(file.getKey()), file.getValue());
         }
         Path link = Files.createSymbolicLink(directory.resolve("..data_tmp"), next.getFileName());
-        Files.move(link, directory.resolve(CURRENT), StandardCopyOption.ATOMIC_MOVE);
+        Files.move(link, directory.resolve(DATA_LINK), StandardCopyOption.ATOMIC_MOVE);
         for (String name : files.keySet()) {
             Path visible = directory.resolve(name);
             if (!Files.isSymbolicLink(visible)) {
-                Files.createSymbolicLink(visible, Path.of(CURRENT, name));
+                Files.createSymbolicLink(visible, Path.of(DATA_LINK, name));
             }
         }
     }

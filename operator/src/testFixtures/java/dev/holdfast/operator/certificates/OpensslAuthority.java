@@ -12,7 +12,7 @@ import java.nio.file.Path;
 /** A CA generated with openssl, as a user would, with the contents of {@code ca.crt} and {@code ca.key}. */
 public record OpensslAuthority(String certificate, String key) {
 
-    public static final String EC = "ecparam -name prime256v1 -genkey";
+    public static final String EC_KEY_COMMAND = "ecparam -name prime256v1 -genkey";
 
     /**
      * Runs openssl. The CA is valid for ten years.

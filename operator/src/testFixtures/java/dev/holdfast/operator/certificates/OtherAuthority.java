@@ -34,23 +34,23 @@ import org.bouncycastle.util.io.pem.PemObject;
 /** A CA that is not Holdfast's, such as cert-manager's. It renews its own certificate with the same key. */
 public record OtherAuthority(X509Certificate certificate, KeyPair keys) {
     private static final X500Name NAME = new X500Name("CN=Other CA");
-    private static final Duration LIFE = Duration.ofDays(365);
+    private static final Duration VALIDITY = Duration.ofDays(365);
 
     /** The content of a new leaf certificate. */
-    public record Spec(List<String> names, String keyAlgorithm, Instant from, Instant until) {
+    public record LeafSpec(List<String> names, String keyAlgorithm, Instant from, Instant until) {
 
         /** For a server name, with an EC key, valid for 30 days. */
-        public static Spec of(String name) {
+        public static LeafSpec of(String name) {
             Instant now = Instant.now();
-            return new Spec(List.of(name), "EC", now, now.plus(Duration.ofDays(30)));
+            return new LeafSpec(List.of(name), "EC", now, now.plus(Duration.ofDays(30)));
         }
 
-        public Spec during(Instant begin, Instant end) {
-            return new Spec(names, keyAlgorithm, begin, end);
+        public LeafSpec during(Instant begin, Instant end) {
+            return new LeafSpec(names, keyAlgorithm, begin, end);
         }
 
-        public Spec withKey(String algorithm) {
-            return new Spec(names, algorithm, from, until);
+        public LeafSpec withKey(String algorithm) {
+            return new LeafSpec(names, algorithm, from, until);
         }
     }
 
@@ -87,19 +87,19 @@ public record OtherAuthority(X509Certificate certificate, KeyPair keys) {
     }
 
     public static OtherAuthority create() throws GeneralSecurityException {
-        return certified(keys("EC"));
+        return selfSigned(keys("EC"));
     }
 
     /** With the same name and key, like cert-manager if the key is never rotated. */
     public OtherAuthority renewed() {
-        return certified(keys);
+        return selfSigned(keys);
     }
 
     public String pem() {
         return Pem.write(certificate);
     }
 
-    public Leaf issue(Spec spec) throws GeneralSecurityException {
+    public Leaf issue(LeafSpec spec) throws GeneralSecurityException {
         KeyPair leafKeys = keys(spec.keyAlgorithm());
         GeneralName[] names = spec.names().stream()
                 .map(name -> new GeneralName(GeneralName.dNSName, name))
@@ -123,14 +123,14 @@ public record OtherAuthority(X509Certificate certificate, KeyPair keys) {
         }
     }
 
-    private static OtherAuthority certified(KeyPair keys) {
+    private static OtherAuthority selfSigned(KeyPair keys) {
         Instant now = Instant.now();
         try {
             var builder = new JcaX509v3CertificateBuilder(
                     NAME,
                     new BigInteger(120, new SecureRandom()),
-                    Date.from(now.minus(LIFE)),
-                    Date.from(now.plus(LIFE)),
+                    Date.from(now.minus(VALIDITY)),
+                    Date.from(now.plus(VALIDITY)),
                     NAME,
                     keys.getPublic());
             builder.addExtension(Extension.basicConstraints, true, new BasicConstraints(true));

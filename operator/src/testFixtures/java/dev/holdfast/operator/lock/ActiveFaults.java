@@ -11,16 +11,16 @@ import java.util.List;
  */
 final class ActiveFaults {
 
-    private record Hit(Fault fault, List<String> victims) {}
+    private record ActiveFault(Fault fault, List<String> victims) {}
 
-    private final List<Hit> hits = new ArrayList<>();
+    private final List<ActiveFault> active = new ArrayList<>();
 
     void begin(Fault fault, List<String> victims) {
-        hits.add(new Hit(fault, victims));
+        active.add(new ActiveFault(fault, victims));
     }
 
     void heal(Fault fault) {
-        hits.removeIf(hit -> hit.fault.equals(fault));
+        active.removeIf(activeFault -> activeFault.fault.equals(fault));
     }
 
     boolean has(String victim, Kind kind) {
@@ -29,22 +29,22 @@ final class ActiveFaults {
 
     /** @param resource empty for any */
     boolean has(String victim, Kind kind, String resource) {
-        for (Hit hit : hits) {
-            if (hit.fault.kind() == kind
-                    && hit.victims.contains(victim)
-                    && (resource.isEmpty() || hit.fault.resources().contains(resource))) {
+        for (ActiveFault activeFault : active) {
+            if (activeFault.fault.kind() == kind
+                    && activeFault.victims.contains(victim)
+                    && (resource.isEmpty() || activeFault.fault.resources().contains(resource))) {
                 return true;
             }
         }
         return false;
     }
 
-    boolean runs(String pod) {
+    boolean isRunning(String pod) {
         return !has(pod, Kind.CRASHED_POD) && !has(pod, Kind.DEAD_NODE);
     }
 
     boolean areContainersReady(String pod) {
-        return runs(pod) && !has(pod, Kind.UNREADY_POD);
+        return isRunning(pod) && !has(pod, Kind.UNREADY_POD);
     }
 
     boolean isKubeletConnected(String pod) {
@@ -52,6 +52,6 @@ final class ActiveFaults {
     }
 
     boolean canReport(String pod) {
-        return runs(pod) && isKubeletConnected(pod) && !has(pod, Kind.POD_WITHOUT_API_SERVER);
+        return isRunning(pod) && isKubeletConnected(pod) && !has(pod, Kind.POD_WITHOUT_API_SERVER);
     }
 }

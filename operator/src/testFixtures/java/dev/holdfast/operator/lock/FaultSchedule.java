@@ -6,14 +6,14 @@ import java.util.List;
 import java.util.SplittableRandom;
 
 /** The lock and the faults of one {@link TrafficSimulation}. Times are in seconds. */
-record FaultSchedule(long seed, Exposed exposed, int holders, int pods, int lease, List<Fault> faults) {
+record FaultSchedule(long seed, Exposure exposed, int holders, int pods, int leaseSeconds, List<Fault> faults) {
 
     static final int NEVER = Integer.MAX_VALUE;
 
     /** The resources that routing reads. */
-    static final List<String> FOR_ROUTING = List.of("distributedlocks", "pods", "services", "endpointslices");
+    static final List<String> ROUTING_RESOURCES = List.of("distributedlocks", "pods", "services", "endpointslices");
 
-    static final List<String> WATCHED = List.of(
+    static final List<String> WATCHED_RESOURCES = List.of(
             "distributedlocks",
             "pods",
             "services",
@@ -23,7 +23,7 @@ record FaultSchedule(long seed, Exposed exposed, int holders, int pods, int leas
             "redisnodesets",
             "nodes");
 
-    enum Exposed {
+    enum Exposure {
         SERVICE,
         GATE,
         NONE
@@ -83,7 +83,7 @@ record FaultSchedule(long seed, Exposed exposed, int holders, int pods, int leas
         int holders = pick(random, List.of(1, 1, 2, 3));
         return new FaultSchedule(
                 seed,
-                pick(random, List.of(Exposed.SERVICE, Exposed.SERVICE, Exposed.GATE, Exposed.NONE)),
+                pick(random, List.of(Exposure.SERVICE, Exposure.SERVICE, Exposure.GATE, Exposure.NONE)),
                 holders,
                 holders + random.nextInt(1, 4),
                 pick(random, List.of(3, 10, 10)),
@@ -98,8 +98,8 @@ record FaultSchedule(long seed, Exposed exposed, int holders, int pods, int leas
             default -> pick(random, List.of(Target.ACTIVE, Target.STANDBY, Target.ALL, Target.ALL));
         };
         List<String> resources = switch (kind) {
-            case STALE_WATCH -> random.nextBoolean() ? WATCHED : List.of(pick(random, FOR_ROUTING));
-            case BROKEN_WATCH -> List.of(pick(random, WATCHED));
+            case STALE_WATCH -> random.nextBoolean() ? WATCHED_RESOURCES : List.of(pick(random, ROUTING_RESOURCES));
+            case BROKEN_WATCH -> List.of(pick(random, WATCHED_RESOURCES));
             default -> List.of();
         };
         int from = random.nextInt(30, 130);

@@ -9,8 +9,8 @@ import io.fabric8.kubernetes.client.utils.Serialization;
 /** Builds the Shards lock {@code orders} and its pods in memory, without an API server. */
 final class ShardedPods {
 
-    static final String BEFORE_LOCK = "2026-01-01T11:00:00Z";
-    static final String AFTER_LOCK = "2026-01-01T13:00:00Z";
+    static final String BEFORE_LOCK_CREATION = "2026-01-01T11:00:00Z";
+    static final String AFTER_LOCK_CREATION = "2026-01-01T13:00:00Z";
 
     private ShardedPods() {}
 

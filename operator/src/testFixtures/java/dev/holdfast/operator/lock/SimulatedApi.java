@@ -4,7 +4,7 @@ import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec;
 import dev.holdfast.crds.DistributedLockStatus;
-import dev.holdfast.operator.lock.FaultSchedule.Exposed;
+import dev.holdfast.operator.lock.FaultSchedule.Exposure;
 import io.fabric8.kubernetes.api.model.ObjectMetaBuilder;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.PodBuilder;
@@ -27,10 +27,10 @@ import java.util.function.Consumer;
 final class SimulatedApi {
 
     static final String LOCK = "pay";
-    static final String REPORT = PodContract.conditionType(LOCK);
+    static final String CONDITION_TYPE = PodContract.conditionType(LOCK);
 
     /** The second at which the pods started. */
-    static final int LONG_AGO = -3600;
+    static final int POD_START_SECOND = -3600;
 
     /** The Kubernetes nodes whose condition {@code Ready} is {@code Unknown}. */
     final Set<String> lostNodes = new HashSet<>();
@@ -56,7 +56,7 @@ final class SimulatedApi {
                 .withResourceVersion("0")
                 .build());
         lock.setSpec(Serialization.unmarshal(
-                "---\n{holders: %d, leaseDuration: %ds%s}".formatted(schedule.holders(), schedule.lease(), exposure),
+                "---\n{holders: %d, leaseDuration: %ds%s}".formatted(schedule.holders(), schedule.leaseSeconds(), exposure),
                 DistributedLockSpec.class));
         for (int i = 0; i < schedule.pods(); i++) {
             String name = "pod-" + i;
@@ -71,8 +71,8 @@ final class SimulatedApi {
                             .withNewSpec()
                             .withNodeName(name)
                             .withReadinessGates(
-                                    schedule.exposed() == Exposed.GATE
-                                            ? List.of(new PodReadinessGate(REPORT))
+                                    schedule.exposed() == Exposure.GATE
+                                            ? List.of(new PodReadinessGate(CONDITION_TYPE))
                                             : List.of())
                             .endSpec()
                             .withNewStatus()

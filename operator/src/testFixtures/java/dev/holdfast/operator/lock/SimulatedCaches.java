@@ -2,7 +2,7 @@ package dev.holdfast.operator.lock;
 
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.operator.lock.FaultSchedule.Kind;
-import dev.holdfast.operator.watches.UnconnectedWatch;
+import dev.holdfast.operator.watches.OfflineWatch;
 import dev.holdfast.operator.watches.Watches;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.util.List;
@@ -25,7 +25,7 @@ final class SimulatedCaches {
     long podsVersion;
 
     /** Whether the watch of pods has delivered its events in the last second. */
-    boolean seesPods = true;
+    boolean isPodWatchCurrent = true;
 
     /** The Operator SDK also puts the replica's own writes into this cache. */
     Map<String, Boolean> endpoints;
@@ -36,13 +36,13 @@ final class SimulatedCaches {
 
     private final class Informer {
         private final String resource;
-        private final UnconnectedWatch watch;
+        private final OfflineWatch watch;
         private int renewAt;
         private boolean isOnBadServer = true;
 
         Informer(String resource) {
             this.resource = resource;
-            this.watch = new UnconnectedWatch(watches, resource);
+            this.watch = new OfflineWatch(watches, resource);
         }
 
         /** The fault hits the server that the watch is on. Each renewal then picks one of two servers. */
@@ -52,7 +52,7 @@ final class SimulatedCaches {
                 renewAt = world.now() + world.random().nextInt(MIN_WATCH_TIMEOUT, MAX_WATCH_TIMEOUT + 1);
                 isOnBadServer = world.random().nextBoolean();
                 if (hasBadServer && resource.equals("pods")) {
-                    world.note(replica + " watches pods on the " + (isOnBadServer ? "bad" : "good") + " server");
+                    world.logEvent(replica + " watches pods on the " + (isOnBadServer ? "bad" : "good") + " server");
                 }
             }
             isOnBadServer |= !hasBadServer;
@@ -68,7 +68,7 @@ final class SimulatedCaches {
         this.world = world;
         this.replica = replica;
         this.watches = new Watches(world.time()::nanos);
-        this.informers = FaultSchedule.WATCHED.stream().map(Informer::new).toList();
+        this.informers = FaultSchedule.WATCHED_RESOURCES.stream().map(Informer::new).toList();
         this.lock = world.api().lock();
         this.pods = world.api().pods();
         this.podsVersion = world.api().podsVersion();
@@ -80,10 +80,10 @@ final class SimulatedCaches {
     }
 
     /** Delivers the events of the watches that work. Returns whether one starts a reconciliation, which a new status does not. */
-    boolean receive() {
+    boolean deliverEvents() {
         SimulatedApi api = world.api();
         boolean hasEvent = false;
-        seesPods = false;
+        isPodWatchCurrent = false;
         for (Informer informer : informers) {
             switch (informer.delivers() ? informer.resource : "") {
                 case "distributedlocks" -> lock = api.lock();
@@ -91,7 +91,7 @@ final class SimulatedCaches {
                     hasEvent |= podsVersion != api.podsVersion();
                     podsVersion = api.podsVersion();
                     pods = api.pods();
-                    seesPods = true;
+                    isPodWatchCurrent = true;
                 }
                 case "endpointslices" -> {
                     hasEvent |= !endpoints.equals(api.endpoints());

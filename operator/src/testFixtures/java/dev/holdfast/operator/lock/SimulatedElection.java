@@ -22,38 +22,38 @@ final class SimulatedElection {
 
     void step() {
         for (int slot = 0; slot < world.schedule().holders(); slot++) {
-            fill(slot);
+            electHolder(slot);
         }
         sidecars.stream().filter(it -> it.hold().isPresent()).forEach(this::handOverIfDue);
     }
 
     /** A named successor goes first, then the better priority, then the pod that has waited longest. */
-    private void fill(int slot) {
+    private void electHolder(int slot) {
         SimulatedRedis.Entry entry = world.redis().slots.get(slot);
-        if (entry != null && world.now() - entry.renewedAt() <= world.schedule().lease()) {
+        if (entry != null && world.now() - entry.renewedAt() <= world.schedule().leaseSeconds()) {
             return;
         }
         String successor = world.redis().successors.getOrDefault(slot, "");
         sidecars.stream()
-                .filter(SimulatedSidecar::waits)
+                .filter(SimulatedSidecar::isWaiting)
                 .min(Comparator.comparing((SimulatedSidecar it) -> !it.pod.equals(successor))
                         .thenComparing(SimulatedSidecar::isUnreachable)
-                        .thenComparingInt(SimulatedSidecar::since))
+                        .thenComparingInt(SimulatedSidecar::lastTransitionAt))
                 .ifPresent(next -> {
                     next.acquire(slot);
-                    world.note(next.pod + " acquires slot " + slot);
+                    world.logEvent(next.pod + " acquires slot " + slot);
                     invariants.onTerm(next.pod);
                 });
     }
 
     private void handOverIfDue(SimulatedSidecar holder) {
-        Optional<String> successor = holder.request().map(request -> request.successor());
+        Optional<String> successor = holder.resignRequest().map(request -> request.successor());
         if (successor.isPresent()) {
-            world.note(holder.pod + " hands over to " + successor.get() + ", as requested");
+            world.logEvent(holder.pod + " hands over to " + successor.get() + ", as requested");
             world.redis().successors.put(holder.hold().orElseThrow().slot(), successor.get());
             holder.release();
-        } else if (holder.isUnreachable() && sidecars.stream().anyMatch(it -> it.waits() && !it.isUnreachable())) {
-            world.note(holder.pod + " hands over because of its mark");
+        } else if (holder.isUnreachable() && sidecars.stream().anyMatch(it -> it.isWaiting() && !it.isUnreachable())) {
+            world.logEvent(holder.pod + " hands over because of its mark");
             invariants.onEviction(holder.pod);
             holder.release();
         }

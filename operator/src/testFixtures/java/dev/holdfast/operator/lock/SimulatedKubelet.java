@@ -17,13 +17,13 @@ final class SimulatedKubelet {
     private static final int SYNC_PERIOD = 10;
 
     /** A state, and the second of its last change. The kubelet takes that time from its own last status, not from the API server's. */
-    private record Since(boolean isTrue, int second) {
-        Since update(boolean updated, int now) {
-            return updated == isTrue ? this : new Since(updated, now);
+    private record TimedState(boolean isTrue, int second) {
+        TimedState update(boolean updated, int now) {
+            return updated == isTrue ? this : new TimedState(updated, now);
         }
     }
 
-    private record Status(Since runs, Since containersReady, Since ready) {}
+    private record Status(TimedState runs, TimedState containersReady, TimedState ready) {}
 
     private final SimulatedWorld world;
     private final String pod;
@@ -37,19 +37,19 @@ final class SimulatedKubelet {
         this.world = world;
         this.pod = pod;
         this.hasGate = !world.api().pod(pod).getSpec().getReadinessGates().isEmpty();
-        Since always = new Since(true, SimulatedApi.LONG_AGO);
-        this.status = new Status(always, always, new Since(!hasGate, SimulatedApi.LONG_AGO));
+        TimedState always = new TimedState(true, SimulatedApi.POD_START_SECOND);
+        this.status = new Status(always, always, new TimedState(!hasGate, SimulatedApi.POD_START_SECOND));
     }
 
     void step() {
         boolean isConnected = world.faults().isKubeletConnected(pod);
         Pod stored = world.api().pod(pod);
         if (isConnected) {
-            isGateOpen = !hasGate || SimulatedApi.isTrue(stored, SimulatedApi.REPORT);
+            isGateOpen = !hasGate || SimulatedApi.isTrue(stored, SimulatedApi.CONDITION_TYPE);
         }
         boolean areReady = world.faults().areContainersReady(pod);
         Status updated = new Status(
-                status.runs.update(world.faults().runs(pod), world.now()),
+                status.runs.update(world.faults().isRunning(pod), world.now()),
                 status.containersReady.update(areReady, world.now()),
                 status.ready.update(areReady && isGateOpen, world.now()));
         isWritten &= updated.equals(status);

@@ -8,7 +8,7 @@ import java.util.Map;
 final class SimulatedNodeController {
 
     private static final int MONITOR_GRACE_PERIOD = 50;
-    private static final int TOLERATION = 300;
+    private static final int TOLERATION_SECONDS = 300;
     private static final int TERMINATION_GRACE_PERIOD = 30;
 
     private final SimulatedWorld world;
@@ -26,12 +26,12 @@ final class SimulatedNodeController {
             }
             int silence = world.now() - heartbeats.getOrDefault(node, 0);
             if (silence == MONITOR_GRACE_PERIOD) {
-                world.note("Kubernetes counts the node of " + node + " as lost");
+                world.logEvent("Kubernetes counts the node of " + node + " as lost");
                 world.api().lostNodes.add(node);
                 world.api().patch(node, this::markNotReady);
             }
             // The controller evicts nothing while all nodes are lost.
-            if (silence == MONITOR_GRACE_PERIOD + TOLERATION
+            if (silence == MONITOR_GRACE_PERIOD + TOLERATION_SECONDS
                     && world.api().lostNodes.size() < heartbeats.size()) {
                 String deadline = Timeline.timestamp(world.now() + TERMINATION_GRACE_PERIOD);
                 world.api().patch(node, pod -> pod.getMetadata().setDeletionTimestamp(deadline));

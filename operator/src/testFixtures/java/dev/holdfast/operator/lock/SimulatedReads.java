@@ -55,7 +55,7 @@ final class SimulatedReads extends LiveReads {
 
     private <T> Optional<T> read(T object) {
         if (world.faults().has(replica, Kind.STALE_WATCH) && world.random().nextDouble() < FAILURE_RATE) {
-            world.note("a read of " + replica + " fails");
+            world.logEvent("a read of " + replica + " fails");
             throw new KubernetesClientException("etcd does not respond");
         }
         return Optional.of(object);

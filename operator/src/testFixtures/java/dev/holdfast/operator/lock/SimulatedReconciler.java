@@ -3,11 +3,11 @@ package dev.holdfast.operator.lock;
 import static dev.holdfast.operator.lock.SimulatedApi.LOCK;
 
 import dev.holdfast.crds.DistributedLock;
-import dev.holdfast.operator.lock.FaultSchedule.Exposed;
+import dev.holdfast.operator.lock.FaultSchedule.Exposure;
 import dev.holdfast.operator.lock.FaultSchedule.Kind;
 import dev.holdfast.operator.lock.clusters.AcrossClusters;
 import dev.holdfast.operator.lock.handover.Succession;
-import dev.holdfast.operator.lock.handover.UnconnectedHandover;
+import dev.holdfast.operator.lock.handover.OfflineHandoverRequester;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import io.fabric8.kubernetes.client.KubernetesClientException;
 import io.javaoperatorsdk.operator.processing.event.ResourceID;
@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 final class SimulatedReconciler {
 
     private static final UsedNodes NODES = new UsedNodes(new ResourceID("nodes"), "nodes", Optional.empty());
-    private static final Duration RESYNC = Duration.ofMinutes(2);
+    private static final Duration RESYNC_PERIOD = Duration.ofMinutes(2);
     private static final Duration POLL_INTERVAL = Duration.ofSeconds(10);
     private static final Duration STALE_CACHE_RETRY = Duration.ofSeconds(5);
     private static final Duration ERROR_RETRY = Duration.ofSeconds(1);
@@ -33,7 +33,7 @@ final class SimulatedReconciler {
     private final SimulatedCaches caches;
     private final SimulatedWrites writes;
     private final Traffic traffic;
-    private final UnconnectedHandover handover;
+    private final OfflineHandoverRequester handover;
     private final OutageTimers outages;
     private @Nullable ClaimWatch claims;
 
@@ -43,7 +43,7 @@ final class SimulatedReconciler {
     /** What the status of the node set says. */
     private boolean hasQuorum = true;
 
-    private long sweptVersion = -1;
+    private long syncedVersion = -1;
 
     SimulatedReconciler(SimulatedWorld world, String replica, SimulatedCaches caches, TrafficInvariants invariants) {
         this.world = world;
@@ -52,7 +52,7 @@ final class SimulatedReconciler {
         this.writes = new SimulatedWrites(world, replica, caches, invariants);
         SimulatedReads reads = new SimulatedReads(world, replica);
         this.traffic = new Traffic(reads, world.time()::nanos);
-        this.handover = new UnconnectedHandover(reads, world.time());
+        this.handover = new OfflineHandoverRequester(reads, world.time());
         this.outages = new OutageTimers(world.time()::nanos);
     }
 
@@ -65,7 +65,7 @@ final class SimulatedReconciler {
     }
 
     /** One second of the leader's work. */
-    void lead() {
+    void stepAsLeader() {
         if (caches.watches.areCurrent() && hasQuorum != reachesRedis()) {
             hasQuorum = reachesRedis();
             onEvent();
@@ -74,7 +74,7 @@ final class SimulatedReconciler {
         if (dueAt > world.time().nanos() || !caches.canRoute()) {
             return;
         }
-        dueAt = world.time().nanos() + RESYNC.toNanos();
+        dueAt = world.time().nanos() + RESYNC_PERIOD.toNanos();
         try {
             if (caches.watches.areCurrent()) {
                 run(caches.lock);
@@ -163,16 +163,16 @@ final class SimulatedReconciler {
     }
 
     private void route(
-            DistributedLock lock, LockHolders holders, Optional<Traffic.Marker> marker, boolean isChangingHands) {
+            DistributedLock lock, LockHolders holders, Optional<Traffic.Marker> marker, boolean isHandingOver) {
         traffic.update(lock, holders, world.time().instant(), marker, (pods, targets) -> {
-                    if (isChangingHands && targets.isEmpty()) {
+                    if (isHandingOver && targets.isEmpty()) {
                         requeue(LockHolders.HANDOVER);
                     } else {
                         writes.expose(pods, targets);
                     }
                 })
                 .ifPresent(this::requeue);
-        if (world.bug() == PlantedBug.MARKS_SILENT_HOLDER && world.schedule().exposed() != Exposed.NONE) {
+        if (world.bug() == PlantedBug.MARKS_SILENT_HOLDER && world.schedule().exposed() != Exposure.NONE) {
             holders.renewing().stream().sorted().forEach(pod -> mark(pod, POLL_INTERVAL));
         }
     }
@@ -184,11 +184,11 @@ final class SimulatedReconciler {
     }
 
     /** One second of a stand-in's work. Like {@link HolderSweep}, it acts only if a pod has changed. */
-    void sweep() {
-        if (sweptVersion == caches.podsVersion || !caches.canRoute()) {
+    void syncEndpoints() {
+        if (syncedVersion == caches.podsVersion || !caches.canRoute()) {
             return;
         }
-        sweptVersion = caches.podsVersion;
+        syncedVersion = caches.podsVersion;
         LockHolders holders = ClaimCheck.asRecorded(caches.lock, LockHolders.of(LOCK, caches.pods));
         writes.withdrawClaims(holders);
         if (!holders.holds().isEmpty()) {

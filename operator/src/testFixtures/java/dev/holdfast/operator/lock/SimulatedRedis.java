@@ -38,7 +38,7 @@ final class SimulatedRedis implements NodeEntries.OfLock {
     /** As in {@code unreachable.lua}, a TTL of zero removes the mark. */
     void mark(String pod, Duration ttl) {
         if (isMarked(pod) != ttl.isPositive()) {
-            time.note("the operator " + (ttl.isPositive() ? "marks " : "unmarks ") + pod);
+            time.logEvent("the operator " + (ttl.isPositive() ? "marks " : "unmarks ") + pod);
         }
         markedUntil.put(pod, time.second() + ttl.toSeconds());
     }

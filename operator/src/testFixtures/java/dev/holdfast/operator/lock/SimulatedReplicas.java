@@ -15,22 +15,22 @@ final class SimulatedReplicas {
     private static final int LEASE_DURATION = 15;
 
     /** A standby sweeps when the Lease has not been renewed for this time, and during its first seconds as the leader. */
-    private static final int SILENCE = 3;
+    private static final int LEASE_STALE_SECONDS = 3;
 
-    private static final int WARM_UP = 15;
+    private static final int WARM_UP_SECONDS = 15;
 
     /** A leader that cannot route gives up the Lease after 30 to 60 s. */
     private static final int CACHE_TIMEOUT = 60;
 
     private static final int ISOLATION_GRACE = 60;
-    private static final int STAND_DOWN = 6;
+    private static final int STAND_DOWN_SECONDS = 6;
 
     /** A replica's loops. It loses them, with all that they remember, when it gives up the Lease. */
-    private record Loops(SimulatedCaches caches, SimulatedReconciler reconciler) {}
+    private record ReplicaLoops(SimulatedCaches caches, SimulatedReconciler reconciler) {}
 
     private final SimulatedWorld world;
     private final TrafficInvariants invariants;
-    private final Map<String, Loops> running = new HashMap<>();
+    private final Map<String, ReplicaLoops> running = new HashMap<>();
     private final Map<String, Integer> campaignsAt = new HashMap<>();
     private final Set<String> haveResigned = new HashSet<>();
     private String leader = "";
@@ -60,17 +60,17 @@ final class SimulatedReplicas {
             haveResigned.remove(replica);
             return;
         }
-        Loops loops = running.get(replica);
+        ReplicaLoops loops = running.get(replica);
         if (loops == null) {
             start(replica);
             return;
         }
-        if (loops.caches.receive()) {
+        if (loops.caches.deliverEvents()) {
             loops.reconciler.onEvent();
         }
         int now = world.now();
         if (now - renewedAt >= LEASE_DURATION) {
-            world.note(replica + " leads");
+            world.logEvent(replica + " leads");
             leader = replica;
             renewedAt = now - 1;
             electedAt = now;
@@ -79,11 +79,11 @@ final class SimulatedReplicas {
             hadQuorumAt = now;
         }
         boolean leads = leader.equals(replica) && renewedAt == now - 1;
-        if (leads ? now - electedAt < WARM_UP : now - renewedAt >= SILENCE) {
-            loops.reconciler.sweep();
+        if (leads ? now - electedAt < WARM_UP_SECONDS : now - renewedAt >= LEASE_STALE_SECONDS) {
+            loops.reconciler.syncEndpoints();
         }
         if (leads) {
-            lead(replica, loops);
+            stepAsLeader(replica, loops);
         }
     }
 
@@ -91,19 +91,19 @@ final class SimulatedReplicas {
     private void start(String replica) {
         if (!world.faults().has(replica, Kind.BROKEN_WATCH) && world.now() >= campaignsAt.getOrDefault(replica, 0)) {
             SimulatedCaches caches = new SimulatedCaches(world, replica);
-            running.put(replica, new Loops(caches, new SimulatedReconciler(world, replica, caches, invariants)));
+            running.put(replica, new ReplicaLoops(caches, new SimulatedReconciler(world, replica, caches, invariants)));
         }
     }
 
-    private void lead(String replica, Loops loops) {
+    private void stepAsLeader(String replica, ReplicaLoops loops) {
         int now = world.now();
         renewedAt = now;
-        loops.reconciler.lead();
+        loops.reconciler.stepAsLeader();
         if (loops.caches.watches.areCurrent() && loops.reconciler.hasQuorum()) {
             hasMarker = true;
         }
-        invariants.onLeader(new TrafficInvariants.Leader(
-                loops.caches.seesPods,
+        invariants.onLeader(new TrafficInvariants.LeaderCapabilities(
+                loops.caches.isPodWatchCurrent,
                 !world.faults().has(replica, Kind.BROKEN_WATCH),
                 hasMarker,
                 !world.faults().has(replica, Kind.REPLICA_WITHOUT_REDIS)));
@@ -116,9 +116,9 @@ final class SimulatedReplicas {
         }
         if (now - couldRouteAt >= CACHE_TIMEOUT
                 || (now - hadQuorumAt >= ISOLATION_GRACE && haveResigned.add(replica))) {
-            world.note(replica + " gives up the Lease");
+            world.logEvent(replica + " gives up the Lease");
             running.remove(replica);
-            campaignsAt.put(replica, now + STAND_DOWN);
+            campaignsAt.put(replica, now + STAND_DOWN_SECONDS);
             renewedAt = now - LEASE_DURATION + 1;
         }
     }

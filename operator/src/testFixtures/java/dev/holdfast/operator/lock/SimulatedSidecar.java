@@ -26,7 +26,7 @@ final class SimulatedSidecar {
     private Optional<HoldReport> hold = Optional.empty();
 
     /** When it last acquired or lost the lock, or started. */
-    private int since = SimulatedApi.LONG_AGO;
+    private int lastTransitionAt = SimulatedApi.POD_START_SECOND;
 
     private Optional<Report> reported = Optional.empty();
     private int reportedAt;
@@ -45,12 +45,12 @@ final class SimulatedSidecar {
         return hold;
     }
 
-    int since() {
-        return since;
+    int lastTransitionAt() {
+        return lastTransitionAt;
     }
 
-    boolean waits() {
-        return hold.isEmpty() && hasStarted && world.faults().runs(pod);
+    boolean isWaiting() {
+        return hold.isEmpty() && hasStarted && world.faults().isRunning(pod);
     }
 
     /** Whether it has the priority of a pod that Kubernetes cannot reach. */
@@ -69,12 +69,12 @@ final class SimulatedSidecar {
 
     private void change(Optional<HoldReport> updated) {
         hold = updated;
-        since = world.now();
+        lastTransitionAt = world.now();
         retryAt = 0;
     }
 
     /** The kubelet passes annotations to the sidecar, so a request needs no connection of the pod itself. */
-    Optional<ResignRequest> request() {
+    Optional<ResignRequest> resignRequest() {
         return hold.filter(_ -> world.faults().isKubeletConnected(pod))
                 .flatMap(held -> Optional.ofNullable(world.api()
                                 .pod(pod)
@@ -86,14 +86,14 @@ final class SimulatedSidecar {
     }
 
     void step() {
-        hasStarted = world.faults().runs(pod);
+        hasStarted = world.faults().isRunning(pod);
         if (!hasStarted) {
             change(Optional.empty());
             reported = Optional.empty();
             isUnreachable = false;
             return;
         }
-        hold.filter(_ -> (world.now() - since) % (world.schedule().lease() / 3) == 0)
+        hold.filter(_ -> (world.now() - lastTransitionAt) % (world.schedule().leaseSeconds() / 3) == 0)
                 .ifPresent(held ->
                         world.redis().slots.put(held.slot(), new SimulatedRedis.Entry(pod, held.token(), world.now())));
         followMark();
@@ -136,7 +136,7 @@ final class SimulatedSidecar {
         ConditionMessage message = hold.map(held -> ConditionMessage.of(LOCK, held, flags))
                 .orElseGet(() -> ConditionMessage.of(CandidateReport.campaigning(report.follows), flags));
         String reason = hold.isPresent() ? ConditionReasons.HELD : ConditionReasons.CAMPAIGNING;
-        SimulatedApi.setCondition(target, SimulatedApi.REPORT, hold.isPresent(), reason, message.text(), since);
+        SimulatedApi.setCondition(target, SimulatedApi.CONDITION_TYPE, hold.isPresent(), reason, message.text(), lastTransitionAt);
         target.getMetadata()
                 .getAnnotations()
                 .compute(

@@ -28,7 +28,7 @@ record SimulatedWorld(
         return time.second();
     }
 
-    void note(String event) {
-        time.note(event);
+    void logEvent(String event) {
+        time.logEvent(event);
     }
 }

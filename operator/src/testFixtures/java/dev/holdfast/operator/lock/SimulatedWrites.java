@@ -8,9 +8,9 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.crds.DistributedLockStatus.Holder;
 import dev.holdfast.operator.api.Conditions;
-import dev.holdfast.operator.lock.FaultSchedule.Exposed;
+import dev.holdfast.operator.lock.FaultSchedule.Exposure;
 import dev.holdfast.operator.lock.pods.LockHolders;
-import dev.holdfast.operator.lock.pods.Withdrawals;
+import dev.holdfast.operator.lock.pods.WithdrawalMessages;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.util.List;
 import java.util.Map;
@@ -28,7 +28,7 @@ record SimulatedWrites(SimulatedWorld world, String replica, SimulatedCaches cac
 
     void withdrawClaims(LockHolders holders) {
         holders.claims().forEach(pod -> withdraw(pod, "superseded"));
-        holders.contradictedInFull().forEach(pod -> withdraw(pod, Withdrawals.CONTRADICTED));
+        holders.contradictedInFull().forEach(pod -> withdraw(pod, WithdrawalMessages.CONTRADICTED));
     }
 
     private void withdraw(Pod cached, String message) {
@@ -37,11 +37,11 @@ record SimulatedWrites(SimulatedWorld world, String replica, SimulatedCaches cac
         if (!version.equals(cached.getMetadata().getResourceVersion())) {
             return;
         }
-        world.note(replica + " withdraws the claim of " + name);
+        world.logEvent(replica + " withdraws the claim of " + name);
         world.api().patch(name, pod -> {
             pod.getMetadata().getAnnotations().remove(PodContract.fencingTokenAnnotation(LOCK));
             SimulatedApi.setCondition(
-                    pod, SimulatedApi.REPORT, false, ConditionReasons.SUPERSEDED, message, world.now());
+                    pod, SimulatedApi.CONDITION_TYPE, false, ConditionReasons.SUPERSEDED, message, world.now());
             if (LockHolders.hasGate(LOCK, pod)) {
                 SimulatedApi.setCondition(pod, "Ready", false, "ReadinessGatesNotReady", "", world.now());
             }
@@ -53,8 +53,8 @@ record SimulatedWrites(SimulatedWorld world, String replica, SimulatedCaches cac
         targets.forEach(pod -> endpoints.put(
                 Routing.name(pod),
                 SimulatedApi.isTrue(pod, "Ready") && pod.getMetadata().getDeletionTimestamp() == null));
-        if (world.schedule().exposed() == Exposed.SERVICE && !endpoints.equals(caches.endpoints)) {
-            world.note(replica + " writes the endpoints " + endpoints);
+        if (world.schedule().exposed() == Exposure.SERVICE && !endpoints.equals(caches.endpoints)) {
+            world.logEvent(replica + " writes the endpoints " + endpoints);
             world.api().writeEndpoints(endpoints);
             caches.endpoints = endpoints;
         }
@@ -75,7 +75,7 @@ record SimulatedWrites(SimulatedWorld world, String replica, SimulatedCaches cac
         String name = Routing.name(pod);
         String resign = PodContract.resignAnnotation(LOCK);
         if (annotations.containsKey(resign)) {
-            world.note(replica + " requests a hand-over of " + name + ": " + annotations.get(resign));
+            world.logEvent(replica + " requests a hand-over of " + name + ": " + annotations.get(resign));
             invariants.onRequest(name);
         }
         world.api().patch(name, it -> it.getMetadata().getAnnotations().putAll(annotations));
@@ -113,7 +113,7 @@ record SimulatedWrites(SimulatedWorld world, String replica, SimulatedCaches cac
         if (!lock.getMetadata().equals(world.api().lock().getMetadata())) {
             return false;
         }
-        world.note(replica + " writes the status: holders "
+        world.logEvent(replica + " writes the status: holders "
                 + holders.stream().map(Holder::pod).toList()
                 + degraded.map(it -> ", " + it.reason() + " " + it.pods()).orElse("")
                 + (hasQuorum ? "" : ", " + NO_QUORUM));

@@ -13,7 +13,7 @@ final class Timeline extends Clock {
 
     private static final Instant START = Instant.parse("2026-01-01T01:00:00Z");
 
-    private final List<String> story = new ArrayList<>();
+    private final List<String> eventLog = new ArrayList<>();
     private int second;
 
     void advance() {
@@ -33,12 +33,12 @@ final class Timeline extends Clock {
         return START.plusSeconds(second).toString();
     }
 
-    void note(String event) {
-        story.add(second + " s: " + event);
+    void logEvent(String event) {
+        eventLog.add(second + " s: " + event);
     }
 
-    String story() {
-        return String.join("\n", story);
+    String eventLog() {
+        return String.join("\n", eventLog);
     }
 
     @Override

@@ -1,7 +1,7 @@
 package dev.holdfast.operator.lock;
 
 import dev.holdfast.crds.DistributedLockStatus;
-import dev.holdfast.operator.lock.FaultSchedule.Exposed;
+import dev.holdfast.operator.lock.FaultSchedule.Exposure;
 import dev.holdfast.operator.lock.FaultSchedule.Kind;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.util.ArrayList;
@@ -19,7 +19,7 @@ final class TrafficInvariants {
         /** The operator's blindness moves no lock: a healthy holder that traffic can reach keeps its token. */
         HEALTHY_HOLDER_STAYS,
         /** The lock comes to rest: no pod begins two terms once all have recovered from the last change of the faults. */
-        COMES_TO_REST,
+        STABILIZES,
         /** Traffic goes to each healthy holder in bounded time, and another holder makes way or the status names it. */
         TRAFFIC_FOLLOWS
     }
@@ -33,16 +33,16 @@ final class TrafficInvariants {
      * @param hasAllWatches whether none of its watches is broken
      * @param hasMarker whether it has once had all watches and Redis, and so knows where marks go
      */
-    record Leader(boolean seesPods, boolean hasAllWatches, boolean hasMarker, boolean reachesRedis) {}
+    record LeaderCapabilities(boolean seesPods, boolean hasAllWatches, boolean hasMarker, boolean reachesRedis) {}
 
     /** A pod that has only just recovered may still hand over, because its kubelet and its sidecar retry only every 10 and 15 s. */
-    private static final int RECOVERY = 20;
+    private static final int RECOVERY_SECONDS = 20;
 
     /** A holder that turns unready this early in its term may be warming up, and keeps the lock for ten minutes. */
-    private static final int EARLY_IN_TERM = 60;
+    private static final int WARM_UP_SECONDS = 60;
 
     /** The longest chain is a Kubernetes node that counts as lost after 50 s, and a leader that gives up after 60 s. */
-    private static final int MAX_OUTAGE = 90;
+    private static final int MAX_OUTAGE_SECONDS = 90;
 
     private final SimulatedWorld world;
     private final List<SimulatedSidecar> sidecars;
@@ -55,13 +55,13 @@ final class TrafficInvariants {
     private final Set<String> withoutCaches = new HashSet<>();
 
     /** For how long each problem has lasted without an excuse, since the faults last changed. */
-    private final Map<String, Integer> problems = new HashMap<>();
+    private final Map<String, Integer> problemSeconds = new HashMap<>();
 
     /** The pods whose sidecars keep a mark that they did not get as healthy holders. */
     private final Set<String> rightlyMarked = new HashSet<>();
 
     private final Map<String, Integer> unableToReportAt = new HashMap<>();
-    private Leader leader = new Leader(true, true, true, true);
+    private LeaderCapabilities leaderCapabilities = new LeaderCapabilities(true, true, true, true);
     private int terms;
     private int lastProblemAt;
 
@@ -83,46 +83,46 @@ final class TrafficInvariants {
         return lastProblemAt;
     }
 
-    void onLeader(Leader updated) {
-        leader = updated;
+    void onLeader(LeaderCapabilities updated) {
+        leaderCapabilities = updated;
     }
 
     void onFaultsChanged() {
-        problems.clear();
+        problemSeconds.clear();
     }
 
     void onTerm(String pod) {
         terms++;
-        if (world.now() > world.schedule().lastChange() + RECOVERY && !hadLateTerm.add(pod)) {
-            violate(Invariant.COMES_TO_REST, pod + " begins a second term although the faults have not changed");
+        if (world.now() > world.schedule().lastChange() + RECOVERY_SECONDS && !hadLateTerm.add(pod)) {
+            recordViolation(Invariant.STABILIZES, pod + " begins a second term although the faults have not changed");
         }
     }
 
     void onRequest(String holder) {
         if (healthyFor(holder) > 1) {
-            violate(Invariant.HEALTHY_HOLDER_STAYS, "the operator requests a hand-over of the healthy " + holder);
+            recordViolation(Invariant.HEALTHY_HOLDER_STAYS, "the operator requests a hand-over of the healthy " + holder);
         }
     }
 
     void onEviction(String holder) {
         // Exception: a sidecar keeps its mark until a report succeeds, even if the operator has removed the mark.
         boolean keepsOldMark = rightlyMarked.contains(holder)
-                && world.now() - unableToReportAt.getOrDefault(holder, SimulatedApi.LONG_AGO) <= RECOVERY;
-        if (healthyFor(holder) > RECOVERY && !keepsOldMark) {
-            violate(Invariant.HEALTHY_HOLDER_STAYS, "a mark makes the healthy " + holder + " hand over");
+                && world.now() - unableToReportAt.getOrDefault(holder, SimulatedApi.POD_START_SECOND) <= RECOVERY_SECONDS;
+        if (healthyFor(holder) > RECOVERY_SECONDS && !keepsOldMark) {
+            recordViolation(Invariant.HEALTHY_HOLDER_STAYS, "a mark makes the healthy " + holder + " hand over");
         }
     }
 
     private int healthyFor(String pod) {
-        return isHealthy(pod) ? world.now() - unhealthyAt.getOrDefault(pod, SimulatedApi.LONG_AGO) : 0;
+        return isHealthy(pod) ? world.now() - unhealthyAt.getOrDefault(pod, SimulatedApi.POD_START_SECOND) : 0;
     }
 
     /** Whether the pod works and traffic can reach it. Only a readiness gate needs the pod's own connection to the API server. */
     private boolean isHealthy(String pod) {
         ActiveFaults faults = world.faults();
-        boolean canPassGate = world.schedule().exposed() != Exposed.GATE
+        boolean canPassGate = world.schedule().exposed() != Exposure.GATE
                 || faults.canReport(pod)
-                || SimulatedApi.isTrue(world.api().pod(pod), SimulatedApi.REPORT);
+                || SimulatedApi.isTrue(world.api().pod(pod), SimulatedApi.CONDITION_TYPE);
         return faults.isKubeletConnected(pod) && faults.areContainersReady(pod) && canPassGate;
     }
 
@@ -137,13 +137,13 @@ final class TrafficInvariants {
                 present.add(problem);
                 if (hasOperator
                         && !isExplained(sidecar)
-                        && !isException(sidecar)
-                        && problems.merge(problem, 1, Integer::sum) > MAX_OUTAGE) {
-                    violate(Invariant.TRAFFIC_FOLLOWS, problem);
+                        && !isKnownLimitation(sidecar)
+                        && problemSeconds.merge(problem, 1, Integer::sum) > MAX_OUTAGE_SECONDS) {
+                    recordViolation(Invariant.TRAFFIC_FOLLOWS, problem);
                 }
             });
         }
-        problems.keySet().retainAll(present);
+        problemSeconds.keySet().retainAll(present);
     }
 
     private void observe(SimulatedSidecar sidecar) {
@@ -159,32 +159,32 @@ final class TrafficInvariants {
         }
         if (!sidecar.isUnreachable()) {
             rightlyMarked.remove(pod);
-        } else if (sidecar.hold().isEmpty() || healthyFor(pod) <= RECOVERY) {
+        } else if (sidecar.hold().isEmpty() || healthyFor(pod) <= RECOVERY_SECONDS) {
             rightlyMarked.add(pod);
         }
     }
 
     /** The known cases in which traffic does not follow, and the status may not say why. */
-    private boolean isException(SimulatedSidecar sidecar) {
+    private boolean isKnownLimitation(SimulatedSidecar sidecar) {
         String pod = sidecar.pod;
         // A leader with a broken watch does not update the condition Ready. Its log names the watch.
-        if (!leader.hasAllWatches && !leader.reachesRedis) {
+        if (!leaderCapabilities.hasAllWatches && !leaderCapabilities.reachesRedis) {
             return true;
         }
         if (sidecar.hold().isEmpty() || isHealthy(pod)) {
             return false;
         }
-        int turnedUnready = readyAt.getOrDefault(pod, 0) + 1 - sidecar.since();
+        int turnedUnready = readyAt.getOrDefault(pod, 0) + 1 - sidecar.lastTransitionAt();
         boolean mayWarmUp = world.faults().isKubeletConnected(pod)
                 && !world.faults().areContainersReady(pod)
                 && turnedUnready >= 0
-                && turnedUnready < EARLY_IN_TERM;
+                && turnedUnready < WARM_UP_SECONDS;
         // A standby that has failed lately may have a back-off or a mark. The status says so only if no holder is
         // Ready.
-        boolean mayBackOff = (world.schedule().holders() > 1 || !leader.hasAllWatches)
-                && sidecars.stream().filter(SimulatedSidecar::waits).allMatch(it -> unhealthyAt.containsKey(it.pod));
+        boolean mayBackOff = (world.schedule().holders() > 1 || !leaderCapabilities.hasAllWatches)
+                && sidecars.stream().filter(SimulatedSidecar::isWaiting).allMatch(it -> unhealthyAt.containsKey(it.pod));
         // Redis does not show readiness, so only the watch of pods can tell that a holder has failed.
-        return mayWarmUp || mayBackOff || !leader.seesPods || (!leader.hasAllWatches && !leader.hasMarker);
+        return mayWarmUp || mayBackOff || !leaderCapabilities.seesPods || (!leaderCapabilities.hasAllWatches && !leaderCapabilities.hasMarker);
     }
 
     private Optional<String> problem(SimulatedSidecar sidecar) {
@@ -195,8 +195,8 @@ final class TrafficInvariants {
         if (isHealthy(pod)) {
             return getsTraffic(pod) ? Optional.empty() : Optional.of(pod + " is a healthy holder without traffic");
         }
-        boolean shouldMove = world.schedule().exposed() != Exposed.NONE
-                && sidecars.stream().anyMatch(it -> it.waits() && isHealthy(it.pod));
+        boolean shouldMove = world.schedule().exposed() != Exposure.NONE
+                && sidecars.stream().anyMatch(it -> it.isWaiting() && isHealthy(it.pod));
         return shouldMove
                 ? Optional.of(pod + " cannot serve, but keeps the lock from a healthy pod")
                 : Optional.empty();
@@ -229,7 +229,7 @@ final class TrafficInvariants {
         for (String replica : SimulatedReplicas.NAMES) {
             ActiveFaults faults = world.faults();
             if (faults.has(replica, Kind.LOST_REPLICA)
-                    || FaultSchedule.FOR_ROUTING.stream().anyMatch(it -> faults.has(replica, Kind.BROKEN_WATCH, it))) {
+                    || FaultSchedule.ROUTING_RESOURCES.stream().anyMatch(it -> faults.has(replica, Kind.BROKEN_WATCH, it))) {
                 withoutCaches.add(replica);
             } else if (!faults.has(replica, Kind.BROKEN_WATCH)) {
                 withoutCaches.remove(replica);
@@ -239,7 +239,7 @@ final class TrafficInvariants {
         return hasAny;
     }
 
-    private void violate(Invariant invariant, String text) {
+    private void recordViolation(Invariant invariant, String text) {
         violations.add(new Violation(invariant, text));
     }
 }

@@ -14,10 +14,10 @@ import java.util.Optional;
 final class TrafficSimulation {
 
     /** In seconds. A run lasts this long after the last change of its faults, which includes the eviction from a lost Kubernetes node. */
-    private static final int AFTERMATH = 420;
+    private static final int SETTLE_SECONDS = 420;
 
     /** @param lastProblemAt the last second in which traffic was not where it should be */
-    record Result(FaultSchedule schedule, Optional<Violation> violation, int terms, int lastProblemAt, String story) {
+    record Result(FaultSchedule schedule, Optional<Violation> violation, int terms, int lastProblemAt, String eventLog) {
 
         @Override
         public String toString() {
@@ -30,8 +30,8 @@ final class TrafficSimulation {
                             schedule.holders(),
                             schedule.pods(),
                             schedule.exposed(),
-                            schedule.lease(),
-                            story);
+                            schedule.leaseSeconds(),
+                            eventLog);
         }
     }
 
@@ -60,7 +60,7 @@ final class TrafficSimulation {
                 .toList();
         SimulatedNodeController nodeController = new SimulatedNodeController(world);
         SimulatedElection election = new SimulatedElection(world, sidecars, invariants);
-        int end = world.schedule().lastChange() + AFTERMATH;
+        int end = world.schedule().lastChange() + SETTLE_SECONDS;
         for (;
                 world.now() < end && invariants.firstViolation().isEmpty();
                 world.time().advance()) {
@@ -72,23 +72,23 @@ final class TrafficSimulation {
             replicas.step();
             invariants.check();
         }
-        world.note("the run ends");
+        world.logEvent("the run ends");
         return new Result(
                 world.schedule(),
                 invariants.firstViolation(),
                 invariants.terms(),
                 invariants.lastProblemAt(),
-                world.time().story());
+                world.time().eventLog());
     }
 
     private void apply(Fault fault) {
         if (world.now() == fault.from()) {
             List<String> victims = victims(fault);
-            world.note("FAULT " + fault + " hits " + victims);
+            world.logEvent("FAULT " + fault + " hits " + victims);
             world.faults().begin(fault, victims);
             invariants.onFaultsChanged();
         } else if (world.now() == fault.until()) {
-            world.note("HEALED " + fault);
+            world.logEvent("HEALED " + fault);
             world.faults().heal(fault);
             invariants.onFaultsChanged();
         }

@@ -27,7 +27,7 @@ import redis.clients.jedis.Jedis;
 /** Runs the Redis servers of a node set. Like a kubelet, it gives them the files of their Secrets. */
 public final class ClusterRedis implements AutoCloseable {
 
-    private static final Map<String, List<String>> MOUNTED = Map.of(
+    private static final Map<String, List<String>> MOUNTED_FILES = Map.of(
             "-nodes", List.of("redis.conf", "users.acl", "functions.rdb"),
             "-tls", List.of("ca.crt", "tls.crt", "tls.key"));
 
@@ -36,7 +36,7 @@ public final class ClusterRedis implements AutoCloseable {
     private final String namespace;
     private final Map<String, ConfiguredRedis> servers = new ConcurrentHashMap<>();
     /** The port of servers that do not run. It refuses connections, and no other program can take it. */
-    private final Socket absent = new Socket();
+    private final Socket refusingSocket = new Socket();
 
     /** Starts no server yet. */
     public ClusterRedis(KubernetesClient client, String namespace) throws IOException {
@@ -47,7 +47,7 @@ public final class ClusterRedis implements AutoCloseable {
                 .findFirst()
                 .orElseThrow(() -> new TestAbortedException("install Redis 7 or Valkey to run this test"));
         this.namespace = namespace;
-        absent.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
+        refusingSocket.bind(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0));
     }
 
     /** Finds the servers by the names of their Services. */
@@ -82,7 +82,7 @@ public final class ClusterRedis implements AutoCloseable {
             return Endpoint.parse(address);
         }
         ConfiguredRedis server = servers.get(address.substring(0, address.indexOf('.')));
-        return new Endpoint("localhost", server == null ? absent.getLocalPort() : server.port());
+        return new Endpoint("localhost", server == null ? refusingSocket.getLocalPort() : server.port());
     }
 
     /**
@@ -101,7 +101,7 @@ public final class ClusterRedis implements AutoCloseable {
 
     /** Like a lost machine. {@link #replace} brings the server back under its address. */
     public void kill(String node) {
-        Objects.requireNonNull(servers.get(node)).end();
+        Objects.requireNonNull(servers.get(node)).stopProcess();
     }
 
     /** Like a replaced pod, which has lost all data. */
@@ -132,7 +132,7 @@ public final class ClusterRedis implements AutoCloseable {
 
     private Map<String, byte[]> files(String ofNamespace, String node) {
         Map<String, byte[]> files = new HashMap<>();
-        MOUNTED.forEach((name, keys) -> {
+        MOUNTED_FILES.forEach((name, keys) -> {
             Secret secret = client.secrets()
                     .inNamespace(ofNamespace)
                     .withName(node.substring(0, node.lastIndexOf('-')) + name)
@@ -152,7 +152,7 @@ public final class ClusterRedis implements AutoCloseable {
     public void close() {
         servers.values().forEach(ConfiguredRedis::close);
         try {
-            absent.close();
+            refusingSocket.close();
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -81,7 +81,7 @@ final class FakeAutoscaler {
     private static String respond(Buffer review) {
         JsonNode request;
         try {
-            request = Review.JSON.readTree(review.getBytes()).path("request");
+            request = AdmissionReviews.JSON.readTree(review.getBytes()).path("request");
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

@@ -36,7 +36,7 @@ public record HttpsClient(int port, String host, String authority) {
     }
 
     /** Sends all of a request but its last byte. */
-    Socket begin(String path, String body) throws IOException, GeneralSecurityException {
+    Socket sendIncompleteRequest(String path, String body) throws IOException, GeneralSecurityException {
         SSLSocket socket = connect();
         byte[] bytes = ("POST " + path
                         + " HTTP/1.1\r\nHost: webhook\r\nContent-Type: application/json\r\nContent-Length: "
@@ -48,7 +48,7 @@ public record HttpsClient(int port, String host, String authority) {
     }
 
     /** The certificate that a new connection gets. */
-    public X509Certificate presented() throws IOException, GeneralSecurityException {
+    public X509Certificate serverCertificate() throws IOException, GeneralSecurityException {
         try (SSLSocket socket = connect()) {
             return (X509Certificate) socket.getSession().getPeerCertificates()[0];
         }

@@ -36,7 +36,7 @@ record Scenario(Path folder) {
             true,
             List.of());
     /** With {@code -Dgolden.update}, the results replace the expected files. Check the diff. */
-    private static final boolean UPDATE = System.getProperty("golden.update") != null;
+    private static final boolean UPDATE_GOLDEN_FILES = System.getProperty("golden.update") != null;
 
     private static final KubernetesSerialization YAML = new KubernetesSerialization();
     private static final Set<String> FILES =
@@ -61,8 +61,8 @@ record Scenario(Path folder) {
         return yaml("pod.yaml");
     }
 
-    GivenLocks locks() {
-        return GivenLocks.parse(read("locks.yaml"));
+    YamlLockLookup locks() {
+        return YamlLockLookup.parse(read("locks.yaml"));
     }
 
     boolean has(String file) {
@@ -75,13 +75,13 @@ record Scenario(Path folder) {
 
     /** The webhook's response about a pod. */
     JsonNode review(JsonNode pod) {
-        return Review.response(
-                handler().handle(Review.bytes(Review.of(pod, NAMESPACE))).body());
+        return AdmissionReviews.response(
+                handler().handle(AdmissionReviews.bytes(AdmissionReviews.of(pod, NAMESPACE))).body());
     }
 
     /** This scenario's pod after the webhook. */
-    JsonNode outcome() {
-        return Review.patched(pod(), review(pod()));
+    JsonNode mutatedPod() {
+        return AdmissionReviews.patched(pod(), review(pod()));
     }
 
     JsonNode yaml(String file) {
@@ -92,9 +92,9 @@ record Scenario(Path folder) {
         return has(file) ? Optional.of(read(file).strip()) : Optional.empty();
     }
 
-    /** Replaces an expected file if {@link #UPDATE} is set. */
+    /** Replaces an expected file if {@link #UPDATE_GOLDEN_FILES} is set. */
     void update(String file, Optional<String> content) {
-        if (!UPDATE) {
+        if (!UPDATE_GOLDEN_FILES) {
             return;
         }
         try {

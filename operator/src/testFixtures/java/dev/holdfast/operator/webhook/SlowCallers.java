@@ -23,7 +23,7 @@ import javax.net.ssl.TrustManagerFactory;
  */
 public final class SlowCallers implements AutoCloseable {
 
-    public static final String POST = "POST /mutate HTTP/1.1\r\nHost: webhook\r\nContent-Type: application/json\r\n";
+    public static final String REQUEST_HEAD = "POST /mutate HTTP/1.1\r\nHost: webhook\r\nContent-Type: application/json\r\n";
 
     private final List<Socket> open = new ArrayList<>();
     private final SSLContext tls = SSLContext.getInstance("TLS");
@@ -47,16 +47,16 @@ public final class SlowCallers implements AutoCloseable {
 
     /** A whole request. */
     public static String post(String body) {
-        return POST + "Content-Length: " + body.length() + "\r\n\r\n" + body;
+        return REQUEST_HEAD + "Content-Length: " + body.length() + "\r\n\r\n" + body;
     }
 
     /** A request without its last byte. */
-    public static String unfinished(int length) {
-        return POST + "Content-Length: " + length + "\r\n\r\n" + " ".repeat(length - 1);
+    public static String incompleteRequest(int length) {
+        return REQUEST_HEAD + "Content-Length: " + length + "\r\n\r\n" + " ".repeat(length - 1);
     }
 
     /** Connects without TLS. */
-    public Socket plain(String text) throws IOException {
+    public Socket connectPlain(String text) throws IOException {
         Socket socket = new Socket();
         open.add(socket);
         socket.setSoTimeout(30_000);
@@ -69,8 +69,8 @@ public final class SlowCallers implements AutoCloseable {
     }
 
     /** Connects with TLS. */
-    public Socket secure(String text) throws IOException {
-        SSLSocket socket = (SSLSocket) tls.getSocketFactory().createSocket(plain(""), "127.0.0.1", port, true);
+    public Socket connectTls(String text) throws IOException {
+        SSLSocket socket = (SSLSocket) tls.getSocketFactory().createSocket(connectPlain(""), "127.0.0.1", port, true);
         socket.startHandshake();
         send(socket, text);
         return socket;
@@ -86,7 +86,7 @@ public final class SlowCallers implements AutoCloseable {
     }
 
     /** Reads one answer, or as much as comes before the server closes the connection. */
-    public static String answer(Socket socket) throws IOException {
+    public static String readResponse(Socket socket) throws IOException {
         StringBuilder answer = new StringBuilder();
         try {
             while (answer.indexOf("\r\n\r\n") < 0) {

@@ -21,7 +21,7 @@ record TestPod(JsonNode json) {
     private static final KubernetesSerialization YAML = new KubernetesSerialization();
 
     /** The lock's application has its health on port 8086. */
-    private static final GivenLocks LOCKS = GivenLocks.parse("""
+    private static final YamlLockLookup LOCKS = YamlLockLookup.parse("""
             kind: DistributedLock
             metadata: {name: payments}
             spec: {appHealth: {httpGet: {path: /, port: 8086}}}
@@ -52,18 +52,18 @@ record TestPod(JsonNode json) {
                         Objects.toString(annotations, "").replace("@", "holdfast.dev/sidecar-"),
                         Objects.toString(container, ""),
                         Objects.toString(spec, ""));
-        return new TestPod(Review.JSON.valueToTree(YAML.unmarshal(yaml, Object.class)));
+        return new TestPod(AdmissionReviews.JSON.valueToTree(YAML.unmarshal(yaml, Object.class)));
     }
 
     Pod model() {
-        return Objects.requireNonNull(Review.JSON.convertValue(json, Pod.class));
+        return Objects.requireNonNull(AdmissionReviews.JSON.convertValue(json, Pod.class));
     }
 
     /** Also checks that a second review changes nothing. */
     TestPod injected() {
         JsonNode response = review();
         assertThat(response.path("allowed").asBoolean()).as("%s", response).isTrue();
-        TestPod injected = new TestPod(Review.patched(json, response));
+        TestPod injected = new TestPod(AdmissionReviews.patched(json, response));
         assertThat(injected.review().at("/auditAnnotations/decision").asText()).isEqualTo("skip already-injected");
         return injected;
     }
@@ -75,12 +75,12 @@ record TestPod(JsonNode json) {
     }
 
     JsonNode review() {
-        return Review.response(new AdmissionHandler(Scenario.SETTINGS, new Given(), (_, _) -> {})
-                .handle(Review.bytes(Review.of(json, Scenario.NAMESPACE)))
+        return AdmissionReviews.response(new AdmissionHandler(Scenario.SETTINGS, new FixedLookup(), (_, _) -> {})
+                .handle(AdmissionReviews.bytes(AdmissionReviews.of(json, Scenario.NAMESPACE)))
                 .body());
     }
 
-    private static final class Given implements Lookup {
+    private static final class FixedLookup implements Lookup {
         @Override
         public <T extends HasMetadata> Optional<T> find(Class<T> kind, String namespace, String name) {
             return LOCKS.find(kind, namespace, name);

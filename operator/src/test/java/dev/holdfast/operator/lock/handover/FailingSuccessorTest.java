@@ -33,9 +33,9 @@ class FailingSuccessorTest {
             """)
     void aPodThatFailsOrWouldYieldIsNotNamed(String spec, Flag holder, Flag standby, boolean isNamed) {
         ContestedLock lock = new ContestedLock(spec).add("a", "a").add("b", "a").acquire("a");
-        lock.says("a", holder).says("b", standby).cordoned.add("a");
+        lock.reportFlags("a", holder).reportFlags("b", standby).cordoned.add("a");
 
-        assertThat(lock.due()).hasSize(isNamed ? 1 : 0);
+        assertThat(lock.dueHandovers()).hasSize(isNamed ? 1 : 0);
     }
 
     @ParameterizedTest
@@ -52,25 +52,25 @@ class FailingSuccessorTest {
                 .acquire("old")
                 .add("new", "a", 2);
 
-        assertThat(lock.says("old", holder).says("new", fresh).due()).hasSize(isNamed ? 1 : 0);
+        assertThat(lock.reportFlags("old", holder).reportFlags("new", fresh).dueHandovers()).hasSize(isNamed ? 1 : 0);
     }
 
     @Test
     void containersThatWaitForTheLockAreNoObstacle() {
         ContestedLock lock = rolloutUnderWay().annotate("new", PodContract.START_ANNOTATION, "WhenHeld");
 
-        assertThat(lock.ready("new", false).says("new", Flag.FAILING).due()).containsExactly("old>new ROLLOUT");
+        assertThat(lock.ready("new", false).reportFlags("new", Flag.FAILING).dueHandovers()).containsExactly("old>new ROLLOUT");
     }
 
     @Test
     void aRequestGoesToTheBestHealthyPodOrElseToTheHolder() {
-        ContestedLock lock = rolloutUnderWay().says("new", Flag.FAILING);
+        ContestedLock lock = rolloutUnderWay().reportFlags("new", Flag.FAILING);
 
-        assertThat(lock.due()).containsExactly("old>old ROLLOUT");
-        assertThat(lock.add("other", "a").due()).containsExactly("old>other ROLLOUT");
-        assertThat(lock.add("second", "a", 2).due()).containsExactly("old>second ROLLOUT");
+        assertThat(lock.dueHandovers()).containsExactly("old>old ROLLOUT");
+        assertThat(lock.add("other", "a").dueHandovers()).containsExactly("old>other ROLLOUT");
+        assertThat(lock.add("second", "a", 2).dueHandovers()).containsExactly("old>second ROLLOUT");
         lock.pod("old").getMetadata().setDeletionTimestamp("2026-01-01T00:00:30Z");
-        assertThat(lock.due()).containsExactly("old>second ROLLOUT");
+        assertThat(lock.dueHandovers()).containsExactly("old>second ROLLOUT");
     }
 
     @Test
@@ -85,10 +85,10 @@ class FailingSuccessorTest {
     @Test
     void aPersonsRequestStaysAlsoIfItHasReplacedThatOfTheOperator() {
         ContestedLock lock =
-                rolloutUnderWay().ready("new", false).add("chosen", "a").says("chosen", Flag.FAILING);
+                rolloutUnderWay().ready("new", false).add("chosen", "a").reportFlags("chosen", Flag.FAILING);
 
         assertThat(lock.annotate("old", PodContract.resignAnnotation(NAME), "101 chosen")
-                        .due())
+                        .dueHandovers())
                 .isEmpty();
     }
 }

@@ -48,16 +48,16 @@ class PreferredConditionTest {
 
     @Test
     void theMessageChangesOnceAMinuteUntilTheLockHasMoved() {
-        lock.skip(ofHours(1)).add("a", "a").skip(ofMinutes(2));
+        lock.advanceClock(ofHours(1)).add("a", "a").advanceClock(ofMinutes(2));
         String settling = "False/BetterPodSettling: a is better, ready for 2 of 5 minutes";
         assertThat(said(lock)).isEqualTo(settling);
-        assertThat(said(lock.skip(ofSeconds(59)))).isEqualTo(settling);
+        assertThat(said(lock.advanceClock(ofSeconds(59)))).isEqualTo(settling);
         assertThat(PreferredCondition.of(lock.plan()).flatMap(PreferredCondition::changes))
                 .contains(Instant.parse("2026-01-01T01:03:00Z"));
         assertThat(said(lock.acquire("c"))).endsWith("a is better, but c has held the lock for 0 of 5 minutes");
 
         String moving = "False/MovingToBetterPod: c was asked to hand over to a";
-        assertThat(said(lock.skip(ofMinutes(5)))).isEqualTo(moving);
+        assertThat(said(lock.advanceClock(ofMinutes(5)))).isEqualTo(moving);
         lock.request(lock.plan().transfers().getFirst());
         assertThat(said(lock)).isEqualTo(moving);
         assertThat(said(lock.acquire("a"))).isEqualTo("True/BestPodHolds: a holds the lock and has zone=a");
@@ -77,7 +77,7 @@ class PreferredConditionTest {
 
     @Test
     void aFailedAttemptIsShownWithTheTimeOfTheNext() {
-        lock.add("a", "a").broken.add("a");
+        lock.add("a", "a").podsThatNeverAcquire.add("a");
 
         assertThat(said(lock.run(ofMinutes(6))))
                 .startsWith(

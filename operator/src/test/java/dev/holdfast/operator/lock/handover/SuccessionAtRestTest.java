@@ -50,7 +50,7 @@ class SuccessionAtRestTest {
             boolean isSupervised = random.nextBoolean();
             for (String pod : pods.probes.keySet()) {
                 if (isSupervised) {
-                    pods.lock.says(pod, Flag.SUPERVISED);
+                    pods.lock.reportFlags(pod, Flag.SUPERVISED);
                 } else {
                     pods.lock.annotate(pod, PodContract.START_ANNOTATION, "WhenHeld");
                     pods.lock.annotate(pod, PodContract.ON_LOST_ANNOTATION, PodContract.STOP_ON_LOSS);

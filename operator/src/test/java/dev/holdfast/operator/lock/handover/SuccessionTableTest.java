@@ -54,9 +54,9 @@ class SuccessionTableTest {
         // Acquiring replaces the holder's report, so the traits come afterwards.
         lock.acquire("holder");
         given.pods().forEach((pod, traits) -> traits.forEach(trait -> apply(lock, pod, trait)));
-        lock.skip(Duration.ofHours(1));
+        lock.advanceClock(Duration.ofHours(1));
 
-        assertThat(String.join("", lock.due()).replace("holder>", "")).isEqualTo(given.move());
+        assertThat(String.join("", lock.dueHandovers()).replace("holder>", "")).isEqualTo(given.move());
 
         // The operator reads revisions only if the lock may have to move.
         Succession plan = lock.cordon("holder", true).plan();
@@ -82,12 +82,12 @@ class SuccessionTableTest {
             case "deleted" -> metadata.setDeletionTimestamp("2026-01-01T00:00:30Z");
             case "whenHeld" -> lock.annotate(pod, PodContract.START_ANNOTATION, "WhenHeld");
             case "stop" -> lock.annotate(pod, PodContract.ON_LOST_ANNOTATION, PodContract.STOP_ON_LOSS);
-            case "supervised" -> lock.says(pod, Flag.SUPERVISED);
+            case "supervised" -> lock.reportFlags(pod, Flag.SUPERVISED);
             case "noWorker" ->
                 lock.pod(pod).getStatus().getConditions().getLast().setMessage("without a worker, follows");
-            case "failing" -> lock.says(pod, Flag.FAILING);
-            case "neverAsked" -> lock.says(pod, Flag.NEVER_ASKED);
-            case "asking" -> lock.says(pod, Flag.ASKING);
+            case "failing" -> lock.reportFlags(pod, Flag.FAILING);
+            case "neverAsked" -> lock.reportFlags(pod, Flag.NEVER_ASKED);
+            case "asking" -> lock.reportFlags(pod, Flag.ASKING);
             case "job" ->
                 metadata.setOwnerReferences(List.of(new OwnerReferenceBuilder()
                         .withApiVersion("batch/v1")

@@ -28,7 +28,7 @@ class SuccessionTest {
 
     @Test
     void theLockMovesBackOnceWhenThePreferredPodHasBeenReadyForFiveMinutes() {
-        ContestedLock lock = heldInZoneC(ZONES).skip(ofHours(1)).add("a", "a").add("b", "b");
+        ContestedLock lock = heldInZoneC(ZONES).advanceClock(ofHours(1)).add("a", "a").add("b", "b");
 
         assertThat(lock.run(ofSeconds(299)).moves()).isEmpty();
         assertThat(lock.run(ofSeconds(1)).moves()).containsExactly("c>a PREFERENCE");
@@ -37,7 +37,7 @@ class SuccessionTest {
 
     @Test
     void aNewHolderKeepsTheLockForFiveMinutes() {
-        ContestedLock lock = heldInZoneC(ZONES).add("a", "a").skip(ofHours(1)).acquire("c");
+        ContestedLock lock = heldInZoneC(ZONES).add("a", "a").advanceClock(ofHours(1)).acquire("c");
 
         assertThat(lock.run(ofSeconds(299)).moves()).isEmpty();
         assertThat(lock.run(ofSeconds(1)).moves()).containsExactly("c>a PREFERENCE");
@@ -65,9 +65,9 @@ class SuccessionTest {
     @Test
     void aRolloutWithoutExposureTriesOnlyAPodOfHoldfastRunAndOnlyOnce() {
         ContestedLock lock = heldInZoneC("holders: 1").add("new", "c", 2);
-        assertThat(lock.due()).isEmpty();
+        assertThat(lock.dueHandovers()).isEmpty();
 
-        lock.broken.add("new");
+        lock.podsThatNeverAcquire.add("new");
         lock.pod("new").getStatus().getConditions().getLast().setMessage("with holdfast-run, follows pod c");
 
         assertThat(lock.run(ofHours(1)).moves()).containsExactly("c>new ROLLOUT");
@@ -78,7 +78,7 @@ class SuccessionTest {
         ContestedLock lock = heldInZoneC(ZONES + ", " + GATED);
         lock.add("1", "c", 2).add("2", "b", 2).add("3", "a", 2).cordoned.add("3");
 
-        assertThat(lock.due()).containsExactly("c>2 ROLLOUT");
+        assertThat(lock.dueHandovers()).containsExactly("c>2 ROLLOUT");
     }
 
     @Test
@@ -93,7 +93,7 @@ class SuccessionTest {
     @Test
     void aSuccessorThatDoesNotAcquireWaitsTwiceAsLongEachTime() {
         ContestedLock lock = heldInZoneC(ZONES).add("a", "a");
-        lock.broken.add("a");
+        lock.podsThatNeverAcquire.add("a");
         List<Integer> minutes = new ArrayList<>();
 
         for (int minute = 1; minute <= 200; minute++) {
@@ -168,7 +168,7 @@ class SuccessionTest {
 
         assertThat(lock.run(ofDays(1)).moves()).isEmpty();
         lock.add("gated", "c").report("gated", "Ready", false, "ReadinessGatesNotReady");
-        assertThat(lock.due()).containsExactly("c>gated CORDON");
+        assertThat(lock.dueHandovers()).containsExactly("c>gated CORDON");
     }
 
     @Test
@@ -183,7 +183,7 @@ class SuccessionTest {
     @Test
     void afterAFailedAttemptACordonedHolderNamesTheNextPod() {
         ContestedLock lock = heldInZoneC("holders: 1").add("d", "d").add("e", "e");
-        lock.broken.add("d");
+        lock.podsThatNeverAcquire.add("d");
         lock.cordoned.add("c");
 
         assertThat(lock.run(ofSeconds(1)).moves()).containsExactly("c>d CORDON", "c>e CORDON");
@@ -193,12 +193,12 @@ class SuccessionTest {
     void severalHoldersNameDifferentPodsAndEachOnlyOnce() {
         ContestedLock lock = heldInZoneC("holders: 2").add("d", "d").acquire("d", 1);
         lock.add("e", "e").cordoned.addAll(List.of("c", "d"));
-        assertThat(lock.due()).containsExactly("c>e CORDON");
+        assertThat(lock.dueHandovers()).containsExactly("c>e CORDON");
 
         lock.request(lock.plan().transfers().getFirst());
 
-        assertThat(lock.skip(ofHours(1)).due()).isEmpty();
-        assertThat(lock.add("f", "f").due()).containsExactly("d>f CORDON");
+        assertThat(lock.advanceClock(ofHours(1)).dueHandovers()).isEmpty();
+        assertThat(lock.add("f", "f").dueHandovers()).containsExactly("d>f CORDON");
     }
 
     @Test
@@ -224,15 +224,15 @@ class SuccessionTest {
         lock.annotate("c", PodContract.ON_LOST_ANNOTATION, "Stop");
         lock.add("a", "a").ready("a", false).annotate("a", PodContract.START_ANNOTATION, "WhenHeld");
 
-        assertThat(lock.skip(ofSeconds(299)).due()).isEmpty();
-        assertThat(lock.skip(ofSeconds(1)).due()).containsExactly("c>a PREFERENCE");
+        assertThat(lock.advanceClock(ofSeconds(299)).dueHandovers()).isEmpty();
+        assertThat(lock.advanceClock(ofSeconds(1)).dueHandovers()).containsExactly("c>a PREFERENCE");
         lock.pod("c")
                 .getMetadata()
                 .setOwnerReferences(List.of(new OwnerReferenceBuilder()
                         .withApiVersion("batch/v1")
                         .withController(true)
                         .build()));
-        assertThat(lock.due()).as("the Job would fail").isEmpty();
+        assertThat(lock.dueHandovers()).as("the Job would fail").isEmpty();
     }
 
     @Test
@@ -241,7 +241,7 @@ class SuccessionTest {
         for (int seed = 0; seed < 500; seed++) {
             ContestedLock lock = random(new Random(seed), false);
             RankedPod last = lock.plan().holder(lock.plan().pods().holds().getFirst());
-            for (Transfer transfer : lock.run(ofDays(1)).requested) {
+            for (Transfer transfer : lock.run(ofDays(1)).requestedHandovers) {
                 RankedPod next = transfer.successor();
                 assertThat(level(next)).as("seed %d", seed).isLessThan(level(last));
                 assertThat(next.pod().getStatus().getConditions())
@@ -260,7 +260,7 @@ class SuccessionTest {
                     .as("seed %d", seed)
                     .filteredOn(pod -> pod.obstacle(end.pods()).isEmpty() && !pod.isCordoned())
                     .noneMatch(pod -> holder.isCordoned() || (!pod.isOutdated() && pod.rank() < holder.rank()));
-            moves += lock.requested.size();
+            moves += lock.requestedHandovers.size();
         }
         assertThat(moves).isGreaterThan(250);
     }
@@ -271,8 +271,8 @@ class SuccessionTest {
         for (int seed = 0; seed < 300; seed++) {
             ContestedLock lock = random(new Random(seed), true).run(ofDays(1));
             // Nine pauses are more than a day, and a rollout names each pod once.
-            assertThat(lock.requested).as("seed %d", seed).hasSizeLessThanOrEqualTo(10 * lock.broken.size() + 5);
-            moves += lock.requested.size();
+            assertThat(lock.requestedHandovers).as("seed %d", seed).hasSizeLessThanOrEqualTo(10 * lock.podsThatNeverAcquire.size() + 5);
+            moves += lock.requestedHandovers.size();
         }
         assertThat(moves).isGreaterThan(1000);
     }
@@ -287,12 +287,12 @@ class SuccessionTest {
         for (int i = 0; i < 6; i++) {
             String pod = "p" + i;
             lock.add(pod, "" + "abc".charAt(random.nextInt(3)), 1 + random.nextInt(2));
-            lock.ready(pod, i == 0 || random.nextInt(5) > 0).skip(ofSeconds(random.nextInt(200)));
+            lock.ready(pod, i == 0 || random.nextInt(5) > 0).advanceClock(ofSeconds(random.nextInt(200)));
             if (random.nextInt(3) == 0) {
                 lock.cordoned.add(pod);
             }
             if (mayBreak && i > 0 && random.nextBoolean()) {
-                lock.broken.add(pod);
+                lock.podsThatNeverAcquire.add(pod);
             }
         }
         return lock.acquire("p0");

@@ -24,7 +24,7 @@ class UnreadyHolderTest {
         return new ContestedLock(spec)
                 .add("a", "a")
                 .add("b", "b")
-                .skip(ofHours(1))
+                .advanceClock(ofHours(1))
                 .acquire("a");
     }
 
@@ -34,7 +34,7 @@ class UnreadyHolderTest {
     }
 
     private static void assertMovesAfter(int seconds, String move, ContestedLock lock) {
-        lock.requested.clear();
+        lock.requestedHandovers.clear();
         assertThat(lock.run(ofSeconds(seconds - 1)).moves()).isEmpty();
         assertThat(lock.run(ofSeconds(1)).moves()).containsExactly(move);
     }
@@ -46,7 +46,7 @@ class UnreadyHolderTest {
             60 | 15  | ''
             """)
     void aHolderThatTurnsUnreadyEarlyGetsMoreTime(int secondOfTerm, int seconds, String why) {
-        ContestedLock lock = heldByA(EXPOSED).skip(ofSeconds(secondOfTerm)).ready("a", false);
+        ContestedLock lock = heldByA(EXPOSED).advanceClock(ofSeconds(secondOfTerm)).ready("a", false);
 
         assertThat(why(lock)).isEqualTo(why);
         assertMovesAfter(seconds, "a>b UNREADY", lock);
@@ -63,7 +63,7 @@ class UnreadyHolderTest {
 
     @Test
     void aResumedLeaseBeginsNoNewTerm() {
-        ContestedLock lock = heldByA(EXPOSED).ready("a", false).skip(ofSeconds(100));
+        ContestedLock lock = heldByA(EXPOSED).ready("a", false).advanceClock(ofSeconds(100));
 
         assertMovesAfter(500, "a>b UNREADY", lock.report("a", PodContract.conditionType(NAME), true, "Held"));
     }
@@ -71,18 +71,18 @@ class UnreadyHolderTest {
     @Test
     void aReleaseThatWasNeverReadyHasTheLockOnlyWhenItIs() {
         ContestedLock lock =
-                heldByA(EXPOSED).add("new", "a", 2).ready("new", false).skip(ofMinutes(1));
+                heldByA(EXPOSED).add("new", "a", 2).ready("new", false).advanceClock(ofMinutes(1));
 
         // The former holder was ready before its term, so its probe does not depend on the lock.
         assertMovesAfter(15, "new>a UNREADY", lock.acquire("new"));
-        assertThat(lock.ready("new", true).due()).containsExactly("a>new ROLLOUT");
+        assertThat(lock.ready("new", true).dueHandovers()).containsExactly("a>new ROLLOUT");
     }
 
     @Test
     void aPodThatFailedAsAStandbyLosesTheLockAtOnce() {
-        ContestedLock lock = heldByA(EXPOSED).ready("b", false).skip(ofSeconds(15));
+        ContestedLock lock = heldByA(EXPOSED).ready("b", false).advanceClock(ofSeconds(15));
 
-        assertThat(lock.acquire("b").due()).containsExactly("b>a UNREADY");
+        assertThat(lock.acquire("b").dueHandovers()).containsExactly("b>a UNREADY");
     }
 
     @Test
@@ -90,7 +90,7 @@ class UnreadyHolderTest {
         ContestedLock lock = heldByA(EXPOSED)
                 .ready("a", true)
                 .ready("b", false)
-                .skip(ofHours(1))
+                .advanceClock(ofHours(1))
                 .acquire("b");
 
         assertThat(why(lock)).startsWith("a is ready, but").endsWith("until 2026-01-01T02:05:00Z");
@@ -101,8 +101,8 @@ class UnreadyHolderTest {
     void theStatusSaysWhyTheLockNeverMoves() {
         assertStays(heldByA("holders: 1"), "no exposure");
         assertStays(heldByA(EXPOSED + ", keepIdleHolder: true"), "keepIdleHolder");
-        assertStays(heldByA(EXPOSED).says("a", Flag.SUPERVISED), "holdfast-run");
-        assertStays(heldByA(EXPOSED).says("b", Flag.SUPERVISED), "no other pod is ready");
+        assertStays(heldByA(EXPOSED).reportFlags("a", Flag.SUPERVISED), "holdfast-run");
+        assertStays(heldByA(EXPOSED).reportFlags("b", Flag.SUPERVISED), "no other pod is ready");
         assertStays(heldByA(EXPOSED).ready("b", false), "no other pod is ready");
     }
 

@@ -39,10 +39,10 @@ final class ContestedLock {
     final Set<String> cordoned = new HashSet<>();
 
     /** Pods that never acquire the lock. If one is named, the holder acquires it again. */
-    final Set<String> broken = new HashSet<>();
+    final Set<String> podsThatNeverAcquire = new HashSet<>();
 
     /** The hand-overs so far. */
-    final List<Transfer> requested = new ArrayList<>();
+    final List<Transfer> requestedHandovers = new ArrayList<>();
 
     private final DistributedLockSpec spec;
     private final Map<String, Pod> pods = new TreeMap<>();
@@ -110,7 +110,7 @@ final class ContestedLock {
         return this;
     }
 
-    ContestedLock says(String pod, Flag... flags) {
+    ContestedLock reportFlags(String pod, Flag... flags) {
         LockHolders.condition(NAME, pod(pod))
                 .orElseThrow()
                 .setMessage(new ConditionMessage(0, Set.of(flags), "").text());
@@ -159,7 +159,7 @@ final class ContestedLock {
     }
 
     /** The operator does nothing meanwhile. */
-    ContestedLock skip(Duration time) {
+    ContestedLock advanceClock(Duration time) {
         now = now.plus(time);
         return this;
     }
@@ -183,12 +183,12 @@ final class ContestedLock {
     }
 
     /** Such as {@code c>a PREFERENCE}. */
-    List<String> due() {
+    List<String> dueHandovers() {
         return plan().transfers().stream().map(ContestedLock::text).toList();
     }
 
     List<String> moves() {
-        return requested.stream().map(ContestedLock::text).toList();
+        return requestedHandovers.stream().map(ContestedLock::text).toList();
     }
 
     private static String text(Transfer transfer) {
@@ -203,13 +203,13 @@ final class ContestedLock {
     ContestedLock run(Duration time) {
         Instant end = now.plus(time);
         // A lock that wanders must fail a test, not hang it.
-        while (requested.size() < 1000) {
+        while (requestedHandovers.size() < 1000) {
             Succession plan = plan();
             plan.withExpiredFailure()
                     .forEach(pod -> pod.getMetadata().getAnnotations().remove(PodFailure.annotation(NAME)));
             List<Transfer> transfers = plan.transfers();
             transfers.forEach(this::request);
-            transfers.forEach(this::carryOut);
+            transfers.forEach(this::executeHandover);
             if (transfers.isEmpty()) {
                 Optional<Instant> next = plan.nextDue().filter(due -> !due.isAfter(end));
                 now = next.orElse(end);
@@ -223,15 +223,15 @@ final class ContestedLock {
 
     /** Writes the annotations, as {@link Handover} does. */
     void request(Transfer transfer) {
-        requested.add(transfer);
+        requestedHandovers.add(transfer);
         transfer.patches(NAME, now)
                 .forEach(patch -> patch.pod().getMetadata().getAnnotations().putAll(patch.annotations()));
     }
 
-    private void carryOut(Transfer transfer) {
+    private void executeHandover(Transfer transfer) {
         String successor = transfer.successor().name();
         acquire(
-                broken.contains(successor) ? transfer.hold().pod().getMetadata().getName() : successor,
+                podsThatNeverAcquire.contains(successor) ? transfer.hold().pod().getMetadata().getName() : successor,
                 transfer.hold().slot());
     }
 }

@@ -18,7 +18,7 @@ final class ProbedPods {
     private static final int PERIOD_SECONDS = 5;
 
     /** Of a pod that has never held the lock. */
-    private static final int LONG_AGO = -1_000_000;
+    private static final int NEVER_HELD = -1_000_000;
 
     interface Probe {
         /** The seconds count from when the pod acquired or released the lock. */
@@ -57,7 +57,7 @@ final class ProbedPods {
 
     /** The operator plans when a pod changes, or when its last plan says so. Returns the number of hand-overs. */
     int run(Duration time) {
-        int before = lock.requested.size();
+        int before = lock.requestedHandovers.size();
         Instant next = Instant.MIN;
         for (long end = second + time.toSeconds(); second < end; second += PERIOD_SECONDS) {
             if (probe() || !next.isAfter(lock.now())) {
@@ -67,9 +67,9 @@ final class ProbedPods {
                         .map(hold -> plan.holder(hold).name())
                         .toList());
             }
-            lock.skip(Duration.ofSeconds(PERIOD_SECONDS));
+            lock.advanceClock(Duration.ofSeconds(PERIOD_SECONDS));
         }
-        return lock.requested.size() - before;
+        return lock.requestedHandovers.size() - before;
     }
 
     List<String> holders() {
@@ -93,7 +93,7 @@ final class ProbedPods {
         for (var entry : probes.entrySet()) {
             String pod = entry.getKey();
             boolean passes =
-                    entry.getValue().passes(holders.contains(pod), second - changed.getOrDefault(pod, LONG_AGO));
+                    entry.getValue().passes(holders.contains(pod), second - changed.getOrDefault(pod, NEVER_HELD));
             if (!Boolean.valueOf(passes).equals(ready.put(pod, passes))) {
                 lock.ready(pod, passes);
                 hasChanged = true;

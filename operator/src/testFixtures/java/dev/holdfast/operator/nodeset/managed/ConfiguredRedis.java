@@ -42,14 +42,14 @@ public final class ConfiguredRedis implements AutoCloseable {
 
     /** Like a replaced pod, with other files and a new process. Only data on its volume stays. */
     public void replace(Map<String, byte[]> files) throws IOException {
-        end();
+        stopProcess();
         mount(files);
         process = launch();
     }
 
     /** Like a killed container, which keeps its volume. */
     public void restart() throws IOException {
-        end();
+        stopProcess();
         process = launch();
     }
 
@@ -107,7 +107,7 @@ public final class ConfiguredRedis implements AutoCloseable {
         return Files.readString(directory.resolve("log"));
     }
 
-    public void end() {
+    public void stopProcess() {
         process.descendants().forEach(ProcessHandle::destroyForcibly);
         process.destroyForcibly();
         try {
@@ -119,7 +119,7 @@ public final class ConfiguredRedis implements AutoCloseable {
 
     @Override
     public void close() {
-        end();
+        stopProcess();
         try (Stream<Path> files = Files.walk(directory)) {
             for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
                 Files.delete(file);

@@ -10,11 +10,11 @@ import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 
 /** Builds AdmissionReview requests as an API server does, and parses and applies their responses. */
-final class Review {
+final class AdmissionReviews {
     static final ObjectMapper JSON = new ObjectMapper();
     static final String UID = "705ab4f5-6393-11e8-b7cc-42010a800002";
 
-    private Review() {}
+    private AdmissionReviews() {}
 
     /** For a new pod. */
     static ObjectNode of(JsonNode pod, String namespace) {

@@ -11,13 +11,13 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /** A lookup for webhook tests that serves the resources of a YAML file, in every namespace. */
-record GivenLocks(List<HasMetadata> resources) implements Lookup {
+record YamlLockLookup(List<HasMetadata> resources) implements Lookup {
     private static final KubernetesSerialization YAML = new KubernetesSerialization();
 
-    static GivenLocks parse(String yaml) {
-        return new GivenLocks(Stream.of(yaml.split("(?m)^---$"))
+    static YamlLockLookup parse(String yaml) {
+        return new YamlLockLookup(Stream.of(yaml.split("(?m)^---$"))
                 .filter(document -> !document.isBlank())
-                .map(GivenLocks::resource)
+                .map(YamlLockLookup::resource)
                 .toList());
     }
 

@@ -1,6 +1,6 @@
 package dev.holdfast.operator;
 
-import static dev.holdfast.operator.TestNamespace.SOON;
+import static dev.holdfast.operator.TestNamespace.AWAIT_TIMEOUT;
 import static org.awaitility.Awaitility.await;
 
 import dev.holdfast.operator.api.Labels;
@@ -21,7 +21,7 @@ import java.util.Map;
  * Kubernetes Node objects without kubelets. It also simulates what Kubernetes controllers do for the Redis pods of a
  * namespace on those nodes.
  */
-record TestMachines(TestNamespace namespace) implements AutoCloseable {
+record TestKubernetesNodes(TestNamespace namespace) implements AutoCloseable {
 
     private KubernetesClient client() {
         return namespace.client();
@@ -66,9 +66,9 @@ record TestMachines(TestNamespace namespace) implements AutoCloseable {
     }
 
     /** Starts a set's nodes on these machines, and lets its disruption budget allow an eviction. */
-    void run(String set, String... machines) {
+    void runNodeSet(String set, String... machines) {
         for (int slot = 0; slot < machines.length; slot++) {
-            place("holdfast-" + set + '-' + slot, machines[slot]);
+            movePod("holdfast-" + set + '-' + slot, machines[slot]);
         }
         namespace.bringUpNodes(set, machines.length);
         allowEvictions(set, 1);
@@ -92,7 +92,7 @@ record TestMachines(TestNamespace namespace) implements AutoCloseable {
     }
 
     /** Replaces the pod of a node with one on this machine. */
-    void place(String node, String machine) {
+    void movePod(String node, String machine) {
         Pod pod = newPod(node);
         pod.getSpec().setNodeName(machine);
         client().resource(pod).create();
@@ -100,7 +100,7 @@ record TestMachines(TestNamespace namespace) implements AutoCloseable {
 
     /** Deletes the pod of a node, and returns the next one from its template. */
     Pod newPod(String node) {
-        await().atMost(SOON).until(() -> namespace.exists(StatefulSet.class, node));
+        await().atMost(AWAIT_TIMEOUT).until(() -> namespace.exists(StatefulSet.class, node));
         client().pods()
                 .inNamespace(namespace.name())
                 .withName(node + "-0")
@@ -147,7 +147,7 @@ record TestMachines(TestNamespace namespace) implements AutoCloseable {
      *
      * @param source fields of the volume's spec, as YAML in one line
      */
-    void bind(String node, String source) {
+    void bindVolume(String node, String source) {
         String volume = namespace.name() + '-' + node;
         String common = "accessModes: [ReadWriteOnce], ";
         client().resource("""

@@ -4,9 +4,9 @@ package dev.holdfast.operator.lock.pods;
  * Exposes the text that {@link PodPatches} writes into a pod's condition when it withdraws the pod's claim to a lock,
  * for simulations in other packages.
  */
-public final class Withdrawals {
+public final class WithdrawalMessages {
 
     public static final String CONTRADICTED = LockHolders.CONTRADICTED;
 
-    private Withdrawals() {}
+    private WithdrawalMessages() {}
 }

@@ -14,7 +14,7 @@ import java.util.Set;
  * Runs the reconcile loops of one operator process for one namespace, with the chart's RBAC permissions and a separate
  * user agent.
  */
-final class Loops implements AutoCloseable {
+final class TestReconcileLoops implements AutoCloseable {
 
     static final Duration SECRET_PROPAGATION_TIMEOUT = Duration.ofSeconds(8);
 
@@ -22,9 +22,9 @@ final class Loops implements AutoCloseable {
     final ReconcileLoops reconcileLoops;
 
     private final ApiServer server;
-    private final String agent;
+    private final String userAgent;
 
-    private Loops(
+    private TestReconcileLoops(
             ApiServer server,
             TestNamespace namespace,
             FakeNodes nodes,
@@ -34,10 +34,10 @@ final class Loops implements AutoCloseable {
             Metrics metrics) {
         this.server = server;
         this.nodes = nodes;
-        this.agent = "loops-of-" + namespace.name() + '-' + System.nanoTime();
+        this.userAgent = "loops-of-" + namespace.name() + '-' + System.nanoTime();
         this.reconcileLoops = new ReconcileLoops(
                 OperatorClient.builder()
-                        .withConfig(config.withUserAgent(agent).build())
+                        .withConfig(config.withUserAgent(userAgent).build())
                         .withHttpClientBuilderConsumer(http -> http.addOrReplaceInterceptor("test", interceptor)),
                 nodes,
                 Set.of(namespace.name()),
@@ -52,22 +52,22 @@ final class Loops implements AutoCloseable {
         FakeNodes nodes = new FakeNodes(set -> namespace
                 .nodeSetCondition(set.getMetadata().getName(), "Bootstrapped")
                 .getReason());
-        nodes.runs = namespace::isReady;
+        nodes.isRunning = namespace::isReady;
         return nodes;
     }
 
-    static Loops start(ApiServer server, TestNamespace namespace) {
+    static TestReconcileLoops start(ApiServer server, TestNamespace namespace) {
         return start(server, namespace, nodesOf(namespace));
     }
 
     /** @param nodes of an earlier process */
-    static Loops start(ApiServer server, TestNamespace namespace, FakeNodes nodes) {
+    static TestReconcileLoops start(ApiServer server, TestNamespace namespace, FakeNodes nodes) {
         return start(server, namespace, nodes, "");
     }
 
     /** @param cluster the chart's clusterName */
-    static Loops start(ApiServer server, TestNamespace namespace, FakeNodes nodes, String cluster) {
-        return new Loops(
+    static TestReconcileLoops start(ApiServer server, TestNamespace namespace, FakeNodes nodes, String cluster) {
+        return new TestReconcileLoops(
                 server,
                 namespace,
                 nodes,
@@ -77,12 +77,12 @@ final class Loops implements AutoCloseable {
                 Metrics.NOOP);
     }
 
-    static Loops start(ApiServer server, TestNamespace namespace, ConfigBuilder config, Interceptor interceptor) {
-        return new Loops(server, namespace, nodesOf(namespace), "", config, interceptor, Metrics.NOOP);
+    static TestReconcileLoops start(ApiServer server, TestNamespace namespace, ConfigBuilder config, Interceptor interceptor) {
+        return new TestReconcileLoops(server, namespace, nodesOf(namespace), "", config, interceptor, Metrics.NOOP);
     }
 
-    static Loops start(ApiServer server, TestNamespace namespace, Interceptor interceptor, Metrics metrics) {
-        return new Loops(
+    static TestReconcileLoops start(ApiServer server, TestNamespace namespace, Interceptor interceptor, Metrics metrics) {
+        return new TestReconcileLoops(
                 server,
                 namespace,
                 nodesOf(namespace),
@@ -94,7 +94,7 @@ final class Loops implements AutoCloseable {
 
     /** The requests of these loops. */
     List<ApiCall> calls() {
-        return server.audit().callsOfAgent(agent);
+        return server.audit().callsOfAgent(userAgent);
     }
 
     @Override

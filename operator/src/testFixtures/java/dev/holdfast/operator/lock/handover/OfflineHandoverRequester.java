@@ -15,12 +15,12 @@ import java.util.function.BiConsumer;
  * Exposes the decisions of {@link Handover} without a Kubernetes client, for simulations in other packages. No
  * Kubernetes node is cordoned.
  */
-public final class UnconnectedHandover {
+public final class OfflineHandoverRequester {
 
     private final Handover handover;
 
     @SuppressWarnings("NullAway") // Only the writes need a client.
-    public UnconnectedHandover(LiveReads reads, Clock wallClock) {
+    public OfflineHandoverRequester(LiveReads reads, Clock wallClock) {
         this.handover = new Handover(null, reads, null, null, _ -> Cordon.NONE, wallClock);
     }
 

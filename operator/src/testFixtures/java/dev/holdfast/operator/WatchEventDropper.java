@@ -9,7 +9,7 @@ import java.net.URI;
  * An HTTP interceptor that keeps the watches of one resource kind open but without events, like an API server that lags
  * behind etcd.
  */
-record NoEvents(String plural) implements Interceptor {
+record WatchEventDropper(String plural) implements Interceptor {
 
     @Override
     public void before(BasicBuilder builder, HttpRequest request, RequestTags tags) {

@@ -1,12 +1,12 @@
 package dev.holdfast.operator.watches;
 
 /** A watch in {@link Watches} without a connection, for simulations in other packages. */
-public final class UnconnectedWatch {
+public final class OfflineWatch {
 
     private final Watches watches;
     private final Watches.Watch watch;
 
-    public UnconnectedWatch(Watches watches, String resource) {
+    public OfflineWatch(Watches watches, String resource) {
         this.watches = watches;
         this.watch = watches.add("/api/v1/" + resource, () -> true, () -> {});
     }
