@@ -129,8 +129,8 @@ final class ReconcileLoops implements AutoCloseable {
                 System::nanoTime,
                 watches,
                 settings,
-                namespaceNodeSets::provide,
-                namespaceNodeSets::cover,
+                namespaceNodeSets::getOrCreateNodes,
+                namespaceNodeSets::ensureLeaseBoundCovers,
                 new OwnNodeSet(client, ownNodeSet),
                 new NodeBars(yieldingClient, nodeSetReconciler::credentials),
                 sharedSets);
@@ -152,19 +152,19 @@ final class ReconcileLoops implements AutoCloseable {
         return nodeSetController.getEventSourceManager().getControllerEventSource().list();
     }
 
-    private final class InjectedPodSource implements Quarantines.LivingPods {
+    private final class InjectedPodSource implements Quarantines.ActivePods {
         @Override
-        public Stream<Pod> cached() {
+        public Stream<Pod> listCached() {
             return lockReconciler.cachedPods().filter(pod -> !LockHolders.isOver(pod));
         }
 
         @Override
-        public long cacheOutages() {
+        public long cacheOutageCount() {
             return watches.outages();
         }
 
         @Override
-        public Stream<Pod> list(String namespace) {
+        public Stream<Pod> listFromApiServer(String namespace) {
             return client
                     .pods()
                     .inNamespace(namespace)
@@ -279,7 +279,7 @@ final class ReconcileLoops implements AutoCloseable {
         return PreviousInstallation.findConflict(
                 settings.operatorNamespace(),
                 nodeSetController.getEventSourceManager().getControllerEventSource().list(),
-                new InjectedPodSource().cached());
+                new InjectedPodSource().listCached());
     }
 
     /** Creates the task that updates the holders' Services and labels while no loops run. Requires filled caches. */

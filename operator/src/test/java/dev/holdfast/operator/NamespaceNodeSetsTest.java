@@ -122,7 +122,7 @@ class NamespaceNodeSetsTest {
     private Ready provide(TestNamespace namespace) {
         return await().atMost(AWAIT_TIMEOUT)
                 .until(
-                        () -> loops.namespaceNodeSets.provide(namespace.name()) instanceof Ready ready
+                        () -> loops.namespaceNodeSets.getOrCreateNodes(namespace.name()) instanceof Ready ready
                                 ? Optional.of(ready)
                                 : Optional.<Ready>empty(),
                         Optional::isPresent)
@@ -350,7 +350,7 @@ class NamespaceNodeSetsTest {
         CountDownLatch answered = new CountDownLatch(100);
         for (int i = 0; i < 100; i++) {
             loops.threads.executor.execute(() -> {
-                answers.add(loops.namespaceNodeSets.provide(shop.name()));
+                answers.add(loops.namespaceNodeSets.getOrCreateNodes(shop.name()));
                 answered.countDown();
             });
         }
@@ -443,7 +443,7 @@ class NamespaceNodeSetsTest {
         assertThat(answer.quorum()).isTrue();
         assertThat(answer.summary()).isEqualTo("2 of 3 Redis nodes vote");
         redis.stop(NODES.getLast());
-        assertThat(loops.namespaceNodeSets.provide(bank.name()))
+        assertThat(loops.namespaceNodeSets.getOrCreateNodes(bank.name()))
                 .isInstanceOfSatisfying(
                         LockNodes.Waiting.class,
                         waiting -> assertThat(waiting.reason()).isEqualTo("NoQuorum"));
@@ -466,8 +466,8 @@ class NamespaceNodeSetsTest {
             }
         }));
         await().atMost(AWAIT_TIMEOUT).until(() -> calls.get() > 0);
-        Ready ofShop = (Ready) before.namespaceNodeSets.provide(shop.name());
-        Ready ofBank = (Ready) before.namespaceNodeSets.provide(bank.name());
+        Ready ofShop = (Ready) before.namespaceNodeSets.getOrCreateNodes(shop.name());
+        Ready ofBank = (Ready) before.namespaceNodeSets.getOrCreateNodes(bank.name());
         before.close();
 
         assertThat(provide(shop)).isEqualTo(ofShop);

@@ -566,7 +566,7 @@ class TenantsTest {
         }
     }
 
-    /** {@code RoomForUsersTest} shows how many real namespaces fit. Here a few large users take their room. */
+    /** {@code AclCapacityTest} shows how many real namespaces fit. Here a few large users take their room. */
     @Test
     void aNamespaceBeyondTheLimitIsToldSoAndTheOthersGoOn() {
         Tenant newcomer = cluster.tenantWithoutLocks;

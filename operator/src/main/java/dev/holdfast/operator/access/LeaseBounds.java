@@ -16,13 +16,13 @@ import java.util.TreeMap;
  * always safe to lose entries, and never safe to revert to older ones.
  *
  * @param bounds the lease bound of each logical set, by its uid
- * @param clockUsedAt when the operator last allowed an early admission that relied on wall clocks
+ * @param lastClockAdmissionAt when the operator last allowed an early admission that relied on wall clocks
  */
-record LeaseBounds(Map<String, Bound> bounds, Optional<Instant> clockUsedAt) {
+record LeaseBounds(Map<String, LeaseBound> bounds, Optional<Instant> lastClockAdmissionAt) {
 
     static final LeaseBounds NONE = new LeaseBounds(Map.of(), Optional.empty());
 
-    private static final String CLOCK = "clock";
+    private static final String CLOCK_LINE_KEY = "clock";
 
     LeaseBounds {
         bounds = Map.copyOf(bounds);
@@ -34,38 +34,38 @@ record LeaseBounds(Map<String, Bound> bounds, Optional<Instant> clockUsedAt) {
      * @param pendingUntil present while the bound is not in effect yet, because pods that were created before this time
      *     may still use longer leases
      */
-    record Bound(Duration duration, Optional<Instant> pendingUntil) {
+    record LeaseBound(Duration duration, Optional<Instant> pendingUntil) {
 
-        Bound atLeast(Duration needed) {
-            return needed.compareTo(duration) > 0 ? new Bound(needed, pendingUntil) : this;
+        LeaseBound atLeast(Duration needed) {
+            return needed.compareTo(duration) > 0 ? new LeaseBound(needed, pendingUntil) : this;
         }
     }
 
     /** Returns the lease bound of a set. Empty if it has none, or if its bound is still pending. */
-    Optional<Duration> of(String uid) {
+    Optional<Duration> effectiveBound(String uid) {
         return Optional.ofNullable(bounds.get(uid))
                 .filter(bound -> bound.pendingUntil.isEmpty())
-                .map(Bound::duration);
+                .map(LeaseBound::duration);
     }
 
     /**
      * Returns a copy with a bound of zero for each of these new sets, for which no lock file has been published yet.
      */
-    LeaseBounds withNew(List<String> uids) {
-        Map<String, Bound> changed = new HashMap<>(bounds);
-        uids.forEach(uid -> changed.putIfAbsent(uid, new Bound(Duration.ZERO, Optional.empty())));
-        return new LeaseBounds(changed, clockUsedAt);
+    LeaseBounds withNewSets(List<String> uids) {
+        Map<String, LeaseBound> changed = new HashMap<>(bounds);
+        uids.forEach(uid -> changed.putIfAbsent(uid, new LeaseBound(Duration.ZERO, Optional.empty())));
+        return new LeaseBounds(changed, lastClockAdmissionAt);
     }
 
     /**
      * Returns a copy whose existing bounds are at least the needed durations. A set that needs the maximum quarantine
      * loses its entry instead, so that it can get a lower bound again later.
      */
-    LeaseBounds raised(Map<String, Duration> needed, Duration longest) {
-        Map<String, Bound> changed = new HashMap<>(bounds);
+    LeaseBounds raisedTo(Map<String, Duration> needed, Duration maxLeaseDuration) {
+        Map<String, LeaseBound> changed = new HashMap<>(bounds);
         needed.forEach((uid, duration) -> changed.computeIfPresent(
-                uid, (_, bound) -> duration.compareTo(longest) < 0 ? bound.atLeast(duration) : null));
-        return new LeaseBounds(changed, clockUsedAt);
+                uid, (_, bound) -> duration.compareTo(maxLeaseDuration) < 0 ? bound.atLeast(duration) : null));
+        return new LeaseBounds(changed, lastClockAdmissionAt);
     }
 
     /**
@@ -73,9 +73,9 @@ record LeaseBounds(Map<String, Bound> bounds, Optional<Instant> clockUsedAt) {
      *
      * @param header the first line of the text
      */
-    String text(String header) {
+    String serialize(String header) {
         List<String> lines = new ArrayList<>(List.of(header));
-        clockUsedAt.ifPresent(at -> lines.add(CLOCK + ' ' + at));
+        lastClockAdmissionAt.ifPresent(at -> lines.add(CLOCK_LINE_KEY + ' ' + at));
         new TreeMap<>(bounds)
                 .forEach((uid, bound) -> lines.add(uid
                         + ' '
@@ -85,28 +85,28 @@ record LeaseBounds(Map<String, Bound> bounds, Optional<Instant> clockUsedAt) {
     }
 
     /**
-     * Parses serialized bounds. Returns {@link #NONE} unless {@link #text} has written exactly this text and header.
+     * Parses serialized bounds. Returns {@link #NONE} unless {@link #serialize} has written exactly this text and header.
      */
     static LeaseBounds parse(String text, String header) {
-        Map<String, Bound> bounds = new HashMap<>();
-        Optional<Instant> clockUsedAt = Optional.empty();
+        Map<String, LeaseBound> bounds = new HashMap<>();
+        Optional<Instant> lastClockAdmissionAt = Optional.empty();
         try {
             for (String line : text.lines().skip(1).toList()) {
                 String[] words = line.split(" ", -1);
                 if (words.length < 2) {
                     return NONE;
-                } else if (words[0].equals(CLOCK)) {
-                    clockUsedAt = Optional.of(Instant.parse(words[1]));
+                } else if (words[0].equals(CLOCK_LINE_KEY)) {
+                    lastClockAdmissionAt = Optional.of(Instant.parse(words[1]));
                 } else {
                     Optional<Instant> until =
                             words.length > 2 ? Optional.of(Instant.parse(words[2])) : Optional.empty();
-                    bounds.put(words[0], new Bound(Duration.parse(words[1]), until));
+                    bounds.put(words[0], new LeaseBound(Duration.parse(words[1]), until));
                 }
             }
         } catch (DateTimeException _) {
             return NONE;
         }
-        LeaseBounds read = new LeaseBounds(bounds, clockUsedAt);
-        return read.text(header).equals(text) ? read : NONE;
+        LeaseBounds read = new LeaseBounds(bounds, lastClockAdmissionAt);
+        return read.serialize(header).equals(text) ? read : NONE;
     }
 }

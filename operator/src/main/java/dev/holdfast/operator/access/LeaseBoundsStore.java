@@ -29,21 +29,21 @@ import org.jspecify.annotations.Nullable;
  */
 final class LeaseBoundsStore {
 
-    private static final String KEY = "lease-bounds";
-    private static final String MANAGER = "holdfast-lease-bounds";
-    private static final int ATTEMPTS = 8;
-    private static final Pattern HEADER = Pattern.compile("secret \\S+ version (\\d{1,15})");
+    private static final String DATA_KEY = "lease-bounds";
+    private static final String FIELD_MANAGER = "holdfast-lease-bounds";
+    private static final int MAX_UPDATE_ATTEMPTS = 8;
+    private static final Pattern HEADER_PATTERN = Pattern.compile("secret \\S+ version (\\d{1,15})");
 
     private final KubernetesClient client;
-    private final AtomicLong greatestVersion = new AtomicLong();
-    private @Nullable Read latest;
+    private final AtomicLong highestSeenVersion = new AtomicLong();
+    private @Nullable ReadResult lastRead;
 
     /**
      * The result of one read of the Secret.
      *
-     * @param startedAt the {@link System#nanoTime} at which the request started
+     * @param startedAtNanos the {@link System#nanoTime} at which the request started
      */
-    private record Read(long startedAt, LeaseBounds bounds) {}
+    private record ReadResult(long startedAtNanos, LeaseBounds bounds) {}
 
     LeaseBoundsStore(KubernetesClient client) {
         this.client = client;
@@ -54,11 +54,11 @@ final class LeaseBoundsStore {
      * copied unchanged, so that they keep their field manager. They are dropped if the Secret would be too large,
      * because the Redis users take precedence.
      */
-    static Secret carryOver(Optional<Secret> before, Secret wanted) {
-        before.map(secret -> secret.getData().get(KEY))
-                .ifPresent(bounds -> wanted.getData().put(KEY, bounds));
-        if (!RoomForUsers.fits(wanted)) {
-            wanted.getData().remove(KEY);
+    static Secret carryOverBounds(Optional<Secret> before, Secret wanted) {
+        before.map(secret -> secret.getData().get(DATA_KEY))
+                .ifPresent(bounds -> wanted.getData().put(DATA_KEY, bounds));
+        if (!AclCapacity.isWithinSizeLimit(wanted)) {
+            wanted.getData().remove(DATA_KEY);
         }
         return wanted;
     }
@@ -67,8 +67,8 @@ final class LeaseBoundsStore {
      * Records that this version of the bounds has existed, and returns the highest version seen so far. After a restore
      * of etcd, the stored version is lower than that.
      */
-    long noteVersion(long version) {
-        return greatestVersion.accumulateAndGet(version, Math::max);
+    long observeVersion(long version) {
+        return highestSeenVersion.accumulateAndGet(version, Math::max);
     }
 
     /**
@@ -78,12 +78,12 @@ final class LeaseBoundsStore {
     LeaseBounds read(RedisNodeSet set) {
         long calledAt = System.nanoTime();
         synchronized (this) {
-            if (latest == null || latest.startedAt - calledAt <= 0) {
-                latest = new Read(
+            if (lastRead == null || lastRead.startedAtNanos - calledAt <= 0) {
+                lastRead = new ReadResult(
                         System.nanoTime(),
-                        get(set).map(LeaseBoundsStore::trusted).orElse(LeaseBounds.NONE));
+                        getNodesSecret(set).map(LeaseBoundsStore::parseIfTrusted).orElse(LeaseBounds.NONE));
             }
-            return latest.bounds;
+            return lastRead.bounds;
         }
     }
 
@@ -97,10 +97,10 @@ final class LeaseBoundsStore {
     LeaseBounds update(RedisNodeSet set, UnaryOperator<LeaseBounds> change) {
         for (int attempt = 1; ; attempt++) {
             try {
-                long known = greatestVersion.get();
-                return get(set).map(secret -> update(secret, known, change)).orElse(LeaseBounds.NONE);
+                long knownVersion = highestSeenVersion.get();
+                return getNodesSecret(set).map(secret -> update(secret, knownVersion, change)).orElse(LeaseBounds.NONE);
             } catch (KubernetesClientException e) {
-                if (e.getCode() != HttpURLConnection.HTTP_CONFLICT || attempt == ATTEMPTS) {
+                if (e.getCode() != HttpURLConnection.HTTP_CONFLICT || attempt == MAX_UPDATE_ATTEMPTS) {
                     throw e;
                 }
             }
@@ -111,20 +111,20 @@ final class LeaseBoundsStore {
      * Makes one attempt to update the bounds in this Secret. Discards stored bounds of an older version than the known
      * one.
      *
-     * @param known the highest version seen before the Secret was read
+     * @param knownVersion the highest version seen before the Secret was read
      */
-    private LeaseBounds update(Secret secret, long known, UnaryOperator<LeaseBounds> change) {
-        LeaseBounds before = trusted(secret);
-        long version = version(secret);
-        LeaseBounds wanted = change.apply(version < known ? LeaseBounds.NONE : before);
-        long next = noteVersion(version) + 1;
-        if (wanted.equals(before) && (version >= known || wanted.equals(LeaseBounds.NONE))) {
+    private LeaseBounds update(Secret secret, long knownVersion, UnaryOperator<LeaseBounds> change) {
+        LeaseBounds before = parseIfTrusted(secret);
+        long version = storedVersion(secret);
+        LeaseBounds wanted = change.apply(version < knownVersion ? LeaseBounds.NONE : before);
+        long next = observeVersion(version) + 1;
+        if (wanted.equals(before) && (version >= knownVersion || wanted.equals(LeaseBounds.NONE))) {
             return before;
         }
-        secret.getData().put(KEY, SecretStore.encode(wanted.text(header(secret, next))));
-        boolean isStored = RoomForUsers.fits(secret);
+        secret.getData().put(DATA_KEY, SecretStore.encode(wanted.serialize(header(secret, next))));
+        boolean isStored = AclCapacity.isWithinSizeLimit(secret);
         if (!isStored) {
-            secret.getData().remove(KEY);
+            secret.getData().remove(DATA_KEY);
         }
         // Send a raw PUT, because the client's update() cannot set a field manager, and the operator has no permission
         // to patch Secrets.
@@ -132,10 +132,10 @@ final class LeaseBoundsStore {
                 .formatted(
                         secret.getMetadata().getNamespace(),
                         secret.getMetadata().getName(),
-                        MANAGER);
+                        FIELD_MANAGER);
         boolean isFound =
                 client.raw(path, "PUT", client.getKubernetesSerialization().asJson(secret)) != null;
-        noteVersion(next);
+        observeVersion(next);
         return isFound && isStored ? wanted : LeaseBounds.NONE;
     }
 
@@ -143,12 +143,12 @@ final class LeaseBoundsStore {
         return "secret " + secret.getMetadata().getUid() + " version " + version;
     }
 
-    private static long version(Secret secret) {
-        Matcher header = HEADER.matcher(SecretStore.value(secret, KEY));
+    private static long storedVersion(Secret secret) {
+        Matcher header = HEADER_PATTERN.matcher(SecretStore.value(secret, DATA_KEY));
         return header.lookingAt() ? Long.parseLong(header.group(1)) : 0;
     }
 
-    private Optional<Secret> get(RedisNodeSet set) {
+    private Optional<Secret> getNodesSecret(RedisNodeSet set) {
         NodeSetNames names = NodeSetNames.of(set);
         return Optional.ofNullable(client.secrets()
                 .inNamespace(names.namespace())
@@ -157,15 +157,15 @@ final class LeaseBoundsStore {
     }
 
     /** Parses the bounds in the Secret. Returns none if they were copied, or written by another field manager. */
-    private static LeaseBounds trusted(Secret secret) {
+    private static LeaseBounds parseIfTrusted(Secret secret) {
         List<String> managers = secret.getMetadata().getManagedFields().stream()
                 .filter(entry -> entry.getFieldsV1() != null
                         && entry.getFieldsV1().getAdditionalProperties().get("f:data") instanceof Map<?, ?> data
-                        && data.containsKey("f:" + KEY))
+                        && data.containsKey("f:" + DATA_KEY))
                 .map(ManagedFieldsEntry::getManager)
                 .toList();
-        return managers.equals(List.of(MANAGER))
-                ? LeaseBounds.parse(SecretStore.value(secret, KEY), header(secret, version(secret)))
+        return managers.equals(List.of(FIELD_MANAGER))
+                ? LeaseBounds.parse(SecretStore.value(secret, DATA_KEY), header(secret, storedVersion(secret)))
                 : LeaseBounds.NONE;
     }
 }

@@ -55,55 +55,55 @@ public final class NamespaceNodeSets {
      * How long a missing vote on a logical set may delay the replacement of Redis nodes. A namespace can destroy its
      * own logical set, and that must not block replacements forever.
      */
-    private static final Duration PATIENCE = Duration.ofMinutes(15);
+    private static final Duration MISSING_VOTE_TIMEOUT = Duration.ofMinutes(15);
 
-    private static final Duration FIRST_LOOK = Duration.ofSeconds(10);
+    private static final Duration FIRST_INSPECTION_TIMEOUT = Duration.ofSeconds(10);
 
-    private static final String NO_ROOM =
+    private static final String NO_ROOM_MESSAGE =
             "the cluster's Redis has no room for another namespace, because one Secret has"
                     + " the users of all namespaces; give this namespace Redis nodes of its own, then delete the lock and apply it again";
 
-    private final NodeClient nodes;
-    private final Yielding patience;
+    private final NodeClient redisClient;
+    private final Yielding yielding;
     private final Quarantines quarantines;
     private final LongSupplier nanoClock;
     /** Serializes changes to the Redis users. */
-    private final ReentrantLock changing = new ReentrantLock();
+    private final ReentrantLock changeLock = new ReentrantLock();
     /**
      * Namespaces that wait for a logical set. The first thread that gets the lock creates all their sets in one batch.
      */
-    private final Set<String> wanted = ConcurrentHashMap.newKeySet();
+    private final Set<String> pendingNamespaces = ConcurrentHashMap.newKeySet();
 
-    private final LoadWatch load = new LoadWatch();
-    private final CountDownLatch looked = new CountDownLatch(1);
+    private final RedisLoadMonitor loadMonitor = new RedisLoadMonitor();
+    private final CountDownLatch firstInspection = new CountDownLatch(1);
     /** The state of the cluster's Redis at the last inspection. Null before the first one. */
-    private volatile @Nullable Cluster latest;
+    private volatile @Nullable RedisSnapshot latestSnapshot;
 
-    private volatile boolean isSettled = true;
+    private volatile boolean isNamespaceCleanupComplete = true;
 
     /** When each logical set that lacks a quorum is expected to regain it, by the set's uid. */
     private volatile Map<String, Instant> quorumsExpectedAt = Map.of();
 
     /** Waits for the leases of deleted namespaces to expire, keyed by the uid of the logical set. */
-    private final LeaseExpiryWait deleted;
+    private final LeaseExpiryWait deletedNamespaceWaits;
     /**
      * Since when a responding Redis node has had no vote on a logical set, in monotonic nanoseconds, by the set's uid.
      */
-    private final Map<String, Long> missingSince = new HashMap<>();
+    private final Map<String, Long> voteMissingSinceNanos = new HashMap<>();
 
     /**
      * Creates an instance that learns of the Redis nodes when their node set is first reconciled.
      *
      * @param nodes connects to the Redis nodes
-     * @param patience lets other reconciliations run while one blocks in this class
+     * @param yielding lets other reconciliations run while one blocks in this class
      * @param nanoClock monotonic, in nanoseconds
      */
-    public NamespaceNodeSets(NodeClient nodes, Yielding patience, Quarantines quarantines, LongSupplier nanoClock) {
+    public NamespaceNodeSets(NodeClient nodes, Yielding yielding, Quarantines quarantines, LongSupplier nanoClock) {
         this.quarantines = quarantines;
-        this.nodes = nodes;
-        this.patience = patience;
+        this.redisClient = nodes;
+        this.yielding = yielding;
         this.nanoClock = nanoClock;
-        this.deleted = new LeaseExpiryWait(nanoClock);
+        this.deletedNamespaceWaits = new LeaseExpiryWait(nanoClock);
     }
 
     /**
@@ -111,11 +111,11 @@ public final class NamespaceNodeSets {
      *
      * @param isAdmitted whether its nodes are admitted, so that namespaces can have logical sets on them
      */
-    private record Cluster(
+    private record RedisSnapshot(
             RedisNodeSet set, boolean isAdmitted, NodeSetSecrets secrets, NodeFiles files, NamespaceVotes votes) {
 
         Optional<NodeUser> user(String namespace) {
-            String name = NodeSetSecrets.NAMESPACE + namespace;
+            String name = NodeSetSecrets.NAMESPACE_USER_PREFIX + namespace;
             return files.users().stream()
                     .filter(user -> user.name().equals(name))
                     .findAny();
@@ -123,27 +123,27 @@ public final class NamespaceNodeSets {
 
         boolean hasRoomFor(String namespace) {
             return user(namespace).isPresent()
-                    || !RoomForUsers.fitting(files, List.of(namespace)).isEmpty();
+                    || !AclCapacity.namespacesThatFit(files, List.of(namespace)).isEmpty();
         }
 
         /** Whether the namespace has a Redis user with a password, and a credentials Secret for that user. */
-        boolean isComplete(String namespace) {
+        boolean isProvisioned(String namespace) {
             return user(namespace)
                     .filter(user -> !user.passwordHashes().isEmpty() && secrets.hasOwnCredentials(set, user))
                     .isPresent();
         }
 
         /** Returns the names of the namespaces, by the uids of their logical sets. */
-        Map<String, String> namespaces() {
+        Map<String, String> namespacesByUid() {
             Map<String, String> namespaces = new HashMap<>();
             files.users()
                     .forEach(
-                            user -> NodeSetSecrets.namespace(user).ifPresent(name -> namespaces.put(user.uid(), name)));
+                            user -> NodeSetSecrets.namespaceOf(user).ifPresent(name -> namespaces.put(user.uid(), name)));
             return namespaces;
         }
 
         /** Returns the uids of the logical sets that pods can use, which are those whose user has a password. */
-        List<String> uids() {
+        List<String> usableSetUids() {
             return files.users().stream()
                     .filter(user -> !user.passwordHashes().isEmpty())
                     .map(NodeUser::uid)
@@ -152,30 +152,30 @@ public final class NamespaceNodeSets {
     }
 
     /** Returns the Redis nodes for a namespace's locks, and creates its logical set if there is none. Idempotent. */
-    public LockNodes provide(String namespace) {
-        Cluster cluster = afterFirstLook();
-        if (cluster == null || !cluster.isAdmitted) {
+    public LockNodes getOrCreateNodes(String namespace) {
+        RedisSnapshot redisSnapshot = awaitFirstInspection();
+        if (redisSnapshot == null || !redisSnapshot.isAdmitted) {
             return new Waiting("NodeSetStarting", "the cluster's Redis is starting");
         }
-        if (!cluster.isComplete(namespace) && cluster.hasRoomFor(namespace)) {
-            cluster = create(namespace);
+        if (!redisSnapshot.isProvisioned(namespace) && redisSnapshot.hasRoomFor(namespace)) {
+            redisSnapshot = createLogicalSet(namespace);
         }
-        if (!cluster.hasRoomFor(namespace)) {
-            return new Waiting("ObjectRefused", NO_ROOM);
+        if (!redisSnapshot.hasRoomFor(namespace)) {
+            return new Waiting("ObjectRefused", NO_ROOM_MESSAGE);
         }
-        Optional<NodeUser> user = cluster.user(namespace);
+        Optional<NodeUser> user = redisSnapshot.user(namespace);
         if (user.isEmpty()) {
             return new Waiting("NoQuorum", "too few nodes of the cluster's Redis answer; the operator tries again");
         }
-        if (!cluster.isComplete(namespace)) {
+        if (!redisSnapshot.isProvisioned(namespace)) {
             return new Waiting(
                     "ObjectRefused",
                     "the operator cannot write Secret \"" + PodContract.CLUSTER_CREDENTIALS + "\"; see its log");
         }
         String uid = user.get().uid();
-        LockNodes.Ready ready = LockNodes.ready(cluster.set, uid, true, cluster.votes.on(uid))
+        LockNodes.Ready ready = LockNodes.ready(redisSnapshot.set, uid, true, redisSnapshot.votes.countVotes(uid))
                 .withQuorumExpectedAt(quorumsExpectedAt.get(uid));
-        return load.shortage().map(it -> it.addTo(ready, namespace)).orElse(ready);
+        return loadMonitor.shortage().map(it -> it.applyTo(ready, namespace)).orElse(ready);
     }
 
     /**
@@ -186,12 +186,12 @@ public final class NamespaceNodeSets {
      * @throws io.fabric8.kubernetes.client.KubernetesClientException if the bound could not be read or raised, so that
      *     the Secret must not change
      */
-    public void cover(String uid, List<Secret> configurations) {
-        RedisNodeSet set = Objects.requireNonNull(latest).set;
-        PublishedFiles files = new PublishedFiles(configurations);
-        if (quarantines.isTooLow(set, uid, files)) {
-            inTurn(() -> {
-                quarantines.raise(set, uid, files);
+    public void ensureLeaseBoundCovers(String uid, List<Secret> configurations) {
+        RedisNodeSet set = Objects.requireNonNull(latestSnapshot).set;
+        PublishedLockFiles files = new PublishedLockFiles(configurations);
+        if (quarantines.isBoundTooLow(set, uid, files)) {
+            withChangeLock(() -> {
+                quarantines.raiseBound(set, uid, files);
                 return files;
             });
         }
@@ -201,32 +201,32 @@ public final class NamespaceNodeSets {
      * Returns the latest snapshot, and waits for the first one after the operator has started. Otherwise each lock
      * would briefly report that it is not ready. Null if that wait times out.
      */
-    private @Nullable Cluster afterFirstLook() {
-        if (latest == null) {
-            patience.whileOthersGoOn(() -> {
+    private @Nullable RedisSnapshot awaitFirstInspection() {
+        if (latestSnapshot == null) {
+            yielding.whileOthersGoOn(() -> {
                 try {
-                    return looked.await(FIRST_LOOK.toMillis(), TimeUnit.MILLISECONDS);
+                    return firstInspection.await(FIRST_INSPECTION_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
                 } catch (InterruptedException _) {
                     Thread.currentThread().interrupt();
                     return false;
                 }
             });
         }
-        return latest;
+        return latestSnapshot;
     }
 
-    private Cluster create(String namespace) {
-        wanted.add(namespace);
-        return inTurn(() -> {
-            Cluster cluster = Objects.requireNonNull(latest);
-            if (!wanted.contains(namespace)) {
-                return cluster; // Another thread has created it.
+    private RedisSnapshot createLogicalSet(String namespace) {
+        pendingNamespaces.add(namespace);
+        return withChangeLock(() -> {
+            RedisSnapshot redisSnapshot = Objects.requireNonNull(latestSnapshot);
+            if (!pendingNamespaces.contains(namespace)) {
+                return redisSnapshot; // Another thread has created it.
             }
-            List<String> all = List.copyOf(wanted);
-            List<NodeUser> fresh = admit(cluster, all);
-            quarantines.begin(cluster.set, fresh.stream().map(NodeUser::uid).toList());
-            Cluster created = keep(cluster.set, cluster.secrets, users -> withMissing(users, fresh));
-            wanted.removeAll(all);
+            List<String> all = List.copyOf(pendingNamespaces);
+            List<NodeUser> fresh = admitNewLogicalSets(redisSnapshot, all);
+            quarantines.initializeBounds(redisSnapshot.set, fresh.stream().map(NodeUser::uid).toList());
+            RedisSnapshot created = reconcileUsers(redisSnapshot.set, redisSnapshot.secrets, users -> withNewUsersAdded(users, fresh));
+            pendingNamespaces.removeAll(all);
             return created;
         });
     }
@@ -235,7 +235,7 @@ public final class NamespaceNodeSets {
      * Appends the new users, except those whose name already exists. Another replica may have created a namespace's
      * logical set since the last inspection, and that set is kept.
      */
-    private static List<NodeUser> withMissing(List<NodeUser> users, List<NodeUser> fresh) {
+    private static List<NodeUser> withNewUsersAdded(List<NodeUser> users, List<NodeUser> fresh) {
         Set<String> names = users.stream().map(NodeUser::name).collect(Collectors.toSet());
         return Stream.concat(users.stream(), fresh.stream().filter(user -> !names.contains(user.name())))
                 .toList();
@@ -245,15 +245,15 @@ public final class NamespaceNodeSets {
      * Runs a change under the lock that serializes changes. The reconciliation gives up its permit while it waits for
      * the lock. Otherwise the thread that holds the lock could get no permit back after its calls to Redis.
      */
-    private <T> T inTurn(Supplier<T> change) {
-        patience.whileOthersGoOn(() -> {
-            changing.lock();
-            return changing;
+    private <T> T withChangeLock(Supplier<T> change) {
+        yielding.whileOthersGoOn(() -> {
+            changeLock.lock();
+            return changeLock;
         });
         try {
             return change.get();
         } finally {
-            changing.unlock();
+            changeLock.unlock();
         }
     }
 
@@ -261,40 +261,40 @@ public final class NamespaceNodeSets {
      * Creates a logical set for each of these namespaces that has none, admits the Redis nodes to it, and returns the
      * new users. A uid is stored only after that. If the operator exits in between, the uid is never used.
      */
-    private List<NodeUser> admit(Cluster cluster, List<String> namespaces) {
+    private List<NodeUser> admitNewLogicalSets(RedisSnapshot redisSnapshot, List<String> namespaces) {
         List<String> without = namespaces.stream()
-                .filter(namespace -> cluster.user(namespace).isEmpty())
+                .filter(namespace -> redisSnapshot.user(namespace).isEmpty())
                 .toList();
-        Map<String, String> fresh = RoomForUsers.fitting(cluster.files, without).stream()
+        Map<String, String> fresh = AclCapacity.namespacesThatFit(redisSnapshot.files, without).stream()
                 .collect(Collectors.toMap(_ -> UUID.randomUUID().toString(), Function.identity()));
         if (fresh.isEmpty()) {
             return List.of();
         }
-        return nodes.shared(cluster.set, cluster.files.credentials(), it -> it.admit(fresh.keySet())).stream()
-                .map(uid -> new NodeUser(NodeSetSecrets.NAMESPACE + fresh.get(uid), Rights.FUNCTIONS, uid, List.of()))
+        return redisClient.shared(redisSnapshot.set, redisSnapshot.files.credentials(), it -> it.admit(fresh.keySet())).stream()
+                .map(uid -> new NodeUser(NodeSetSecrets.NAMESPACE_USER_PREFIX + fresh.get(uid), Rights.FUNCTIONS, uid, List.of()))
                 .toList();
     }
 
     /** Reconciles the Redis users and the lease bounds of all namespaces. */
-    NodeFiles keep(RedisNodeSet set, NodeSetSecrets secrets) {
-        return inTurn(() -> {
-            Cluster cluster = keep(set, secrets, users -> withoutGone(set, secrets, users));
-            if (cluster.isAdmitted) {
-                quarantines.compareVersions(
-                        version -> each(it -> it.raiseVersion(version)), cluster.votes.doAllRespond());
+    NodeFiles reconcileUsers(RedisNodeSet set, NodeSetSecrets secrets) {
+        return withChangeLock(() -> {
+            RedisSnapshot redisSnapshot = reconcileUsers(set, secrets, users -> withoutDeletedNamespaces(set, secrets, users));
+            if (redisSnapshot.isAdmitted) {
+                quarantines.syncBoundsVersion(
+                        version -> callAllNodes(it -> it.raiseVersion(version)), redisSnapshot.votes.doAllRespond());
             }
-            quarantines.review(set, cluster.namespaces(), secrets.cached());
-            return cluster.files;
+            quarantines.reconcileBounds(set, redisSnapshot.namespacesByUid(), secrets.cachedSecrets());
+            return redisSnapshot.files;
         });
     }
 
-    private Cluster keep(RedisNodeSet set, NodeSetSecrets secrets, UnaryOperator<List<NodeUser>> change) {
-        assert changing.isHeldByCurrentThread();
-        NodeFiles files = secrets.keep(
+    private RedisSnapshot reconcileUsers(RedisNodeSet set, NodeSetSecrets secrets, UnaryOperator<List<NodeUser>> change) {
+        assert changeLock.isHeldByCurrentThread();
+        NodeFiles files = secrets.reconcileUsers(
                 set,
-                record -> record.with(change.apply(record.users()), functions(record.functions())),
+                record -> record.with(change.apply(record.users()), withCurrentFunctions(record.functions())),
                 new ApplyErrors()); // Discarded: one namespace may reject its Secret forever.
-        Cluster before = latest;
+        RedisSnapshot before = latestSnapshot;
         // The status may lag behind the admission, so also trust the previous snapshot of the same set.
         boolean isAdmitted = NodeBootstrap.isAdmitted(set)
                 || (before != null
@@ -303,14 +303,14 @@ public final class NamespaceNodeSets {
                                 .getMetadata()
                                 .getUid()
                                 .equals(set.getMetadata().getUid()));
-        return inspect(new Cluster(set, isAdmitted, secrets, files, NamespaceVotes.UNKNOWN));
+        return refreshVotes(new RedisSnapshot(set, isAdmitted, secrets, files, NamespaceVotes.UNKNOWN));
     }
 
     /**
      * Adds this version's Redis functions to a Base64-encoded functions file. Those of older versions stay, because
      * running sidecars call them.
      */
-    private static String functions(String present) {
+    private static String withCurrentFunctions(String present) {
         return Base64.getEncoder()
                 .encodeToString(Functions.file(Base64.getDecoder().decode(present)));
     }
@@ -320,20 +320,20 @@ public final class NamespaceNodeSets {
      * recreated while one of its old pods is partitioned and still holds a lock. So its user can log in for one more
      * {@code maxLeaseDuration}, and its keys stay for the same time again.
      */
-    private List<NodeUser> withoutGone(RedisNodeSet set, NodeSetSecrets secrets, List<NodeUser> users) {
+    private List<NodeUser> withoutDeletedNamespaces(RedisNodeSet set, NodeSetSecrets secrets, List<NodeUser> users) {
         List<NodeUser> staying = new ArrayList<>();
         boolean isAnyLeaving = false;
         for (NodeUser user : users) {
-            Place place = secrets.place(set, user);
-            isAnyLeaving |= place == Place.ENDING || place == Place.GONE;
-            if (place == Place.GONE) {
-                afterwards(set, secrets, user).ifPresent(staying::add);
+            Place state = secrets.namespaceState(set, user);
+            isAnyLeaving |= state == Place.ENDING || state == Place.GONE;
+            if (state == Place.GONE) {
+                advanceUserRemoval(set, secrets, user).ifPresent(staying::add);
             } else {
-                deleted.end(user.uid());
+                deletedNamespaceWaits.end(user.uid());
                 staying.add(user);
             }
         }
-        isSettled = !isAnyLeaving;
+        isNamespaceCleanupComplete = !isAnyLeaving;
         return staying;
     }
 
@@ -341,56 +341,56 @@ public final class NamespaceNodeSets {
      * Advances the removal of a deleted namespace's user: first its passwords, then its keys, each after a wait for
      * leases to expire. Returns the user to keep, or empty once it is fully removed.
      */
-    private Optional<NodeUser> afterwards(RedisNodeSet set, NodeSetSecrets secrets, NodeUser user) {
-        assert changing.isHeldByCurrentThread();
+    private Optional<NodeUser> advanceUserRemoval(RedisNodeSet set, NodeSetSecrets secrets, NodeUser user) {
+        assert changeLock.isHeldByCurrentThread();
         boolean mayLogIn = !user.passwordHashes().isEmpty();
-        if (!mayLogIn && !secrets.areUsersKnown(set)) {
-            deleted.end(user.uid()); // Restart the wait: most nodes may still accept the old password.
+        if (!mayLogIn && !secrets.areUsersSynced(set)) {
+            deletedNamespaceWaits.end(user.uid()); // Restart the wait: most nodes may still accept the old password.
             return Optional.of(user);
         }
-        if (!deleted.isOver(user.uid(), set.getSpec().maxLeaseDuration())) {
+        if (!deletedNamespaceWaits.isOver(user.uid(), set.getSpec().maxLeaseDuration())) {
             return Optional.of(user);
         }
         if (mayLogIn) {
-            deleted.end(user.uid()); // The second wait starts once the nodes reject the password.
+            deletedNamespaceWaits.end(user.uid()); // The second wait starts once the nodes reject the password.
             return Optional.of(new NodeUser(user.name(), user.rights(), user.uid(), List.of()));
         }
-        if (!delete(user)) {
+        if (!deleteKeys(user)) {
             return Optional.of(user);
         }
-        deleted.end(user.uid());
+        deletedNamespaceWaits.end(user.uid());
         return Optional.empty();
     }
 
     /** Whether no namespace is being deleted, and the cleanup after all deleted ones is complete. */
-    boolean isSettled() {
-        return isSettled;
+    boolean isNamespaceCleanupComplete() {
+        return isNamespaceCleanupComplete;
     }
 
     /** Deletes the keys of a logical set. Returns whether this succeeded on all nodes. */
-    private boolean delete(NodeUser user) {
-        return each(it -> it.delete(user.uid())).stream().allMatch(outcome -> outcome instanceof Outcome.Done<Long>);
+    private boolean deleteKeys(NodeUser user) {
+        return callAllNodes(it -> it.delete(user.uid())).stream().allMatch(outcome -> outcome instanceof Outcome.Done<Long>);
     }
 
-    private <T> List<Outcome<T>> each(Function<SharedNodes, List<Outcome<T>>> work) {
-        Cluster cluster = Objects.requireNonNull(latest);
-        return nodes.shared(cluster.set, cluster.files.credentials(), work);
+    private <T> List<Outcome<T>> callAllNodes(Function<SharedNodes, List<Outcome<T>>> work) {
+        RedisSnapshot redisSnapshot = Objects.requireNonNull(latestSnapshot);
+        return redisClient.shared(redisSnapshot.set, redisSnapshot.files.credentials(), work);
     }
 
-    private Cluster inspect(Cluster cluster) {
-        assert changing.isHeldByCurrentThread();
-        List<String> uids = cluster.uids();
-        NamespaceVotes votes = uids.isEmpty() || !cluster.isAdmitted
+    private RedisSnapshot refreshVotes(RedisSnapshot redisSnapshot) {
+        assert changeLock.isHeldByCurrentThread();
+        List<String> uids = redisSnapshot.usableSetUids();
+        NamespaceVotes votes = uids.isEmpty() || !redisSnapshot.isAdmitted
                 ? NamespaceVotes.UNKNOWN
                 : new NamespaceVotes(
-                        nodes.shared(cluster.set, cluster.files.credentials(), it -> it.voting(uids)).stream()
+                        redisClient.shared(redisSnapshot.set, redisSnapshot.files.credentials(), it -> it.voting(uids)).stream()
                                 .map(outcome -> outcome instanceof Outcome.Done(var sets)
                                         ? Optional.of(sets)
                                         : Optional.<Set<String>>empty())
                                 .toList());
-        Cluster seen = new Cluster(cluster.set, cluster.isAdmitted, cluster.secrets, cluster.files, votes);
-        latest = seen;
-        looked.countDown();
+        RedisSnapshot seen = new RedisSnapshot(redisSnapshot.set, redisSnapshot.isAdmitted, redisSnapshot.secrets, redisSnapshot.files, votes);
+        latestSnapshot = seen;
+        firstInspection.countDown();
         return seen;
     }
 
@@ -401,24 +401,24 @@ public final class NamespaceNodeSets {
      * @param ready the nodes whose pods are Ready, and so have lost no data. If one has no vote on a namespace's set,
      *     that namespace is new or has removed the vote itself, which must not affect other namespaces
      */
-    List<Node> inspect(List<Node> seen, Set<String> ready) {
-        return inTurn(() -> {
-            Cluster known = Objects.requireNonNull(latest);
-            Cluster cluster = inspect(new Cluster(known.set, true, known.secrets, known.files, known.votes));
-            Set<String> missing = cluster.votes.incomplete(cluster.uids());
+    List<Node> refreshVotes(List<Node> seen, Set<String> ready) {
+        return withChangeLock(() -> {
+            RedisSnapshot known = Objects.requireNonNull(latestSnapshot);
+            RedisSnapshot redisSnapshot = refreshVotes(new RedisSnapshot(known.set, true, known.secrets, known.files, known.votes));
+            Set<String> missing = redisSnapshot.votes.setsWithMissingVotes(redisSnapshot.usableSetUids());
             long now = nanoClock.getAsLong();
-            missingSince.keySet().retainAll(missing);
-            missing.forEach(uid -> missingSince.putIfAbsent(uid, now));
+            voteMissingSinceNanos.keySet().retainAll(missing);
+            missing.forEach(uid -> voteMissingSinceNanos.putIfAbsent(uid, now));
             Set<String> awaited = new HashSet<>(missing);
-            awaited.removeIf(uid -> now - missingSince.getOrDefault(uid, now) >= PATIENCE.toNanos());
-            return cluster.votes.addTo(seen, node -> ready.contains(node) ? Set.of() : awaited);
+            awaited.removeIf(uid -> now - voteMissingSinceNanos.getOrDefault(uid, now) >= MISSING_VOTE_TIMEOUT.toNanos());
+            return redisSnapshot.votes.applyToNodes(seen, node -> ready.contains(node) ? Set.of() : awaited);
         });
     }
 
     /** Returns the uids of the logical sets on which some responding Redis node has no vote. */
-    Set<String> withoutAllVotes() {
-        Cluster cluster = Objects.requireNonNull(latest);
-        return cluster.votes.incomplete(cluster.uids());
+    Set<String> setsWithMissingVotes() {
+        RedisSnapshot redisSnapshot = Objects.requireNonNull(latestSnapshot);
+        return redisSnapshot.votes.setsWithMissingVotes(redisSnapshot.usableSetUids());
     }
 
     /**
@@ -426,10 +426,10 @@ public final class NamespaceNodeSets {
      * itself.
      */
     Function<String, Optional<EarlyAdmission>> earlyAdmissions() {
-        Cluster cluster = Objects.requireNonNull(latest);
-        Map<String, String> namespaces = cluster.namespaces();
-        SharedNodes shared = nodes.shared(cluster.set, cluster.files.credentials(), Function.identity());
-        return uid -> Optional.of(quarantines.of(cluster.set, uid, namespaces, shared));
+        RedisSnapshot redisSnapshot = Objects.requireNonNull(latestSnapshot);
+        Map<String, String> namespaces = redisSnapshot.namespacesByUid();
+        SharedNodes shared = redisClient.shared(redisSnapshot.set, redisSnapshot.files.credentials(), Function.identity());
+        return uid -> Optional.of(quarantines.earlyAdmissionFor(redisSnapshot.set, uid, namespaces, shared));
     }
 
     void expectQuorums(Map<String, Instant> byUid) {
@@ -439,8 +439,8 @@ public final class NamespaceNodeSets {
     /**
      * Returns the number of connections of the busiest Redis node, which approximates the number of pods that use it.
      */
-    int connections() {
-        return each(SharedNodes::connections).stream()
+    int maxConnectionsPerNode() {
+        return callAllNodes(SharedNodes::connections).stream()
                 .mapToInt(outcome -> outcome instanceof Outcome.Done(var connections) ? connections : 0)
                 .max()
                 .orElse(0);
@@ -451,14 +451,14 @@ public final class NamespaceNodeSets {
      * connections, if any, and runs {@code onChange} whenever that changes.
      */
     Optional<Capacity> watchLoad(Runnable onChange) {
-        Cluster cluster = Objects.requireNonNull(latest);
-        SharedNodes shared = nodes.shared(cluster.set, cluster.files.credentials(), Function.identity());
-        load.watch(shared.set(cluster.set.getMetadata().getUid()), shared.resolver(), cluster.files.users(), onChange);
-        return load.shortage().map(Shortage::condition);
+        RedisSnapshot redisSnapshot = Objects.requireNonNull(latestSnapshot);
+        SharedNodes shared = redisClient.shared(redisSnapshot.set, redisSnapshot.files.credentials(), Function.identity());
+        loadMonitor.startMonitoring(shared.set(redisSnapshot.set.getMetadata().getUid()), shared.resolver(), redisSnapshot.files.users(), onChange);
+        return loadMonitor.shortage().map(ResourceShortage::condition);
     }
 
     /** Stops the load monitoring, and closes its connections to the Redis nodes. */
     public void stop() {
-        load.close();
+        loadMonitor.close();
     }
 }

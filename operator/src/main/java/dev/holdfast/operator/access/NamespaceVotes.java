@@ -13,28 +13,28 @@ import java.util.stream.IntStream;
 /**
  * The logical node sets on which each node of the cluster's Redis votes.
  *
- * @param byNode for each Redis node, the uids of those sets; an empty Optional if the node does not respond. The list
+ * @param setUidsByNode for each Redis node, the uids of those sets; an empty Optional if the node does not respond. The list
  *     is empty before the nodes are admitted
  */
-record NamespaceVotes(List<Optional<Set<String>>> byNode) {
+record NamespaceVotes(List<Optional<Set<String>>> setUidsByNode) {
 
     static final NamespaceVotes UNKNOWN = new NamespaceVotes(List.of());
 
     /** Returns how many Redis nodes vote on the logical set with this uid. */
-    int on(String uid) {
-        return (int) byNode.stream()
+    int countVotes(String uid) {
+        return (int) setUidsByNode.stream()
                 .filter(sets -> sets.filter(all -> all.contains(uid)).isPresent())
                 .count();
     }
 
     boolean doAllRespond() {
-        return !byNode.isEmpty() && byNode.stream().allMatch(Optional::isPresent);
+        return !setUidsByNode.isEmpty() && setUidsByNode.stream().allMatch(Optional::isPresent);
     }
 
     /** Returns those of these logical sets on which some responding Redis node has no vote. */
-    Set<String> incomplete(Collection<String> uids) {
+    Set<String> setsWithMissingVotes(Collection<String> uids) {
         return uids.stream()
-                .filter(uid -> byNode.stream().flatMap(Optional::stream).anyMatch(sets -> !sets.contains(uid)))
+                .filter(uid -> setUidsByNode.stream().flatMap(Optional::stream).anyMatch(sets -> !sets.contains(uid)))
                 .collect(Collectors.toSet());
     }
 
@@ -45,18 +45,18 @@ record NamespaceVotes(List<Optional<Set<String>>> byNode) {
      * @param seen the states of the nodes on the cluster's own set
      * @param awaited returns the logical sets that a node must vote on, by the node's name
      */
-    List<Node> addTo(List<Node> seen, Function<String, Set<String>> awaited) {
-        return byNode.isEmpty()
+    List<Node> applyToNodes(List<Node> seen, Function<String, Set<String>> awaited) {
+        return setUidsByNode.isEmpty()
                 ? seen
                 : IntStream.range(0, seen.size())
-                        .mapToObj(slot -> add(
+                        .mapToObj(slot -> applyToNode(
                                 seen.get(slot),
-                                byNode.get(slot),
+                                setUidsByNode.get(slot),
                                 awaited.apply(seen.get(slot).name())))
                         .toList();
     }
 
-    private static Node add(Node node, Optional<Set<String>> voting, Set<String> awaited) {
+    private static Node applyToNode(Node node, Optional<Set<String>> voting, Set<String> awaited) {
         if (node.state() != State.Voting) {
             return node;
         }

@@ -43,34 +43,34 @@ import org.slf4j.LoggerFactory;
 final class NodeSetSecrets {
 
     /** The annotation of a node set that requests a password rotation. Each new value is one request. */
-    static final String ROTATE = "holdfast.dev/rotate-credentials";
+    static final String ROTATE_ANNOTATION = "holdfast.dev/rotate-credentials";
 
     /** The prefix of the Redis user names that namespaces have on the cluster's Redis. */
-    static final String NAMESPACE = "ns:";
+    static final String NAMESPACE_USER_PREFIX = "ns:";
 
     private static final Logger log = LoggerFactory.getLogger(NodeSetSecrets.class);
 
     private final Supplier<Stream<RedisNodeSet>> sets;
     private final SecretStore store;
-    private final NodeClient nodes;
+    private final NodeClient redisClient;
     private final EventRecorder events;
     private final Clock wallClock;
-    private final Duration propagation;
+    private final Duration propagationTimeout;
     /** The last written content of each set's nodes' Secret, by the set's uid. */
-    private final Map<String, NodeFiles> latest = new ConcurrentHashMap<>();
+    private final Map<String, NodeFiles> lastFilesBySetUid = new ConcurrentHashMap<>();
     /** The uids of the sets in which a majority of Redis nodes has not yet accepted the latest users. */
-    private final Set<String> outdated = ConcurrentHashMap.newKeySet();
+    private final Set<String> setsWithUnsyncedUsers = ConcurrentHashMap.newKeySet();
     /**
      * Passwords that the Redis nodes accept but that may not be in any Secret yet, by set uid and then user uid.
      * Without this, a namespace that rejects its Secret would get a new password in every reconciliation.
      */
-    private final Map<String, Map<String, String>> undelivered = new ConcurrentHashMap<>();
+    private final Map<String, Map<String, String>> undeliveredPasswords = new ConcurrentHashMap<>();
 
     /**
      * Creates an instance without any cached state.
      *
      * @param sets supplies all existing node sets
-     * @param propagation how long kubelets may take to propagate a changed Secret to pods
+     * @param propagationTimeout how long kubelets may take to propagate a changed Secret to pods
      */
     NodeSetSecrets(
             Supplier<Stream<RedisNodeSet>> sets,
@@ -78,13 +78,13 @@ final class NodeSetSecrets {
             NodeClient nodes,
             EventRecorder events,
             Clock wallClock,
-            Duration propagation) {
+            Duration propagationTimeout) {
         this.sets = sets;
         this.store = store;
-        this.nodes = nodes;
+        this.redisClient = nodes;
         this.events = events;
         this.wallClock = wallClock;
-        this.propagation = propagation;
+        this.propagationTimeout = propagationTimeout;
     }
 
     /**
@@ -94,49 +94,49 @@ final class NodeSetSecrets {
      * @param change edits the users and functions in that record
      * @param errors collects the sidecar Secrets that the API server rejected
      */
-    NodeFiles keep(RedisNodeSet set, UnaryOperator<NodeFiles> change, ApplyErrors errors) {
+    NodeFiles reconcileUsers(RedisNodeSet set, UnaryOperator<NodeFiles> change, ApplyErrors errors) {
         NodeSetNames names = NodeSetNames.of(set);
         // Bypass the cache. It may lack a user that another replica has just added, and the Redis nodes would then
         // remove that user.
         Optional<Secret> record = store.read(names.namespace(), names.nodeFiles());
         Optional<Secret> backup = store.find(names.namespace(), names.backup());
-        Optional<Secret> own = record.filter(it -> isRecordOf(set, it));
+        Optional<Secret> own = record.filter(it -> belongsToSet(set, it));
         Optional<Secret> intact = own.filter(NodeFiles::isIntact)
                 .or(() -> backup.filter(it -> it.hasOwnerReferenceFor(set)
-                        && isRecordOf(set, it)
-                        && !latest.containsKey(set.getMetadata().getUid())))
+                        && belongsToSet(set, it)
+                        && !lastFilesBySetUid.containsKey(set.getMetadata().getUid())))
                 .or(() -> own);
         boolean isCopy = record.isPresent()
                 && intact.isEmpty()
-                && !latest.containsKey(set.getMetadata().getUid());
-        NodeFiles stored = stored(set, intact);
+                && !lastFilesBySetUid.containsKey(set.getMetadata().getUid());
+        NodeFiles stored = storedOrLastKnownFiles(set, intact);
         NodeFiles wanted = change.apply(stored);
         List<SidecarPassword> before = wanted.users().stream()
-                .map(user -> login(names, user))
-                .map(login -> isInherited(set, login, isCopy) ? login.withoutPassword() : login)
+                .map(user -> readSidecarPassword(names, user))
+                .map(login -> hasInheritedPassword(set, login, isCopy) ? login.withoutPassword() : login)
                 .toList();
-        String request = SecretStore.annotation(set, ROTATE);
+        String request = SecretStore.annotation(set, ROTATE_ANNOTATION);
         Instant now = wallClock.instant();
         List<SidecarPassword> after = before.stream()
-                .map(login -> isLeaving(login) ? login : known(set, login, now).next(request, now, propagation))
+                .map(login -> isNamespaceUnavailable(login) ? login : withUndeliveredPassword(set, login, now).advanceRotation(request, now, propagationTimeout))
                 .toList();
         NodeFiles files = new NodeFiles(
                 wanted.password(),
                 after.stream().map(SidecarPassword::user).toList(),
                 wanted.functions(),
                 NodeSetNames.usesTls(set)
-                        ? Optional.of(NodeCertificates.current(set, store, isCopy, trusted(set, intact, before), now))
+                        ? Optional.of(NodeCertificates.current(set, store, isCopy, trustedCaBundles(set, intact, before), now))
                         : Optional.empty());
 
         String uid = set.getMetadata().getUid();
-        undelivered.put(
+        undeliveredPasswords.put(
                 uid,
                 after.stream()
-                        .filter(login -> login.secret().isEmpty() || login.isNew())
+                        .filter(login -> login.secret().isEmpty() || login.differsFromSecret())
                         .collect(Collectors.toMap(login -> login.user().uid(), SidecarPassword::password)));
-        outdated.add(uid); // Mark it before the write, whose response may be lost.
-        store.write(record, LeaseBoundsStore.carryOver(record, owned(set, files.nodes(set))));
-        latest.put(uid, files);
+        setsWithUnsyncedUsers.add(uid); // Mark it before the write, whose response may be lost.
+        store.write(record, LeaseBoundsStore.carryOverBounds(record, withOwner(set, files.nodes(set))));
+        lastFilesBySetUid.put(uid, files);
         // Write the backup before any sidecar learns of a new user. Errors are only logged, because a quota that
         // rejects the backup must not stop the set.
         new ApplyErrors()
@@ -144,7 +144,7 @@ final class NodeSetSecrets {
                         "Secret",
                         () -> store.write(
                                 backup,
-                                owned(
+                                withOwner(
                                         set,
                                         files.nodes(set)
                                                 .edit()
@@ -154,25 +154,25 @@ final class NodeSetSecrets {
                                                 .build())));
         // Evict the state of deleted sets, because users can create and delete sets without limit.
         Set<String> present = sets.get().map(it -> it.getMetadata().getUid()).collect(Collectors.toSet());
-        latest.keySet().retainAll(present);
-        outdated.retainAll(present);
-        undelivered.keySet().retainAll(present);
-        boolean isTold = configure(set, files);
-        if (isTold) {
-            outdated.remove(uid);
+        lastFilesBySetUid.keySet().retainAll(present);
+        setsWithUnsyncedUsers.retainAll(present);
+        undeliveredPasswords.keySet().retainAll(present);
+        boolean isMajorityConfigured = configureRedisNodes(set, files);
+        if (isMajorityConfigured) {
+            setsWithUnsyncedUsers.remove(uid);
         }
         for (int i = 0; i < after.size(); i++) {
             SidecarPassword login = after.get(i);
             // Do not replace a password in a Secret with one that most nodes still reject. A new set is exempt, because
             // it has no sidecars yet.
-            if (!login.password().isEmpty() && (isTold || !login.isNew() || !NodeBootstrap.isAdmitted(set))) {
-                String where = namespace(login.user())
+            if (!login.password().isEmpty() && (isMajorityConfigured || !login.differsFromSecret() || !NodeBootstrap.isAdmitted(set))) {
+                String where = namespaceOf(login.user())
                         .map(name -> " in namespace " + name)
                         .orElse("");
-                errors.collect("Secret" + where, () -> write(set, login, files));
+                errors.collect("Secret" + where, () -> writeCredentialsSecret(set, login, files));
             }
         }
-        announce(set, request, before, after);
+        recordRotationEvents(set, request, before, after);
         return files;
     }
 
@@ -181,11 +181,11 @@ final class NodeSetSecrets {
      * name, or was restored from a backup together with its set. A restored copy must not share the passwords of its
      * original. It also has other Redis nodes, and perhaps longer leases, so it needs new uids.
      */
-    private static boolean isRecordOf(RedisNodeSet set, Secret record) {
+    private static boolean belongsToSet(RedisNodeSet set, Secret record) {
         // Also check the users' uids, because some backup tools restore the status of a set, or give its objects the
         // new owner.
         boolean hasUserOfAnother = NodeFiles.read(Optional.of(record)).users().stream()
-                .anyMatch(user -> namespace(user).isEmpty()
+                .anyMatch(user -> namespaceOf(user).isEmpty()
                         && !user.uid().isEmpty()
                         && !user.uid().equals(set.getMetadata().getUid()));
         return NodeObjects.isOf(set, record) && !hasUserOfAnother;
@@ -196,7 +196,7 @@ final class NodeSetSecrets {
      * of the set that it was copied from. Such a password is not reused. Only a set that has lost its nodes' Secret
      * keeps the password that its sidecars have.
      */
-    private static boolean isInherited(RedisNodeSet set, SidecarPassword login, boolean isCopy) {
+    private static boolean hasInheritedPassword(RedisNodeSet set, SidecarPassword login, boolean isCopy) {
         return login.user().passwordHashes().isEmpty()
                 && (isCopy
                         || login.secret()
@@ -205,19 +205,19 @@ final class NodeSetSecrets {
     }
 
     /** Returns all Secrets that the operator created, including those of locks, from the cache. */
-    List<Secret> cached() {
+    List<Secret> cachedSecrets() {
         return store.cache().list().toList();
     }
 
-    /** Whether a majority of the Redis nodes has accepted the users of the last {@link #keep}. */
-    boolean areUsersKnown(RedisNodeSet set) {
-        return !outdated.contains(set.getMetadata().getUid());
+    /** Whether a majority of the Redis nodes has accepted the users of the last {@link #reconcileUsers}. */
+    boolean areUsersSynced(RedisNodeSet set) {
+        return !setsWithUnsyncedUsers.contains(set.getMetadata().getUid());
     }
 
     /** Returns the content of the nodes' Secret, or its last known content if that Secret was deleted or emptied. */
-    private NodeFiles stored(RedisNodeSet set, Optional<Secret> record) {
+    private NodeFiles storedOrLastKnownFiles(RedisNodeSet set, Optional<Secret> record) {
         NodeFiles read = NodeFiles.read(record);
-        NodeFiles before = latest.getOrDefault(set.getMetadata().getUid(), read);
+        NodeFiles before = lastFilesBySetUid.getOrDefault(set.getMetadata().getUid(), read);
         boolean isLost =
                 record.isEmpty() || (read.users().isEmpty() && !before.users().isEmpty());
         return isLost ? before : read;
@@ -229,11 +229,11 @@ final class NodeSetSecrets {
      *
      * @return whether most nodes have them now. A node that is down reads them from its files when it starts
      */
-    private boolean configure(RedisNodeSet set, NodeFiles files) {
+    private boolean configureRedisNodes(RedisNodeSet set, NodeFiles files) {
         byte[] functions = Base64.getDecoder().decode(files.functions());
         int maxClients = RedisConfiguration.maxClients(set.getSpec());
         List<Outcome<Integer>> outcomes =
-                nodes.shared(set, files.credentials(), it -> it.configure(functions, files.allUsers(), maxClients));
+                redisClient.shared(set, files.credentials(), it -> it.configure(functions, files.allUsers(), maxClients));
         int failures = 0;
         for (int slot = 0; slot < outcomes.size(); slot++) {
             if (outcomes.get(slot) instanceof Outcome.Failed<Integer>(var reason)) {
@@ -248,25 +248,25 @@ final class NodeSetSecrets {
         return failures <= outcomes.size() / 2;
     }
 
-    private SidecarPassword login(NodeSetNames names, NodeUser user) {
-        return SidecarPassword.read(user, credentials(names, user));
+    private SidecarPassword readSidecarPassword(NodeSetNames names, NodeUser user) {
+        return SidecarPassword.read(user, findCredentialsSecret(names, user));
     }
 
     /**
      * Returns the login with its newest password, if that password has not reached the Secret yet. No pod has it either
      * in that case, so its propagation time starts now.
      */
-    private SidecarPassword known(RedisNodeSet set, SidecarPassword login, Instant now) {
-        String password = undelivered
+    private SidecarPassword withUndeliveredPassword(RedisNodeSet set, SidecarPassword login, Instant now) {
+        String password = undeliveredPasswords
                 .getOrDefault(set.getMetadata().getUid(), Map.of())
                 .getOrDefault(login.user().uid(), "");
         return password.isEmpty() || password.equals(login.password())
                 ? login
-                : new SidecarPassword(login.user(), login.secret(), password, SecretStore.annotation(set, ROTATE), now);
+                : new SidecarPassword(login.user(), login.secret(), password, SecretStore.annotation(set, ROTATE_ANNOTATION), now);
     }
 
-    private Optional<Secret> credentials(NodeSetNames names, NodeUser user) {
-        return namespace(user)
+    private Optional<Secret> findCredentialsSecret(NodeSetNames names, NodeUser user) {
+        return namespaceOf(user)
                 .map(namespace -> store.find(namespace, PodContract.CLUSTER_CREDENTIALS))
                 .orElseGet(() -> store.find(names.namespace(), names.credentials()));
     }
@@ -275,18 +275,18 @@ final class NodeSetSecrets {
      * Whether the user's Secret is missing and cannot be created, because its namespace is terminating, deleted or no
      * longer watched.
      */
-    private boolean isLeaving(SidecarPassword login) {
+    private boolean isNamespaceUnavailable(SidecarPassword login) {
         return login.secret().isEmpty()
-                && namespace(login.user())
+                && namespaceOf(login.user())
                         .filter(name -> store.place(name) != Place.OPEN)
                         .isPresent();
     }
 
     /** Returns the state of the namespace that a user on the cluster's Redis belongs to. */
-    Place place(RedisNodeSet set, NodeUser user) {
+    Place namespaceState(RedisNodeSet set, NodeUser user) {
         return hasCredentials(set, user)
                 ? Place.OPEN
-                : store.place(namespace(user).orElseThrow());
+                : store.place(namespaceOf(user).orElseThrow());
     }
 
     /**
@@ -297,31 +297,31 @@ final class NodeSetSecrets {
     boolean isPasswordChanging(RedisNodeSet set, NodeFiles files) {
         return files.users().stream()
                 .filter(user -> user.passwordHashes().size() > 1)
-                .map(user -> login(NodeSetNames.of(set), user))
+                .map(user -> readSidecarPassword(NodeSetNames.of(set), user))
                 .anyMatch(login -> login.user().passwordHashes().getLast().equals(NodeUser.hash(login.password())));
     }
 
     /** Whether the credentials Secret for this user's sidecars exists. */
     boolean hasCredentials(RedisNodeSet set, NodeUser user) {
-        return credentials(NodeSetNames.of(set), user).isPresent();
+        return findCredentialsSecret(NodeSetNames.of(set), user).isPresent();
     }
 
     /** Whether the user's credentials Secret exists, and is not a copy of another namespace's Secret. */
     boolean hasOwnCredentials(RedisNodeSet set, NodeUser user) {
-        return credentials(NodeSetNames.of(set), user)
+        return findCredentialsSecret(NodeSetNames.of(set), user)
                 .map(secret -> SecretStore.value(secret, SidecarFiles.USERNAME))
-                .filter(name -> name.equals(user.name()) || !name.startsWith(NAMESPACE))
+                .filter(name -> name.equals(user.name()) || !name.startsWith(NAMESPACE_USER_PREFIX))
                 .isPresent();
     }
 
-    private void write(RedisNodeSet set, SidecarPassword login, NodeFiles files) {
+    private void writeCredentialsSecret(RedisNodeSet set, SidecarPassword login, NodeFiles files) {
         NodeSetNames names = NodeSetNames.of(set);
         String authorities = files.tls().map(Tls::authorities).orElse("");
-        Secret wanted = namespace(login.user())
+        Secret wanted = namespaceOf(login.user())
                 .map(namespace ->
-                        unowned(login.wanted(names.set(), namespace, PodContract.CLUSTER_CREDENTIALS, authorities)))
+                        withoutInstanceLabel(login.desiredSecret(names.set(), namespace, PodContract.CLUSTER_CREDENTIALS, authorities)))
                 .orElseGet(() ->
-                        owned(set, login.wanted(names.set(), names.namespace(), names.credentials(), authorities)));
+                        withOwner(set, login.desiredSecret(names.set(), names.namespace(), names.credentials(), authorities)));
         try {
             store.write(login.secret(), wanted);
         } catch (ChangedMeanwhile _) {
@@ -330,13 +330,13 @@ final class NodeSetSecrets {
     }
 
     /** Returns the namespace of a user on the cluster's Redis. Empty for the user of a single-namespace set. */
-    static Optional<String> namespace(NodeUser user) {
-        return user.name().startsWith(NAMESPACE)
-                ? Optional.of(user.name().substring(NAMESPACE.length()))
+    static Optional<String> namespaceOf(NodeUser user) {
+        return user.name().startsWith(NAMESPACE_USER_PREFIX)
+                ? Optional.of(user.name().substring(NAMESPACE_USER_PREFIX.length()))
                 : Optional.empty();
     }
 
-    private static Secret owned(RedisNodeSet set, Secret secret) {
+    private static Secret withOwner(RedisNodeSet set, Secret secret) {
         secret.addOwnerReference(set);
         return secret;
     }
@@ -345,47 +345,47 @@ final class NodeSetSecrets {
      * Prepares a Secret that has no owner, by removing its instance label. Argo CD 2 treats an ownerless object as part
      * of the Application that this label names, and may prune it.
      */
-    private static Secret unowned(Secret secret) {
+    private static Secret withoutInstanceLabel(Secret secret) {
         secret.getMetadata().getLabels().remove(Labels.INSTANCE);
         return secret;
     }
 
     /** Returns the CA bundles, as PEM, that sidecars may currently trust. */
-    private List<String> trusted(RedisNodeSet set, Optional<Secret> record, List<SidecarPassword> logins) {
+    private List<String> trustedCaBundles(RedisNodeSet set, Optional<Secret> record, List<SidecarPassword> logins) {
         // Ignore the Secrets of namespaces that share the nodes, because their users could add a CA there.
-        Stream<Secret> told = logins.stream()
+        Stream<Secret> sidecarSecrets = logins.stream()
                 .filter(login ->
-                        namespace(login.user()).isEmpty() && !login.password().isEmpty())
+                        namespaceOf(login.user()).isEmpty() && !login.password().isEmpty())
                 .flatMap(login -> login.secret().stream());
         return Stream.concat(
-                        Optional.ofNullable(latest.get(set.getMetadata().getUid()))
+                        Optional.ofNullable(lastFilesBySetUid.get(set.getMetadata().getUid()))
                                 .flatMap(NodeFiles::tls)
                                 .map(Tls::authorities)
                                 .stream(),
-                        Stream.concat(record.stream(), told)
+                        Stream.concat(record.stream(), sidecarSecrets)
                                 .map(known -> SecretStore.value(known, NodeFiles.AUTHORITIES)))
                 .distinct()
                 .toList();
     }
 
-    private void announce(RedisNodeSet set, String request, List<SidecarPassword> before, List<SidecarPassword> after) {
-        String occasion = Integer.toHexString(request.hashCode());
-        boolean isAsked = before.stream()
+    private void recordRotationEvents(RedisNodeSet set, String request, List<SidecarPassword> before, List<SidecarPassword> after) {
+        String deduplicationKey = Integer.toHexString(request.hashCode());
+        boolean isRotationRequested = before.stream()
                 .anyMatch(
-                        login -> !login.password().isEmpty() && !login.request().equals(request));
-        if (isAsked && !request.isEmpty()) {
+                        login -> !login.password().isEmpty() && !login.rotationRequest().equals(request));
+        if (isRotationRequested && !request.isEmpty()) {
             events.normal(
                     set,
                     "PasswordChanging",
-                    occasion,
+                    deduplicationKey,
                     "the Redis nodes accept new passwords, and sidecars get them in their Secret");
         }
-        boolean isOver =
+        boolean isRotationComplete =
                 after.stream().allMatch(login -> login.user().passwordHashes().size() == 1);
-        if (isOver
+        if (isRotationComplete
                 && before.stream()
                         .anyMatch(login -> login.user().passwordHashes().size() > 1)) {
-            events.normal(set, "PasswordChanged", occasion, "the Redis nodes accept the new passwords only");
+            events.normal(set, "PasswordChanged", deduplicationKey, "the Redis nodes accept the new passwords only");
         }
     }
 }

@@ -39,101 +39,101 @@ public final class Quarantines {
     private static final Logger log = LoggerFactory.getLogger(Quarantines.class);
 
     /** The quarantine of a namespace that has had no lock yet. It equals the shortest lease that a lock can have. */
-    private static final Duration SHORTEST = Duration.ofSeconds(1);
+    private static final Duration MIN_QUARANTINE = Duration.ofSeconds(1);
 
     private final KubernetesClient client;
     private final Clock wallClock;
     private final boolean trustsWallClocks;
     private final LeaseBoundsStore store;
-    private final PendingBounds pending;
-    private final ClockAdmission clock;
+    private final PendingLeaseBounds pendingBounds;
+    private final WallClockAdmission clockAdmission;
 
     /**
      * Limits concurrent reads of lease bounds. After a Redis restart, the bounds of all namespaces are read at once,
      * which must not starve the operator's other requests.
      */
-    private final Semaphore readers = new Semaphore(4);
+    private final Semaphore readPermits = new Semaphore(4);
 
     /** Lease bounds that must be raised, by set uid. The first thread that writes raises all of them in one batch. */
-    private final Map<String, Duration> wanted = new ConcurrentHashMap<>();
+    private final Map<String, Duration> queuedRaises = new ConcurrentHashMap<>();
 
-    private volatile LeaseBounds lastKnown = LeaseBounds.NONE;
-    private volatile boolean hasCompared;
+    private volatile LeaseBounds lastKnownBounds = LeaseBounds.NONE;
+    private volatile boolean hasSyncedVersion;
 
     /** Provides the pods with a sidecar that have not terminated. */
-    public interface LivingPods {
-        Stream<Pod> cached();
+    public interface ActivePods {
+        Stream<Pod> listCached();
 
         /** Returns a counter that increases each time the pod cache has been stale. */
-        long cacheOutages();
+        long cacheOutageCount();
 
         /** Lists the pods of a namespace from the API server, bypassing the cache. */
-        Stream<Pod> list(String namespace);
+        Stream<Pod> listFromApiServer(String namespace);
     }
 
-    public Quarantines(KubernetesClient client, NodeSetSettings settings, LivingPods pods, Clock wallClock) {
+    public Quarantines(KubernetesClient client, NodeSetSettings settings, ActivePods pods, Clock wallClock) {
         this.client = client;
         this.wallClock = wallClock;
         this.trustsWallClocks = settings.trustsWallClocks();
         this.store = new LeaseBoundsStore(client);
-        this.pending = new PendingBounds(client, pods, wallClock, settings.secretPropagationTimeout());
-        this.clock = new ClockAdmission(store, wallClock, System::nanoTime);
+        this.pendingBounds = new PendingLeaseBounds(client, pods, wallClock, settings.secretPropagationTimeout());
+        this.clockAdmission = new WallClockAdmission(store, wallClock, System::nanoTime);
     }
 
     /** Stores a lease bound of zero for new logical sets. Call it before their uids are published anywhere. */
-    void begin(RedisNodeSet set, List<String> uids) {
-        lastKnown = store.update(set, before -> before.withNew(uids));
+    void initializeBounds(RedisNodeSet set, List<String> uids) {
+        lastKnownBounds = store.update(set, before -> before.withNewSets(uids));
     }
 
     /**
-     * Whether the set's lease bound is too low for these files, so that {@link #raise} must be called before they are
+     * Whether the set's lease bound is too low for these files, so that {@link #raiseBound} must be called before they are
      * published. If so, the increase is also queued, and the next such call of any thread includes it.
      */
-    boolean isTooLow(RedisNodeSet set, String uid, PublishedFiles files) {
-        Duration needed = files.quarantine(uid, longest(set));
+    boolean isBoundTooLow(RedisNodeSet set, String uid, PublishedLockFiles files) {
+        Duration needed = files.requiredQuarantine(uid, maxLeaseDuration(set));
         LeaseBounds bounds = store.read(set);
-        boolean isTooLow = !bounds.raised(Map.of(uid, needed), longest(set)).equals(bounds);
-        if (isTooLow) {
-            wanted.merge(uid, needed, (one, other) -> Collections.max(List.of(one, other)));
+        boolean isBoundTooLow = !bounds.raisedTo(Map.of(uid, needed), maxLeaseDuration(set)).equals(bounds);
+        if (isBoundTooLow) {
+            queuedRaises.merge(uid, needed, (one, other) -> Collections.max(List.of(one, other)));
         }
-        return isTooLow;
+        return isBoundTooLow;
     }
 
-    void raise(RedisNodeSet set, String uid, PublishedFiles files) {
-        Map<String, Duration> others = Map.copyOf(wanted);
-        others.forEach(wanted::remove);
-        Map<String, Duration> own = Map.of(uid, files.quarantine(uid, longest(set)));
-        lastKnown =
-                store.update(set, before -> before.raised(others, longest(set)).raised(own, longest(set)));
+    void raiseBound(RedisNodeSet set, String uid, PublishedLockFiles files) {
+        Map<String, Duration> others = Map.copyOf(queuedRaises);
+        others.forEach(queuedRaises::remove);
+        Map<String, Duration> own = Map.of(uid, files.requiredQuarantine(uid, maxLeaseDuration(set)));
+        lastKnownBounds =
+                store.update(set, before -> before.raisedTo(others, maxLeaseDuration(set)).raisedTo(own, maxLeaseDuration(set)));
     }
 
     /**
      * Synchronizes the highest known version of the lease bounds with its copy on the Redis nodes, which survives a
-     * restart of the operator. Call it before {@link #review}.
+     * restart of the operator. Call it before {@link #reconcileBounds}.
      *
      * @param doAllRespond whether all Redis nodes respond. If not, the versions are synchronized only once, because
      *     waiting for a node would delay the start of a quarantine
      */
-    void compareVersions(LongFunction<List<Outcome<Long>>> raiseOnNodes, boolean doAllRespond) {
-        if (doAllRespond || !hasCompared) {
-            for (Outcome<Long> outcome : raiseOnNodes.apply(store.noteVersion(0))) {
+    void syncBoundsVersion(LongFunction<List<Outcome<Long>>> raiseOnNodes, boolean doAllRespond) {
+        if (doAllRespond || !hasSyncedVersion) {
+            for (Outcome<Long> outcome : raiseOnNodes.apply(store.observeVersion(0))) {
                 if (outcome instanceof Outcome.Done(Long version)) {
-                    store.noteVersion(version);
-                    hasCompared = true;
+                    store.observeVersion(version);
+                    hasSyncedVersion = true;
                 }
             }
         }
     }
 
     /**
-     * Updates the stored lease bounds with {@link PendingBounds#advance}. A failure is only logged: it merely keeps
+     * Updates the stored lease bounds with {@link PendingLeaseBounds#advance}. A failure is only logged: it merely keeps
      * quarantines long, and must not stop the set's reconciliation.
      */
-    void review(RedisNodeSet set, Map<String, String> namespaces, List<Secret> cached) {
+    void reconcileBounds(RedisNodeSet set, Map<String, String> namespaces, List<Secret> cached) {
         try {
-            lastKnown = store.update(set, before -> pending.advance(before, namespaces, cached, longest(set)));
+            lastKnownBounds = store.update(set, before -> pendingBounds.advance(before, namespaces, cached, maxLeaseDuration(set)));
         } catch (KubernetesClientException e) {
-            lastKnown = LeaseBounds.NONE;
+            lastKnownBounds = LeaseBounds.NONE;
             log.atWarn()
                     .addKeyValue("reason", e.getMessage())
                     .log("the bounds of quarantines cannot be updated; the operator tries again");
@@ -147,31 +147,31 @@ public final class Quarantines {
      *     shows when a Redis node votes for all namespaces
      * @param namespaces the names of the namespaces, by the uids of their logical sets
      */
-    EarlyAdmission of(RedisNodeSet set, String uid, Map<String, String> namespaces, SharedNodes nodes) {
+    EarlyAdmission earlyAdmissionFor(RedisNodeSet set, String uid, Map<String, String> namespaces, SharedNodes nodes) {
         return new EarlyAdmission() {
             @Override
             public CompletionStage<Bound> readBound() {
                 return inBackground(() -> {
                     String namespace = namespaces.get(uid);
-                    Duration bound = namespace == null ? readLongest(set, namespaces) : read(set, uid, namespace);
-                    return new Bound(Collections.max(List.of(bound, SHORTEST)), trustsWallClocks);
+                    Duration bound = namespace == null ? readMaxBound(set, namespaces) : readNamespaceBound(set, uid, namespace);
+                    return new Bound(Collections.max(List.of(bound, MIN_QUARANTINE)), trustsWallClocks);
                 });
             }
 
             @Override
             public CompletionStage<Boolean> mayUseClock(Duration watchedFor) {
                 return inBackground(
-                        () -> clock.isAllowed(set, watchedFor, () -> nodes.clockOffsets(wallClock::instant)));
+                        () -> clockAdmission.isAllowed(set, watchedFor, () -> nodes.clockOffsets(wallClock::instant)));
             }
         };
     }
 
-    private Duration readLongest(RedisNodeSet set, Map<String, String> namespaces) {
+    private Duration readMaxBound(RedisNodeSet set, Map<String, String> namespaces) {
         LeaseBounds bounds = store.read(set);
         return namespaces.keySet().stream()
-                .map(uid -> bounds.of(uid).orElse(longest(set)))
+                .map(uid -> bounds.effectiveBound(uid).orElse(maxLeaseDuration(set)))
                 .max(Comparator.naturalOrder())
-                .orElse(longest(set));
+                .orElse(maxLeaseDuration(set));
     }
 
     /**
@@ -179,19 +179,19 @@ public final class Quarantines {
      * files. The files count too, because an older operator that has lost its election may have published one. They are
      * read before the bound, because the bound is raised before such a file is replaced.
      */
-    private Duration read(RedisNodeSet set, String uid, String namespace) {
-        if (lastKnown.of(uid).isEmpty()) {
-            return longest(set);
+    private Duration readNamespaceBound(RedisNodeSet set, String uid, String namespace) {
+        if (lastKnownBounds.effectiveBound(uid).isEmpty()) {
+            return maxLeaseDuration(set);
         }
-        readers.acquireUninterruptibly();
+        readPermits.acquireUninterruptibly();
         try {
             if (hasPausedLock(namespace)) {
-                return longest(set);
+                return maxLeaseDuration(set);
             }
-            Duration published = PublishedFiles.list(client, namespace).quarantine(uid, longest(set));
-            return Collections.max(List.of(published, store.read(set).of(uid).orElse(longest(set))));
+            Duration published = PublishedLockFiles.list(client, namespace).requiredQuarantine(uid, maxLeaseDuration(set));
+            return Collections.max(List.of(published, store.read(set).effectiveBound(uid).orElse(maxLeaseDuration(set))));
         } finally {
-            readers.release();
+            readPermits.release();
         }
     }
 
@@ -205,7 +205,7 @@ public final class Quarantines {
                 .anyMatch(lock -> Boolean.TRUE.equals(lock.getStatus().barred()));
     }
 
-    private static Duration longest(RedisNodeSet set) {
+    private static Duration maxLeaseDuration(RedisNodeSet set) {
         return set.getSpec().maxLeaseDuration();
     }
 

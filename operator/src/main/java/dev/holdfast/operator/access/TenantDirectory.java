@@ -14,7 +14,7 @@ import java.time.Clock;
 public final class TenantDirectory implements Tenants.Directory {
 
     private final Tenants.Sources sources;
-    private final NamespaceNodeSets namespaces;
+    private final NamespaceNodeSets namespaceNodeSets;
     private final NodeSetSettings settings;
     private final NodeSetSecrets secrets;
 
@@ -24,11 +24,11 @@ public final class TenantDirectory implements Tenants.Directory {
     public TenantDirectory(
             Tenants.Sources sources,
             NodeClient nodes,
-            NamespaceNodeSets namespaces,
+            NamespaceNodeSets namespaceNodeSets,
             Clock wallClock,
             NodeSetSettings settings) {
         this.sources = sources;
-        this.namespaces = namespaces;
+        this.namespaceNodeSets = namespaceNodeSets;
         this.settings = settings;
         this.secrets = new NodeSetSecrets(
                 sources.sets(),
@@ -42,12 +42,12 @@ public final class TenantDirectory implements Tenants.Directory {
     @Override
     public Tenants of(RedisNodeSet set) {
         return settings.isForAll(set)
-                ? new AllNamespaces(
+                ? new ClusterWideTenants(
                         set,
                         secrets,
                         sources.locks(),
-                        namespaces,
+                        namespaceNodeSets,
                         () -> sources.reconcile().accept(ResourceID.fromResource(set)))
-                : new OneNamespace(set, secrets, sources.locks());
+                : new SingleNamespaceTenants(set, secrets, sources.locks());
     }
 }

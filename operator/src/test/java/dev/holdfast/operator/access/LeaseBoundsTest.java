@@ -3,7 +3,7 @@ package dev.holdfast.operator.access;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.holdfast.operator.Released;
-import dev.holdfast.operator.access.LeaseBounds.Bound;
+import dev.holdfast.operator.access.LeaseBounds.LeaseBound;
 import dev.holdfast.operator.api.SecretStore;
 import io.fabric8.kubernetes.api.model.Secret;
 import java.time.Duration;
@@ -29,9 +29,9 @@ class LeaseBoundsTest {
     }
 
     private LeaseBounds any() {
-        Map<String, Bound> bounds = new HashMap<>();
+        Map<String, LeaseBound> bounds = new HashMap<>();
         random.ints(random.nextInt(6), 0, 6)
-                .forEach(uid -> bounds.put("u" + uid, new Bound(duration().dividedBy(2), instant())));
+                .forEach(uid -> bounds.put("u" + uid, new LeaseBound(duration().dividedBy(2), instant())));
         return new LeaseBounds(bounds, instant());
     }
 
@@ -40,8 +40,8 @@ class LeaseBoundsTest {
         for (int i = 0; i < 500; i++) {
             LeaseBounds bounds = any();
 
-            assertThat(LeaseBounds.parse(bounds.text("a"), "a")).isEqualTo(bounds);
-            assertThat(LeaseBounds.parse(bounds.text("a"), "b")).isEqualTo(LeaseBounds.NONE);
+            assertThat(LeaseBounds.parse(bounds.serialize("a"), "a")).isEqualTo(bounds);
+            assertThat(LeaseBounds.parse(bounds.serialize("a"), "b")).isEqualTo(LeaseBounds.NONE);
         }
     }
 
@@ -52,13 +52,13 @@ class LeaseBoundsTest {
 
         LeaseBounds bounds = LeaseBounds.parse(SecretStore.value(stored, "lease-bounds"), header);
 
-        assertThat(bounds.of("e9a5e1c1-3a9d-4278-8dd9-360ee39cecc1")).hasValue(Duration.ofSeconds(20));
+        assertThat(bounds.effectiveBound("e9a5e1c1-3a9d-4278-8dd9-360ee39cecc1")).hasValue(Duration.ofSeconds(20));
     }
 
     @Test
     void textOfAnotherVersionHasNoBounds() {
         for (int i = 0; i < 500; i++) {
-            StringBuilder text = new StringBuilder(any().text("a"));
+            StringBuilder text = new StringBuilder(any().serialize("a"));
             text.insert(random.nextInt(text.length() + 1), random.nextBoolean() ? " ? " : "\n?\n");
 
             assertThat(LeaseBounds.parse(text.toString(), "a")).isEqualTo(LeaseBounds.NONE);
@@ -70,12 +70,12 @@ class LeaseBoundsTest {
         for (int i = 0; i < 500; i++) {
             LeaseBounds before = any();
             Duration needed = duration();
-            LeaseBounds after = before.raised(Map.of("u0", needed), LONGEST);
+            LeaseBounds after = before.raisedTo(Map.of("u0", needed), LONGEST);
 
-            assertThat(after.of("u0").orElse(LONGEST.multipliedBy(2))).isGreaterThanOrEqualTo(needed);
+            assertThat(after.effectiveBound("u0").orElse(LONGEST.multipliedBy(2))).isGreaterThanOrEqualTo(needed);
             for (int uid = 0; uid < 6; uid++) {
-                assertThat(after.of("u" + uid).orElse(LONGEST))
-                        .isGreaterThanOrEqualTo(before.of("u" + uid).orElse(LONGEST));
+                assertThat(after.effectiveBound("u" + uid).orElse(LONGEST))
+                        .isGreaterThanOrEqualTo(before.effectiveBound("u" + uid).orElse(LONGEST));
             }
         }
     }

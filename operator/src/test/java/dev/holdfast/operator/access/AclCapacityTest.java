@@ -15,7 +15,7 @@ import java.util.stream.IntStream;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-class RoomForUsersTest {
+class AclCapacityTest {
 
     private static final byte[] FUNCTIONS = Functions.file(new byte[0]);
 
@@ -28,15 +28,15 @@ class RoomForUsersTest {
                 .map(number -> "n".repeat(lengthOfNames - number.length()) + number)
                 .toList();
 
-        List<String> fitting = RoomForUsers.fitting(files(List.of(), 1), namespaces);
+        List<String> fitting = AclCapacity.namespacesThatFit(files(List.of(), 1), namespaces);
 
         assertThat(fitting).hasSizeBetween(atLeast, atLeast + 100);
         assertThat(NodeUser.file(files(fitting, 2).allUsers()).length() + 3 * FUNCTIONS.length)
                 .as("the Secret after two upgrades")
                 .isLessThan(1 << 20);
         List<String> last = List.of(namespaces.getLast());
-        assertThat(RoomForUsers.fitting(files(fitting, 1), last)).isEmpty();
-        assertThat(RoomForUsers.fitting(files(fitting.subList(1, fitting.size()), 1), last))
+        assertThat(AclCapacity.namespacesThatFit(files(fitting, 1), last)).isEmpty();
+        assertThat(AclCapacity.namespacesThatFit(files(fitting.subList(1, fitting.size()), 1), last))
                 .isEqualTo(last);
     }
 

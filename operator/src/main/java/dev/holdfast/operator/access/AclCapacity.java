@@ -15,34 +15,34 @@ import java.util.UUID;
  * rejected that Secret for its size, the operator could not update the Redis nodes for any namespace. So space is
  * reserved for the second password that each user has during a rotation.
  */
-final class RoomForUsers {
+final class AclCapacity {
 
     /** Kubernetes' size limit for the data of a Secret. */
-    private static final int SECRET = 1 << 20;
+    private static final int MAX_SECRET_BYTES = 1 << 20;
     /**
      * Space reserved for the Redis configuration, the CAs, the functions of later versions, and the third passwords of
      * a few users.
      */
-    private static final int RESERVE = 48 << 10;
+    private static final int RESERVED_BYTES = 48 << 10;
 
-    private static final int PASSWORDS = 2;
-    private static final String ANY_HASH = NodeUser.hash("");
-    private static final String ANY_UID = new UUID(0, 0).toString();
-    private static final int WITHOUT_USERS = NodeUser.file(List.of()).length();
+    private static final int RESERVED_PASSWORDS_PER_USER = 2;
+    private static final String PLACEHOLDER_HASH = NodeUser.hash("");
+    private static final String PLACEHOLDER_UID = new UUID(0, 0).toString();
+    private static final int EMPTY_ACL_FILE_BYTES = NodeUser.file(List.of()).length();
 
-    private RoomForUsers() {}
+    private AclCapacity() {}
 
     /** Returns the namespaces whose new users fit beside the existing ones. Namespaces earlier in the list go first. */
-    static List<String> fitting(NodeFiles files, List<String> namespaces) {
-        int room = SECRET
-                - RESERVE
+    static List<String> namespacesThatFit(NodeFiles files, List<String> namespaces) {
+        int freeBytes = MAX_SECRET_BYTES
+                - RESERVED_BYTES
                 - Base64.getDecoder().decode(files.functions()).length
-                - files.users().stream().mapToInt(RoomForUsers::size).sum();
+                - files.users().stream().mapToInt(AclCapacity::reservedBytes).sum();
         List<String> fitting = new ArrayList<>();
         for (String namespace : namespaces) {
-            int size = size(new NodeUser(NodeSetSecrets.NAMESPACE + namespace, Rights.FUNCTIONS, ANY_UID, List.of()));
-            if (size <= room) {
-                room -= size;
+            int size = reservedBytes(new NodeUser(NodeSetSecrets.NAMESPACE_USER_PREFIX + namespace, Rights.FUNCTIONS, PLACEHOLDER_UID, List.of()));
+            if (size <= freeBytes) {
+                freeBytes -= size;
                 fitting.add(namespace);
             }
         }
@@ -50,17 +50,17 @@ final class RoomForUsers {
     }
 
     /** Whether the Secret's data is within the API server's size limit. */
-    static boolean fits(Secret secret) {
+    static boolean isWithinSizeLimit(Secret secret) {
         return secret.getData().values().stream()
                         .mapToInt(base64 -> base64.length() / 4 * 3)
                         .sum()
-                <= SECRET;
+                <= MAX_SECRET_BYTES;
     }
 
-    private static int size(NodeUser user) {
+    private static int reservedBytes(NodeUser user) {
         List<String> hashes =
-                Collections.nCopies(Math.max(PASSWORDS, user.passwordHashes().size()), ANY_HASH);
+                Collections.nCopies(Math.max(RESERVED_PASSWORDS_PER_USER, user.passwordHashes().size()), PLACEHOLDER_HASH);
         NodeUser changing = new NodeUser(user.name(), user.rights(), user.uid(), hashes);
-        return NodeUser.file(List.of(changing)).length() - WITHOUT_USERS;
+        return NodeUser.file(List.of(changing)).length() - EMPTY_ACL_FILE_BYTES;
     }
 }

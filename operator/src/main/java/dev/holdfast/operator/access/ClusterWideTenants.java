@@ -20,12 +20,12 @@ import java.util.function.Function;
  * The tenants of the cluster's Redis: the pods of all namespaces. Each namespace has its own Redis ACL user and its own
  * logical node set.
  */
-record AllNamespaces(
+record ClusterWideTenants(
         RedisNodeSet set,
         NodeSetSecrets secrets,
         InformerEventSource<DistributedLock, RedisNodeSet> locks,
-        NamespaceNodeSets namespaces,
-        Runnable reconcile)
+        NamespaceNodeSets namespaceNodeSets,
+        Runnable requestReconcile)
         implements Tenants {
 
     /**
@@ -34,7 +34,7 @@ record AllNamespaces(
      */
     @Override
     public NodeFiles updateUsers(ApplyErrors errors) {
-        return namespaces.keep(set, secrets);
+        return namespaceNodeSets.reconcileUsers(set, secrets);
     }
 
     @Override
@@ -49,30 +49,30 @@ record AllNamespaces(
 
     @Override
     public List<Node> addVotes(List<Node> seen, Set<String> ready) {
-        return namespaces.inspect(seen, ready);
+        return namespaceNodeSets.refreshVotes(seen, ready);
     }
 
     @Override
     public Set<String> withoutAllVotes() {
-        return namespaces.withoutAllVotes();
+        return namespaceNodeSets.setsWithMissingVotes();
     }
 
     @Override
     public Function<String, Optional<EarlyAdmission>> earlyAdmissions() {
-        return namespaces.earlyAdmissions();
+        return namespaceNodeSets.earlyAdmissions();
     }
 
     @Override
     public void expectQuorums(Map<String, Instant> byUid) {
-        namespaces.expectQuorums(byUid);
+        namespaceNodeSets.expectQuorums(byUid);
     }
 
     @Override
     public Optional<Capacity> fit() {
-        return Optional.of(namespaces
-                .watchLoad(reconcile)
+        return Optional.of(namespaceNodeSets
+                .watchLoad(requestReconcile)
                 .orElseGet(() ->
-                        Capacity.ofPods(namespaces.connections(), set.getSpec().pods())));
+                        Capacity.ofPods(namespaceNodeSets.maxConnectionsPerNode(), set.getSpec().pods())));
     }
 
     @Override
@@ -86,6 +86,6 @@ record AllNamespaces(
 
     @Override
     public boolean isSettled() {
-        return namespaces.isSettled();
+        return namespaceNodeSets.isNamespaceCleanupComplete();
     }
 }

@@ -1,7 +1,7 @@
 package dev.holdfast.operator.access;
 
 import dev.holdfast.contract.DurationText;
-import dev.holdfast.operator.access.LeaseBounds.Bound;
+import dev.holdfast.operator.access.LeaseBounds.LeaseBound;
 import dev.holdfast.operator.api.LeaseExpiryWait;
 import io.fabric8.kubernetes.api.model.Pod;
 import io.fabric8.kubernetes.api.model.Secret;
@@ -25,25 +25,25 @@ import org.slf4j.LoggerFactory;
  * earlier lock file, and a kubelet may still give an old file to a new pod. So a new bound stays pending until all
  * those pods are gone and their leases have expired.
  */
-final class PendingBounds {
+final class PendingLeaseBounds {
 
-    private static final Logger log = LoggerFactory.getLogger(PendingBounds.class);
+    private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.access.PendingBounds");
 
     private final KubernetesClient client;
-    private final Quarantines.LivingPods pods;
+    private final Quarantines.ActivePods pods;
     private final Clock wallClock;
-    private final Duration propagation;
-    private final LeaseExpiryWait olderPods;
+    private final Duration propagationTimeout;
+    private final LeaseExpiryWait olderPodLeaseWaits;
 
     /**
-     * @param propagation how long kubelets may take to propagate a changed Secret to pods
+     * @param propagationTimeout how long kubelets may take to propagate a changed Secret to pods
      */
-    PendingBounds(KubernetesClient client, Quarantines.LivingPods pods, Clock wallClock, Duration propagation) {
+    PendingLeaseBounds(KubernetesClient client, Quarantines.ActivePods pods, Clock wallClock, Duration propagationTimeout) {
         this.client = client;
         this.pods = pods;
-        this.olderPods = new LeaseExpiryWait(System::nanoTime, pods::cacheOutages);
+        this.olderPodLeaseWaits = new LeaseExpiryWait(System::nanoTime, pods::cacheOutageCount);
         this.wallClock = wallClock;
-        this.propagation = propagation;
+        this.propagationTimeout = propagationTimeout;
     }
 
     /**
@@ -53,65 +53,65 @@ final class PendingBounds {
      *
      * @param namespaces the names of the namespaces, by the uids of their logical sets
      */
-    LeaseBounds advance(LeaseBounds before, Map<String, String> namespaces, List<Secret> cached, Duration longest) {
+    LeaseBounds advance(LeaseBounds before, Map<String, String> namespaces, List<Secret> cached, Duration maxLeaseDuration) {
         Map<String, List<Secret>> secrets = cached.stream()
                 .collect(Collectors.groupingBy(secret -> secret.getMetadata().getNamespace()));
-        Map<String, List<Pod>> living = pods.cached()
+        Map<String, List<Pod>> activePods = pods.listCached()
                 .collect(Collectors.groupingBy(pod -> pod.getMetadata().getNamespace()));
-        Map<String, Bound> after = new HashMap<>();
+        Map<String, LeaseBound> after = new HashMap<>();
         namespaces.forEach((uid, namespace) -> {
-            Bound bound = before.bounds()
-                    .getOrDefault(uid, pending())
-                    .atLeast(new PublishedFiles(secrets.getOrDefault(namespace, List.of())).quarantine(uid, longest));
+            LeaseBound bound = before.bounds()
+                    .getOrDefault(uid, newPendingBound())
+                    .atLeast(new PublishedLockFiles(secrets.getOrDefault(namespace, List.of())).requiredQuarantine(uid, maxLeaseDuration));
             Optional<Instant> until = bound.pendingUntil();
-            if (until.isPresent() && hasExpired(uid, until.get(), living.getOrDefault(namespace, List.of()), longest)) {
-                bound = confirm(namespace, uid, bound, longest);
+            if (until.isPresent() && haveOlderLeasesExpired(uid, until.get(), activePods.getOrDefault(namespace, List.of()), maxLeaseDuration)) {
+                bound = confirmPendingBound(namespace, uid, bound, maxLeaseDuration);
             }
-            if (bound.duration().compareTo(longest) < 0) {
+            if (bound.duration().compareTo(maxLeaseDuration) < 0) {
                 after.put(uid, bound);
             }
         });
-        return new LeaseBounds(after, before.clockUsedAt());
+        return new LeaseBounds(after, before.lastClockAdmissionAt());
     }
 
-    private Bound pending() {
-        Instant until = wallClock.instant().plus(propagation).plusSeconds(1).truncatedTo(ChronoUnit.SECONDS);
-        return new Bound(Duration.ZERO, Optional.of(until));
+    private LeaseBound newPendingBound() {
+        Instant until = wallClock.instant().plus(propagationTimeout).plusSeconds(1).truncatedTo(ChronoUnit.SECONDS);
+        return new LeaseBound(Duration.ZERO, Optional.of(until));
     }
 
-    private boolean hasExpired(String uid, Instant until, List<Pod> living, Duration longest) {
-        if (wallClock.instant().isBefore(until) || hasOlder(living.stream(), until)) {
-            olderPods.postpone(uid);
+    private boolean haveOlderLeasesExpired(String uid, Instant until, List<Pod> activePods, Duration maxLeaseDuration) {
+        if (wallClock.instant().isBefore(until) || hasPodCreatedBefore(activePods.stream(), until)) {
+            olderPodLeaseWaits.postpone(uid);
             return false;
         }
-        return olderPods.isOver(uid, longest);
+        return olderPodLeaseWaits.isOver(uid, maxLeaseDuration);
     }
 
     /**
      * Confirms a pending bound by listing pods and lock files from the API server. The informer caches may be stale, or
      * may no longer cover the namespace. Returns the bound unchanged if it cannot be confirmed.
      */
-    private Bound confirm(String namespace, String uid, Bound pending, Duration longest) {
-        olderPods.end(uid);
+    private LeaseBound confirmPendingBound(String namespace, String uid, LeaseBound pending, Duration maxLeaseDuration) {
+        olderPodLeaseWaits.end(uid);
         try {
-            if (hasOlder(pods.list(namespace), pending.pendingUntil().orElseThrow())) {
+            if (hasPodCreatedBefore(pods.listFromApiServer(namespace), pending.pendingUntil().orElseThrow())) {
                 return pending;
             }
             Duration needed = pending.atLeast(
-                            PublishedFiles.list(client, namespace).quarantine(uid, longest))
+                            PublishedLockFiles.list(client, namespace).requiredQuarantine(uid, maxLeaseDuration))
                     .duration();
             log.atInfo()
                     .addKeyValue("namespace", namespace)
                     .addKeyValue("quarantine", DurationText.format(needed))
                     .log("the quarantine of Redis nodes now depends on the leases of this namespace");
-            return new Bound(needed, Optional.empty());
+            return new LeaseBound(needed, Optional.empty());
         } catch (KubernetesClientException _) {
             return pending;
         }
     }
 
-    private static boolean hasOlder(Stream<Pod> living, Instant until) {
-        return living.anyMatch(
+    private static boolean hasPodCreatedBefore(Stream<Pod> activePods, Instant until) {
+        return activePods.anyMatch(
                 pod -> Instant.parse(pod.getMetadata().getCreationTimestamp()).isBefore(until));
     }
 }

@@ -13,11 +13,11 @@ import java.util.List;
 import java.util.Map;
 
 /** The lock configuration files in these Secrets of one namespace. Other Secrets in the list are ignored. */
-record PublishedFiles(List<Secret> secrets) {
+record PublishedLockFiles(List<Secret> secrets) {
 
     /** Lists the operator's Secrets in a namespace from the API server. Blocks. */
-    static PublishedFiles list(KubernetesClient client, String namespace) {
-        return new PublishedFiles(client.secrets()
+    static PublishedLockFiles list(KubernetesClient client, String namespace) {
+        return new PublishedLockFiles(client.secrets()
                 .inNamespace(namespace)
                 .withLabel(Labels.MANAGED_BY, Labels.HOLDFAST)
                 .list()
@@ -28,28 +28,28 @@ record PublishedFiles(List<Secret> secrets) {
      * Returns the longest {@link LockFile#quarantine} that any file needs on the node set with this uid. A file that
      * this version cannot parse needs the set's {@code maxLeaseDuration}.
      */
-    Duration quarantine(String uid, Duration longest) {
+    Duration requiredQuarantine(String uid, Duration maxLeaseDuration) {
         return secrets.stream()
                 .flatMap(secret -> secret.getData().keySet().stream()
-                        .filter(key -> isConfiguration(secret, key))
+                        .filter(key -> isLockFile(secret, key))
                         .map(key -> Json.fieldsOf(SecretStore.value(secret, key))))
                 .filter(fields -> LockFile.uidIn(fields).orElse(uid).equals(uid))
-                .map(fields -> quarantine(fields, longest))
+                .map(fields -> requiredQuarantine(fields, maxLeaseDuration))
                 .max(Comparator.naturalOrder())
                 .orElse(Duration.ZERO);
     }
 
-    private static boolean isConfiguration(Secret secret, String key) {
+    private static boolean isLockFile(Secret secret, String key) {
         return key.endsWith(LockFile.SUFFIX)
                 && PodContract.lockObject(key.substring(0, key.length() - LockFile.SUFFIX.length()))
                         .equals(secret.getMetadata().getName());
     }
 
-    private static Duration quarantine(Map<?, ?> fields, Duration longest) {
+    private static Duration requiredQuarantine(Map<?, ?> fields, Duration maxLeaseDuration) {
         try {
             return LockFile.ofJson(fields).quarantine();
         } catch (IllegalArgumentException | ArithmeticException _) {
-            return longest;
+            return maxLeaseDuration;
         }
     }
 }

@@ -23,7 +23,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 @ExtendWith(RealApiServer.class)
-class ClockAdmissionTest {
+class WallClockAdmissionTest {
 
     private final String name = "set-" + UUID.randomUUID();
     private final RedisNodeSet set = Serialization.unmarshal(
@@ -41,8 +41,8 @@ class ClockAdmissionTest {
                 .create();
     }
 
-    private ClockAdmission replica(Duration later) {
-        return new ClockAdmission(new LeaseBoundsStore(operator), Clock.offset(Clock.systemUTC(), later), () -> nanos);
+    private WallClockAdmission replica(Duration later) {
+        return new WallClockAdmission(new LeaseBoundsStore(operator), Clock.offset(Clock.systemUTC(), later), () -> nanos);
     }
 
     private static List<Outcome<Duration>> offsets(String millis) {
@@ -53,7 +53,7 @@ class ClockAdmissionTest {
                 .toList();
     }
 
-    private boolean isAllowed(ClockAdmission replica, int watchedSeconds) {
+    private boolean isAllowed(WallClockAdmission replica, int watchedSeconds) {
         return replica.isAllowed(set, ofSeconds(watchedSeconds), () -> offsets("0 0 0"));
     }
 
@@ -72,7 +72,7 @@ class ClockAdmissionTest {
 
     @Test
     void oneLossInMaxLeaseDurationIsAllowedAcrossReplicas() {
-        ClockAdmission first = replica(Duration.ZERO);
+        WallClockAdmission first = replica(Duration.ZERO);
         assertThat(isAllowed(first, 10)).isTrue();
         nanos += ofSeconds(15).toNanos();
 

@@ -19,17 +19,17 @@ import java.util.stream.Collectors;
  * The tenants of a node set that serves only its own namespace. All sidecars share one Redis user, and use the set
  * itself instead of a logical set.
  */
-record OneNamespace(RedisNodeSet set, NodeSetSecrets secrets, InformerEventSource<DistributedLock, RedisNodeSet> locks)
+record SingleNamespaceTenants(RedisNodeSet set, NodeSetSecrets secrets, InformerEventSource<DistributedLock, RedisNodeSet> locks)
         implements Tenants {
 
-    private static final String USER = "holdfast";
+    private static final String REDIS_USER_NAME = "holdfast";
 
     /** Maximum number of lock names that the set's status lists. */
-    private static final int NAMED = 10;
+    private static final int MAX_LISTED_LOCKS = 10;
 
     @Override
     public NodeFiles updateUsers(ApplyErrors errors) {
-        return secrets.keep(set, this::withOneUser, errors);
+        return secrets.reconcileUsers(set, this::withOneUser, errors);
     }
 
     private NodeFiles withOneUser(NodeFiles record) {
@@ -37,7 +37,7 @@ record OneNamespace(RedisNodeSet set, NodeSetSecrets secrets, InformerEventSourc
                 .flatMap(user -> user.passwordHashes().stream())
                 .toList();
         return record.with(
-                List.of(new NodeUser(USER, Rights.SCRIPTS, set.getMetadata().getUid(), hashes)), "");
+                List.of(new NodeUser(REDIS_USER_NAME, Rights.SCRIPTS, set.getMetadata().getUid(), hashes)), "");
     }
 
     @Override
@@ -71,12 +71,12 @@ record OneNamespace(RedisNodeSet set, NodeSetSecrets secrets, InformerEventSourc
                 .map(lock -> lock.getMetadata().getName())
                 .sorted()
                 .toList();
-        String named = names.stream().limit(NAMED).collect(Collectors.joining(", "));
+        String named = names.stream().limit(MAX_LISTED_LOCKS).collect(Collectors.joining(", "));
         return switch (names.size()) {
             case 0 -> "";
             case 1 -> "lock " + named + " uses it";
             default ->
-                "locks " + named + (names.size() > NAMED ? " and " + (names.size() - NAMED) + " more" : "") + " use it";
+                "locks " + named + (names.size() > MAX_LISTED_LOCKS ? " and " + (names.size() - MAX_LISTED_LOCKS) + " more" : "") + " use it";
         };
     }
 

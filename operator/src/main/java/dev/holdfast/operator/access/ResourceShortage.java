@@ -11,45 +11,45 @@ import java.util.function.Predicate;
 /**
  * A shortage of memory or connections on the cluster's Redis, and the namespaces that it blocks.
  *
- * @param blocked the namespaces that cannot acquire locks, because they have filled a majority of the Redis nodes
- * @param blocksAll whether the memory reserve for the other namespaces is used up too
+ * @param blockedNamespaces the namespaces that cannot acquire locks, because they have filled a majority of the Redis nodes
+ * @param blocksAllNamespaces whether the memory reserve for the other namespaces is used up too
  */
-record Shortage(Capacity condition, List<String> blocked, boolean blocksAll) {
-    static Optional<Shortage> of(List<Load> loads, List<NodeUser> users) {
+record ResourceShortage(Capacity condition, List<String> blockedNamespaces, boolean blocksAllNamespaces) {
+    static Optional<ResourceShortage> of(List<Load> loads, List<NodeUser> users) {
         List<Load> full = loads.stream().filter(Load::isFull).toList();
         if (!full.isEmpty()) {
-            List<String> large = namespaces(
+            List<String> large = namespacesAtFault(
                     users,
                     user -> full.stream().anyMatch(load -> load.overQuota().contains(user.uid())));
-            boolean blocksAll = full.stream().filter(Load::isExhausted).count() * 2 >= loads.size();
-            String message = "the memory of the cluster's Redis is used up" + by(large)
-                    + (blocksAll ? ", and no lock can be acquired" : ", and other locks use its reserve")
+            boolean blocksAllNamespaces = full.stream().filter(Load::isExhausted).count() * 2 >= loads.size();
+            String message = "the memory of the cluster's Redis is used up" + blameClause(large)
+                    + (blocksAllNamespaces ? ", and no lock can be acquired" : ", and other locks use its reserve")
                     + "; write fewer keys, or raise clusterNodeSet.resources.limits.memory of the chart";
-            return Optional.of(new Shortage(
+            return Optional.of(new ResourceShortage(
                     new Capacity(Capacity.FULL, message),
                     full.size() * 2 >= loads.size() ? large : List.of(),
-                    blocksAll));
+                    blocksAllNamespaces));
         }
-        List<String> busy = namespaces(
+        List<String> busy = namespacesAtFault(
                 users,
                 user -> loads.stream().anyMatch(load -> load.busiestUser().equals(Optional.of(user.name()))));
-        String message = "the connections of the cluster's Redis are used up" + by(busy)
+        String message = "the connections of the cluster's Redis are used up" + blameClause(busy)
                 + "; stop the pods that open them, or raise clusterNodeSet.pods of the chart";
         return loads.stream()
                 .filter(Load::lacksConnections)
                 .findAny()
-                .map(_ -> new Shortage(new Capacity(Capacity.NO_CONNECTIONS, message), List.of(), false));
+                .map(_ -> new ResourceShortage(new Capacity(Capacity.NO_CONNECTIONS, message), List.of(), false));
     }
 
-    private static List<String> namespaces(List<NodeUser> users, Predicate<NodeUser> isAtFault) {
+    private static List<String> namespacesAtFault(List<NodeUser> users, Predicate<NodeUser> isAtFault) {
         return users.stream()
                 .filter(isAtFault)
-                .flatMap(user -> NodeSetSecrets.namespace(user).stream())
+                .flatMap(user -> NodeSetSecrets.namespaceOf(user).stream())
                 .sorted()
                 .toList();
     }
 
-    private static String by(List<String> namespaces) {
+    private static String blameClause(List<String> namespaces) {
         return namespaces.isEmpty() ? "" : ", mostly by namespace " + String.join(" and ", namespaces);
     }
 
@@ -57,8 +57,8 @@ record Shortage(Capacity condition, List<String> blocked, boolean blocksAll) {
      * Adds this shortage to the node status that a namespace's locks report. A blocked namespace is reported as having
      * no quorum.
      */
-    LockNodes.Ready addTo(LockNodes.Ready nodes, String namespace) {
-        return blocksAll || blocked.contains(namespace)
+    LockNodes.Ready applyTo(LockNodes.Ready nodes, String namespace) {
+        return blocksAllNamespaces || blockedNamespaces.contains(namespace)
                 ? new LockNodes.Ready(nodes.nodes(), false, condition.message())
                 : new LockNodes.Ready(nodes.nodes(), nodes.quorum(), nodes.summary() + "; " + condition.message());
     }

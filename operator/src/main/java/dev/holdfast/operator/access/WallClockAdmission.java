@@ -19,19 +19,19 @@ import org.slf4j.LoggerFactory;
  * the fencing tokens in order then. So the clocks must agree, and such an admission is allowed at most once per
  * {@code maxLeaseDuration}. Thread-safe.
  */
-final class ClockAdmission {
+final class WallClockAdmission {
 
-    private static final Logger log = LoggerFactory.getLogger(ClockAdmission.class);
-    private static final Duration GREATEST_SKEW = Duration.ofSeconds(1);
+    private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.access.ClockAdmission");
+    private static final Duration MAX_CLOCK_SKEW = Duration.ofSeconds(1);
 
     private final LeaseBoundsStore store;
     private final Clock wallClock;
     private final LongSupplier nanoClock;
-    private @Nullable Decision latest;
+    private @Nullable Decision lastDecision;
 
-    private record Decision(long at, boolean isAllowed) {}
+    private record Decision(long decidedAtNanos, boolean isAllowed) {}
 
-    ClockAdmission(LeaseBoundsStore store, Clock wallClock, LongSupplier nanoClock) {
+    WallClockAdmission(LeaseBoundsStore store, Clock wallClock, LongSupplier nanoClock) {
         this.store = store;
         this.wallClock = wallClock;
         this.nanoClock = nanoClock;
@@ -41,34 +41,34 @@ final class ClockAdmission {
      * Whether Redis nodes may be admitted early by relying on wall clocks. One decision is reused for all nodes and
      * sets that had lost their data before it was made. Blocks on calls to Redis and the API server.
      *
-     * @param watchedFor the minimum time that has passed since the data loss
+     * @param minTimeSinceDataLoss the minimum time that has passed since the data loss
      * @param clockOffsets reads each node's wall clock minus the operator's
      */
-    boolean isAllowed(RedisNodeSet set, Duration watchedFor, Supplier<List<Outcome<Duration>>> clockOffsets) {
+    boolean isAllowed(RedisNodeSet set, Duration minTimeSinceDataLoss, Supplier<List<Outcome<Duration>>> clockOffsets) {
         long now = nanoClock.getAsLong();
-        Duration longest = set.getSpec().maxLeaseDuration();
+        Duration maxLeaseDuration = set.getSpec().maxLeaseDuration();
         synchronized (this) {
-            if (latest == null || now - latest.at >= Math.min(watchedFor.toNanos(), longest.toNanos())) {
-                boolean isAllowed = agree(clockOffsets.get()) && record(set, longest);
-                latest = new Decision(nanoClock.getAsLong(), isAllowed);
+            if (lastDecision == null || now - lastDecision.decidedAtNanos >= Math.min(minTimeSinceDataLoss.toNanos(), maxLeaseDuration.toNanos())) {
+                boolean isAllowed = doClocksAgree(clockOffsets.get()) && tryRecordAdmission(set, maxLeaseDuration);
+                lastDecision = new Decision(nanoClock.getAsLong(), isAllowed);
             }
-            return latest.isAllowed;
+            return lastDecision.isAllowed;
         }
     }
 
-    private static boolean agree(List<Outcome<Duration>> offsets) {
-        Duration least = Duration.ZERO;
-        Duration greatest = Duration.ZERO;
+    private static boolean doClocksAgree(List<Outcome<Duration>> offsets) {
+        Duration minOffset = Duration.ZERO;
+        Duration maxOffset = Duration.ZERO;
         int responding = 0;
         for (Outcome<Duration> outcome : offsets) {
             if (outcome instanceof Outcome.Done(Duration offset)) {
                 responding++;
-                least = offset.compareTo(least) < 0 ? offset : least;
-                greatest = offset.compareTo(greatest) > 0 ? offset : greatest;
+                minOffset = offset.compareTo(minOffset) < 0 ? offset : minOffset;
+                maxOffset = offset.compareTo(maxOffset) > 0 ? offset : maxOffset;
             }
         }
         boolean doAgree =
-                responding > offsets.size() / 2 && greatest.minus(least).compareTo(GREATEST_SKEW) <= 0;
+                responding > offsets.size() / 2 && maxOffset.minus(minOffset).compareTo(MAX_CLOCK_SKEW) <= 0;
         if (!doAgree) {
             log.atWarn()
                     .addKeyValue("offsets", offsets)
@@ -83,15 +83,15 @@ final class ClockAdmission {
      * Stores the time of this admission, before any node is admitted, so that other replicas know of it. Returns false
      * if the previous admission was too recent, or if the time could not be stored.
      */
-    private boolean record(RedisNodeSet set, Duration longest) {
+    private boolean tryRecordAdmission(RedisNodeSet set, Duration maxLeaseDuration) {
         Instant now = wallClock.instant();
         AtomicBoolean isDue = new AtomicBoolean();
         LeaseBounds stored = store.update(set, before -> {
-            isDue.set(before.clockUsedAt()
-                    .filter(last -> now.isBefore(last.plus(longest)))
+            isDue.set(before.lastClockAdmissionAt()
+                    .filter(last -> now.isBefore(last.plus(maxLeaseDuration)))
                     .isEmpty());
             return isDue.get() ? new LeaseBounds(before.bounds(), Optional.of(now)) : before;
         });
-        return isDue.get() && stored.clockUsedAt().isPresent();
+        return isDue.get() && stored.lastClockAdmissionAt().isPresent();
     }
 }
