@@ -19,7 +19,7 @@ import java.util.concurrent.ThreadLocalRandom;
  * size limit. This limits memory, because users write these objects and the operator caches them. The package
  * {@code trimming} defines what is kept.
  *
- * <p>Never write a trimmed object back as a whole. Patch the field that changes, or use {@link SecretView#forUpdate}.
+ * <p>Never write a trimmed object back as a whole. Patch the field that changes, or use {@link SecretView#withFullMetadata}.
  */
 final class OperatorClient {
 
@@ -32,8 +32,8 @@ final class OperatorClient {
                 .defaultSetterInfo(JsonSetter.Value.forValueNulls(Nulls.SKIP))
                 // A newer version may have written fields and values that this one does not know.
                 .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
-                .addModule(UnknownValues.module())
-                .addHandler(new UnknownValues.AsAbsent())
+                .addModule(UnknownValues.jacksonModule())
+                .addHandler(new UnknownValues.UnknownAsAbsentHandler())
                 .build();
         return new TrimmingClientBuilder().withKubernetesSerialization(new KubernetesSerialization(json, true));
     }

@@ -32,7 +32,7 @@ final class RedisIsolationDetector {
     static boolean indicatesIsolation(RedisNodeSetStatus status, Collection<Pod> pods) {
         long readyButUnreachable = status.nodes().stream()
                 .filter(node -> node.state() == State.Unreachable)
-                .map(node -> NodeSetNames.pod(node.name()))
+                .map(node -> NodeSetNames.podName(node.name()))
                 .filter(name -> pods.stream()
                         .anyMatch(pod -> pod.getMetadata().getName().equals(name) && Readiness.isPodReady(pod)))
                 .count();

@@ -7,7 +7,7 @@ import static org.awaitility.Awaitility.await;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.SecretStore;
-import dev.holdfast.operator.api.Trimmed;
+import dev.holdfast.operator.api.TrimAnnotations;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.Service;
@@ -56,7 +56,7 @@ class InflatedObjectsTest {
 
     @Test
     void secretsKeepTheirPasswordAndWhatOthersAdded() {
-        String password = SecretStore.value(secret("holdfast-default-credentials"), "password");
+        String password = SecretStore.decodedValue(secret("holdfast-default-credentials"), "password");
 
         patch(Secret.class, "holdfast-payments-lock", METADATA);
         patch(Secret.class, "holdfast-default-credentials", METADATA);
@@ -67,12 +67,12 @@ class InflatedObjectsTest {
                 .until(() -> String.valueOf(namespace.configuration("payments")).contains("\"7s\""));
         await().atMost(AWAIT_TIMEOUT)
                 .until(() -> !secret("holdfast-default-credentials").getData().containsKey("a"));
-        assertThat(SecretStore.value(secret("holdfast-default-credentials"), "password"))
+        assertThat(SecretStore.decodedValue(secret("holdfast-default-credentials"), "password"))
                 .isEqualTo(password);
         for (String name : List.of("holdfast-payments-lock", "holdfast-default-credentials")) {
             assertThat(secret(name).getMetadata().getAnnotations())
                     .containsEntry("note", LONG)
-                    .doesNotContainKey(Trimmed.ANNOTATION);
+                    .doesNotContainKey(TrimAnnotations.TOO_LARGE);
             assertThat(secret(name).getMetadata().getLabels()).containsEntry("team", "shop");
         }
     }

@@ -144,7 +144,7 @@ class NamespaceNodeSetsTest {
 
     private static Credentials credentials(TestNamespace namespace) {
         Secret secret = Objects.requireNonNull(namespace.secret(CREDENTIALS));
-        return new Credentials(SecretStore.value(secret, "username"), SecretStore.value(secret, "password"));
+        return new Credentials(SecretStore.decodedValue(secret, "username"), SecretStore.decodedValue(secret, "password"));
     }
 
     private static Acquired acquire(Redlock sidecar) throws InterruptedException {
@@ -154,7 +154,7 @@ class NamespaceNodeSetsTest {
     }
 
     private String users() {
-        return SecretStore.value(Objects.requireNonNull(operator.secret("holdfast-cluster-nodes")), "users.acl");
+        return SecretStore.decodedValue(Objects.requireNonNull(operator.secret("holdfast-cluster-nodes")), "users.acl");
     }
 
     @Test
@@ -414,7 +414,7 @@ class NamespaceNodeSetsTest {
                 new Security(
                         () -> Optional.of(new Credentials(
                                 "operator",
-                                SecretStore.value(
+                                SecretStore.decodedValue(
                                         Objects.requireNonNull(operator.secret("holdfast-cluster-nodes")),
                                         "operator-password"))),
                         Optional.empty()));
@@ -566,11 +566,11 @@ class NamespaceNodeSetsTest {
     }
 
     private static String authorities(TestNamespace namespace) {
-        return SecretStore.value(Objects.requireNonNull(namespace.secret(CREDENTIALS)), "ca.crt");
+        return SecretStore.decodedValue(Objects.requireNonNull(namespace.secret(CREDENTIALS)), "ca.crt");
     }
 
     private void trust(String authorities) {
-        changeSecret("{\"data\":{\"ca.crt\":\"" + SecretStore.encode(authorities) + "\"}}");
+        changeSecret("{\"data\":{\"ca.crt\":\"" + SecretStore.encodeBase64(authorities) + "\"}}");
     }
 
     /** As the owner of the shop's namespace can. */

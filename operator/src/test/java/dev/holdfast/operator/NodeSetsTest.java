@@ -80,7 +80,7 @@ class NodeSetsTest {
     }
 
     private LockFile.Nodes nodesInFile() {
-        return LockFile.ofJson(Json.fieldsOf(Objects.requireNonNull(namespace.configuration("payments"))))
+        return LockFile.ofJson(Json.parseObject(Objects.requireNonNull(namespace.configuration("payments"))))
                 .nodeSet();
     }
 

@@ -51,7 +51,7 @@ class OperatorClientTest {
 
         assertThat(read.getSpec().leaseDuration()).hasSeconds(5);
         assertThat(read.getStatus().candidates()).isEqualTo(2);
-        assertThat(UnknownValues.in(read)).isEmpty();
+        assertThat(UnknownValues.describeUnknownValue(read)).isEmpty();
     }
 
     @ParameterizedTest
@@ -70,9 +70,9 @@ class OperatorClientTest {
                 Locks.class);
 
         // The SDK copies each resource before it is reconciled.
-        assertThat(UnknownValues.in(json.clone(list.getItems().getFirst())).orElseThrow())
+        assertThat(UnknownValues.describeUnknownValue(json.clone(list.getItems().getFirst())).orElseThrow())
                 .startsWith("this version of the operator does not know " + unknown);
-        assertThat(UnknownValues.in(list.getItems().getLast())).isEmpty();
+        assertThat(UnknownValues.describeUnknownValue(list.getItems().getLast())).isEmpty();
         assertThat(list.getItems().getLast().getSpec().mode()).isEqualTo(Mode.Mutex);
     }
 
@@ -86,6 +86,6 @@ class OperatorClientTest {
                  "status":{"voting":2,"nodes":[{"name":"a","state":"Learning"},{"name":"b","state":"Voting"}]}}""", RedisNodeSet.class);
 
         assertThat(read.getStatus().nodes()).extracting(Node::state).containsExactly(null, State.Voting);
-        assertThat(UnknownValues.in(read)).isEmpty();
+        assertThat(UnknownValues.describeUnknownValue(read)).isEmpty();
     }
 }

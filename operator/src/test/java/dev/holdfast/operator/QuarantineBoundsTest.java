@@ -156,7 +156,7 @@ class QuarantineBoundsTest {
     }
 
     private LockFile file(String lock) {
-        return LockFile.ofJson(Json.fieldsOf(requireNonNull(shop.configuration(lock))));
+        return LockFile.ofJson(Json.parseObject(requireNonNull(shop.configuration(lock))));
     }
 
     /** No garbage collector runs here. */
@@ -221,7 +221,7 @@ class QuarantineBoundsTest {
                 secret -> secret.getData()
                         .put(
                                 "payments.json",
-                                SecretStore.encode(SecretStore.value(secret, "payments.json")
+                                SecretStore.encodeBase64(SecretStore.decodedValue(secret, "payments.json")
                                         .replace('"' + from + '"', '"' + to + '"'))));
     }
 
@@ -403,7 +403,7 @@ class QuarantineBoundsTest {
         standby.start();
 
         await().atMost(AWAIT_TIMEOUT)
-                .until(() -> SecretStore.value(requireNonNull(operator.secret(NODES)), BOUNDS)
+                .until(() -> SecretStore.decodedValue(requireNonNull(operator.secret(NODES)), BOUNDS)
                         .contains("\nclock "));
         assertThat(quarantines).first().matches(lasted -> lasted.compareTo(ofSeconds(4)) > 0);
     }
@@ -439,7 +439,7 @@ class QuarantineBoundsTest {
         await().atMost(AWAIT_TIMEOUT).until(() -> !leaders.getFirst().lacksQuorum());
 
         assertThat(Instant.now()).isAfter(Instant.parse(expectedAt)).isAfter(lostAt.plusSeconds(6));
-        assertThat(SecretStore.value(requireNonNull(operator.secret(NODES)), BOUNDS))
+        assertThat(SecretStore.decodedValue(requireNonNull(operator.secret(NODES)), BOUNDS))
                 .contains("\nclock ");
     }
 }

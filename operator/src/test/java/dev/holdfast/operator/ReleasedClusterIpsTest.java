@@ -23,7 +23,7 @@ class ReleasedClusterIpsTest {
         Map<String, String> expected = Map.of(
                 "holdfast-mem-0." + service.getMetadata().getNamespace() + ".svc",
                 service.getSpec().getClusterIP());
-        String file = SecretStore.value(version.object(Secret.class, PodContract.lockObject("web")), "web.json");
+        String file = SecretStore.decodedValue(version.object(Secret.class, PodContract.lockObject("web")), "web.json");
 
         assertThat(NodeSetNames.clusterIps(version.object(RedisNodeSet.class, "mem")))
                 .isEqualTo(expected);

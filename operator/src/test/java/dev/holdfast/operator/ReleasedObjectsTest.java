@@ -97,7 +97,7 @@ class ReleasedObjectsTest {
         List<String> all = List.of(names.split(" ", -1));
         for (String lock : all) {
             Secret stored = Released.version(commit).object(Secret.class, PodContract.lockObject(lock));
-            Files.writeString(locks.resolve(lock + ".json"), SecretStore.value(stored, lock + ".json"));
+            Files.writeString(locks.resolve(lock + ".json"), SecretStore.decodedValue(stored, lock + ".json"));
         }
 
         assertThat(SidecarConfig.read(Map.of("HOLDFAST_CONFIG", mounted.toString(), "HOLDFAST_POD", "pod"))
@@ -159,8 +159,8 @@ class ReleasedObjectsTest {
         return namespace.list(Secret.class).stream()
                 .collect(Collectors.toMap(
                         secret -> secret.getMetadata().getName(),
-                        secret -> SecretStore.value(secret, "password")
-                                + SecretStore.value(secret, "operator-password")));
+                        secret -> SecretStore.decodedValue(secret, "password")
+                                + SecretStore.decodedValue(secret, "operator-password")));
     }
 
     /** Creates all objects in one namespace. The API server gives them new uids, so references to those change too. */
@@ -211,6 +211,6 @@ class ReleasedObjectsTest {
         for (var uid : uids.entrySet()) {
             text = text.replace(uid.getKey(), uid.getValue());
         }
-        return SecretStore.encode(text);
+        return SecretStore.encodeBase64(text);
     }
 }

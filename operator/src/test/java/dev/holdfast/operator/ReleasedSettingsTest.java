@@ -45,6 +45,6 @@ class ReleasedSettingsTest {
 
     private LockFile file(String lock) {
         Secret secret = version.object(Secret.class, PodContract.lockObject(lock));
-        return LockFile.ofJson(new JsonObject(SecretStore.value(secret, lock + LockFile.SUFFIX)).getMap());
+        return LockFile.ofJson(new JsonObject(SecretStore.decodedValue(secret, lock + LockFile.SUFFIX)).getMap());
     }
 }

@@ -130,7 +130,7 @@ class RestoreTest {
                         .resource(object)
                         .patch(
                                 PatchContext.of(PatchType.JSON_MERGE),
-                                "{\"metadata\":{\"ownerReferences\":null,\"labels\":{\"" + Labels.NO_BACKUP + "\":"
+                                "{\"metadata\":{\"ownerReferences\":null,\"labels\":{\"" + Labels.EXCLUDE_FROM_BACKUP + "\":"
                                         + label + "}}}"));
 
         try (TestReconcileLoops _ = TestReconcileLoops.start(server, namespace)) {
@@ -245,7 +245,7 @@ class RestoreTest {
                             Labels.isExcludedFromBackups(get(PersistentVolumeClaim.class, "data-holdfast-default-0-0"))
                                     && Labels.isExcludedFromBackups(get(Pod.class, "holdfast-default-0-0")));
             assertThat(get(StatefulSet.class, "holdfast-default-0").getSpec().toString())
-                    .doesNotContain(Labels.NO_BACKUP);
+                    .doesNotContain(Labels.EXCLUDE_FROM_BACKUP);
         }
     }
 
@@ -288,7 +288,7 @@ class RestoreTest {
                     .withOwnerReferences(owners)
                     .withAnnotations(object.getMetadata().getAnnotations())
                     .withLabels(object.getMetadata().getLabels())
-                    .removeFromLabels(Labels.NO_BACKUP)
+                    .removeFromLabels(Labels.EXCLUDE_FROM_BACKUP)
                     .addToLabels(Map.of("velero.io/restore-name", "staging"))
                     .build());
             if (object instanceof Service service
@@ -345,7 +345,7 @@ class RestoreTest {
     }
 
     private static String value(TestNamespace in, String secret, String key) {
-        return SecretStore.value(requireNonNull(in.secret("holdfast-default-" + secret)), key);
+        return SecretStore.decodedValue(requireNonNull(in.secret("holdfast-default-" + secret)), key);
     }
 
     private <T extends HasMetadata> T get(Class<T> kind, String name) {

@@ -202,7 +202,7 @@ class RightsTest {
     }
 
     private static String users(TestNamespace own) {
-        return SecretStore.value(Objects.requireNonNull(own.secret("holdfast-cluster-nodes")), "users.acl");
+        return SecretStore.decodedValue(Objects.requireNonNull(own.secret("holdfast-cluster-nodes")), "users.acl");
     }
 
     /** Then the chart gives no rights in its own namespace. */

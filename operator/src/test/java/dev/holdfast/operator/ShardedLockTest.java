@@ -237,6 +237,6 @@ class ShardedLockTest {
     }
 
     private Map<?, ?> configuration() {
-        return Json.fieldsOf(requireNonNull(namespace.configuration(LOCK)));
+        return Json.parseObject(requireNonNull(namespace.configuration(LOCK)));
     }
 }

@@ -308,7 +308,7 @@ class SharedOutagesTest {
     private NodeSet asOperator() {
         NodeSet set = b.nodes("payments");
         Secret record = Objects.requireNonNull(cluster.operatorNamespace.secret(SharedInstallation.USERS_SECRET));
-        Credentials operator = new Credentials("operator", SecretStore.value(record, "operator-password"));
+        Credentials operator = new Credentials("operator", SecretStore.decodedValue(record, "operator-password"));
         Security security = new Security(() -> Optional.of(operator), Optional.empty());
         return NodeSet.managed("cluster", "any", set.nodes(), LEASE, false, security);
     }

@@ -154,7 +154,7 @@ class TenantsTest {
 
     /** A patch of a Secret. */
     private static String data(String key, String text) {
-        return "{\"data\":{\"" + key + "\":\"" + SecretStore.encode(text) + "\"}}";
+        return "{\"data\":{\"" + key + "\":\"" + SecretStore.encodeBase64(text) + "\"}}";
     }
 
     @Test
@@ -444,7 +444,7 @@ class TenantsTest {
         a.asTeam.awaitHolder("payments", "rival:" + (leaseOfB.fencingToken() + 1));
         assertThatTeamBGoesOn();
         assertThat(cluster.users()).doesNotContain("thief");
-        assertThat(SecretStore.value(Objects.requireNonNull(a.asTeam.secret(USERS_SECRET)), "operator-password"))
+        assertThat(SecretStore.decodedValue(Objects.requireNonNull(a.asTeam.secret(USERS_SECRET)), "operator-password"))
                 .isEqualTo("thief");
     }
 
@@ -600,11 +600,11 @@ class TenantsTest {
                 .ignoreExceptionsInstanceOf(KubernetesClientException.class)
                 .untilAsserted(() -> {
                     Secret record = Objects.requireNonNull(cluster.operatorNamespace.secret(USERS_SECRET));
-                    List<NodeUser> users = NodeUser.parse(SecretStore.value(record, "users.acl"));
+                    List<NodeUser> users = NodeUser.parse(SecretStore.decodedValue(record, "users.acl"));
                     record.getData()
                             .put(
                                     "users.acl",
-                                    SecretStore.encode(NodeUser.file(
+                                    SecretStore.encodeBase64(NodeUser.file(
                                             change.apply(users.stream()).toList())));
                     cluster.operatorNamespace.client().resource(record).update();
                 });

@@ -75,7 +75,7 @@ record LoginSecret(TestNamespace namespace) {
                     .getItems()
                     .forEach(item -> files.put(
                             item.getPath(),
-                            SecretStore.value(secret, item.getKey()).getBytes(StandardCharsets.UTF_8)));
+                            SecretStore.decodedValue(secret, item.getKey()).getBytes(StandardCharsets.UTF_8)));
         }
         return files;
     }

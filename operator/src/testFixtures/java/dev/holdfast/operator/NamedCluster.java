@@ -65,7 +65,7 @@ final class NamedCluster implements AutoCloseable {
 
     /** Starts a pod whose engine campaigns with the lock's configuration, and reports as a sidecar does. */
     Election campaign(String pod, String lock) {
-        LockFile file = LockFile.ofJson(Json.fieldsOf(Objects.requireNonNull(shop.configuration(lock))));
+        LockFile file = LockFile.ofJson(Json.parseObject(Objects.requireNonNull(shop.configuration(lock))));
         LockFile.Nodes told = file.nodeSet();
         List<NodeSet.Endpoint> endpoints =
                 told.addresses().stream().map(NodeSet.Endpoint::parse).toList();

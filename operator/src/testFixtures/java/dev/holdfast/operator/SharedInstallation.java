@@ -141,7 +141,7 @@ final class SharedInstallation implements AutoCloseable {
 
     /** The file with the users of the nodes. */
     String users() {
-        return SecretStore.value(Objects.requireNonNull(operatorNamespace.secret(USERS_SECRET)), "users.acl");
+        return SecretStore.decodedValue(Objects.requireNonNull(operatorNamespace.secret(USERS_SECRET)), "users.acl");
     }
 
     @Override

@@ -64,7 +64,7 @@ final class StatusWatch implements AutoCloseable {
     private void onSecret(Secret secret) {
         long now = System.nanoTime();
         String name = secret.getMetadata().getName().replaceAll("^holdfast-|-lock$", "");
-        String text = SecretStore.value(secret, name + ".json");
+        String text = SecretStore.decodedValue(secret, name + ".json");
         if (!text.isEmpty()) {
             String lease = text.replaceAll("(?s).*\"leaseDuration\" : \"(\\w+)\".*", "$1");
             firstSeenAt.putIfAbsent(secret.getMetadata().getNamespace() + '/' + name + '=' + lease, now);

@@ -158,7 +158,7 @@ final class Tenant implements AutoCloseable {
 
     private String value(String secret, String key) {
         Secret found = asTeam.secret(secret);
-        return found == null ? "" : SecretStore.value(found, key);
+        return found == null ? "" : SecretStore.decodedValue(found, key);
     }
 
     /** The nodes of a lock as its sidecars find them in their files. Like them, it reads a password when it connects. */

@@ -261,7 +261,7 @@ record TestNamespace(KubernetesClient client, String name) {
     @Nullable
     String configuration(String lock) {
         Secret found = secret("holdfast-" + lock + "-lock");
-        return found == null ? null : SecretStore.value(found, lock + ".json");
+        return found == null ? null : SecretStore.decodedValue(found, lock + ".json");
     }
 
     /** Pod and fencing token; empty without a holder. */

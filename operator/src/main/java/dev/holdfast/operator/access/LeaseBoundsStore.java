@@ -121,7 +121,7 @@ final class LeaseBoundsStore {
         if (wanted.equals(before) && (version >= knownVersion || wanted.equals(LeaseBounds.NONE))) {
             return before;
         }
-        secret.getData().put(DATA_KEY, SecretStore.encode(wanted.serialize(header(secret, next))));
+        secret.getData().put(DATA_KEY, SecretStore.encodeBase64(wanted.serialize(header(secret, next))));
         boolean isStored = AclCapacity.isWithinSizeLimit(secret);
         if (!isStored) {
             secret.getData().remove(DATA_KEY);
@@ -144,7 +144,7 @@ final class LeaseBoundsStore {
     }
 
     private static long storedVersion(Secret secret) {
-        Matcher header = HEADER_PATTERN.matcher(SecretStore.value(secret, DATA_KEY));
+        Matcher header = HEADER_PATTERN.matcher(SecretStore.decodedValue(secret, DATA_KEY));
         return header.lookingAt() ? Long.parseLong(header.group(1)) : 0;
     }
 
@@ -152,7 +152,7 @@ final class LeaseBoundsStore {
         NodeSetNames names = NodeSetNames.of(set);
         return Optional.ofNullable(client.secrets()
                 .inNamespace(names.namespace())
-                .withName(names.nodeFiles())
+                .withName(names.nodeFilesSecretName())
                 .get());
     }
 
@@ -165,7 +165,7 @@ final class LeaseBoundsStore {
                 .map(ManagedFieldsEntry::getManager)
                 .toList();
         return managers.equals(List.of(FIELD_MANAGER))
-                ? LeaseBounds.parse(SecretStore.value(secret, DATA_KEY), header(secret, storedVersion(secret)))
+                ? LeaseBounds.parse(SecretStore.decodedValue(secret, DATA_KEY), header(secret, storedVersion(secret)))
                 : LeaseBounds.NONE;
     }
 }

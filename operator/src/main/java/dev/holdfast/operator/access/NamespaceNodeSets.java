@@ -5,7 +5,7 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.LeaseExpiryWait;
-import dev.holdfast.operator.api.SecretStore.Place;
+import dev.holdfast.operator.api.SecretStore.NamespaceState;
 import dev.holdfast.operator.nodeset.Capacity;
 import dev.holdfast.operator.nodeset.LockNodes;
 import dev.holdfast.operator.nodeset.LockNodes.Waiting;
@@ -324,12 +324,12 @@ public final class NamespaceNodeSets {
         List<NodeUser> staying = new ArrayList<>();
         boolean isAnyLeaving = false;
         for (NodeUser user : users) {
-            Place state = secrets.namespaceState(set, user);
-            isAnyLeaving |= state == Place.ENDING || state == Place.GONE;
-            if (state == Place.GONE) {
+            NamespaceState state = secrets.namespaceState(set, user);
+            isAnyLeaving |= state == NamespaceState.TERMINATING || state == NamespaceState.DELETED;
+            if (state == NamespaceState.DELETED) {
                 advanceUserRemoval(set, secrets, user).ifPresent(staying::add);
             } else {
-                deletedNamespaceWaits.end(user.uid());
+                deletedNamespaceWaits.remove(user.uid());
                 staying.add(user);
             }
         }
@@ -345,20 +345,20 @@ public final class NamespaceNodeSets {
         assert changeLock.isHeldByCurrentThread();
         boolean mayLogIn = !user.passwordHashes().isEmpty();
         if (!mayLogIn && !secrets.areUsersSynced(set)) {
-            deletedNamespaceWaits.end(user.uid()); // Restart the wait: most nodes may still accept the old password.
+            deletedNamespaceWaits.remove(user.uid()); // Restart the wait: most nodes may still accept the old password.
             return Optional.of(user);
         }
-        if (!deletedNamespaceWaits.isOver(user.uid(), set.getSpec().maxLeaseDuration())) {
+        if (!deletedNamespaceWaits.hasElapsed(user.uid(), set.getSpec().maxLeaseDuration())) {
             return Optional.of(user);
         }
         if (mayLogIn) {
-            deletedNamespaceWaits.end(user.uid()); // The second wait starts once the nodes reject the password.
+            deletedNamespaceWaits.remove(user.uid()); // The second wait starts once the nodes reject the password.
             return Optional.of(new NodeUser(user.name(), user.rights(), user.uid(), List.of()));
         }
         if (!deleteKeys(user)) {
             return Optional.of(user);
         }
-        deletedNamespaceWaits.end(user.uid());
+        deletedNamespaceWaits.remove(user.uid());
         return Optional.empty();
     }
 

@@ -8,8 +8,8 @@ import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.Labels;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.SecretStore;
-import dev.holdfast.operator.api.SecretStore.ChangedMeanwhile;
-import dev.holdfast.operator.api.SecretStore.Place;
+import dev.holdfast.operator.api.SecretStore.SecretConflictException;
+import dev.holdfast.operator.api.SecretStore.NamespaceState;
 import dev.holdfast.operator.nodeset.managed.NodeBootstrap;
 import dev.holdfast.operator.nodeset.managed.NodeCertificates;
 import dev.holdfast.operator.nodeset.managed.NodeObjects;
@@ -98,8 +98,8 @@ final class NodeSetSecrets {
         NodeSetNames names = NodeSetNames.of(set);
         // Bypass the cache. It may lack a user that another replica has just added, and the Redis nodes would then
         // remove that user.
-        Optional<Secret> record = store.read(names.namespace(), names.nodeFiles());
-        Optional<Secret> backup = store.find(names.namespace(), names.backup());
+        Optional<Secret> record = store.readManaged(names.namespace(), names.nodeFilesSecretName());
+        Optional<Secret> backup = store.find(names.namespace(), names.backupSecretName());
         Optional<Secret> own = record.filter(it -> belongsToSet(set, it));
         Optional<Secret> intact = own.filter(NodeFiles::isIntact)
                 .or(() -> backup.filter(it -> it.hasOwnerReferenceFor(set)
@@ -140,7 +140,7 @@ final class NodeSetSecrets {
         // Write the backup before any sidecar learns of a new user. Errors are only logged, because a quota that
         // rejects the backup must not stop the set.
         new ApplyErrors()
-                .collect(
+                .applyOptional(
                         "Secret",
                         () -> store.write(
                                 backup,
@@ -149,7 +149,7 @@ final class NodeSetSecrets {
                                         files.nodes(set)
                                                 .edit()
                                                 .editMetadata()
-                                                .withName(names.backup())
+                                                .withName(names.backupSecretName())
                                                 .endMetadata()
                                                 .build())));
         // Evict the state of deleted sets, because users can create and delete sets without limit.
@@ -169,7 +169,7 @@ final class NodeSetSecrets {
                 String where = namespaceOf(login.user())
                         .map(name -> " in namespace " + name)
                         .orElse("");
-                errors.collect("Secret" + where, () -> writeCredentialsSecret(set, login, files));
+                errors.applyOptional("Secret" + where, () -> writeCredentialsSecret(set, login, files));
             }
         }
         recordRotationEvents(set, request, before, after);
@@ -240,7 +240,7 @@ final class NodeSetSecrets {
                 failures++;
                 log.atDebug()
                         .addKeyValue("namespace", set.getMetadata().getNamespace())
-                        .addKeyValue("node", NodeSetNames.of(set).node(slot))
+                        .addKeyValue("node", NodeSetNames.of(set).nodeName(slot))
                         .addKeyValue("reason", reason)
                         .log("the Redis node did not accept its users; the operator tries again");
             }
@@ -268,7 +268,7 @@ final class NodeSetSecrets {
     private Optional<Secret> findCredentialsSecret(NodeSetNames names, NodeUser user) {
         return namespaceOf(user)
                 .map(namespace -> store.find(namespace, PodContract.CLUSTER_CREDENTIALS))
-                .orElseGet(() -> store.find(names.namespace(), names.credentials()));
+                .orElseGet(() -> store.find(names.namespace(), names.credentialsSecretName()));
     }
 
     /**
@@ -278,15 +278,15 @@ final class NodeSetSecrets {
     private boolean isNamespaceUnavailable(SidecarPassword login) {
         return login.secret().isEmpty()
                 && namespaceOf(login.user())
-                        .filter(name -> store.place(name) != Place.OPEN)
+                        .filter(name -> store.namespaceState(name) != NamespaceState.ACTIVE)
                         .isPresent();
     }
 
     /** Returns the state of the namespace that a user on the cluster's Redis belongs to. */
-    Place namespaceState(RedisNodeSet set, NodeUser user) {
+    NamespaceState namespaceState(RedisNodeSet set, NodeUser user) {
         return hasCredentials(set, user)
-                ? Place.OPEN
-                : store.place(namespaceOf(user).orElseThrow());
+                ? NamespaceState.ACTIVE
+                : store.namespaceState(namespaceOf(user).orElseThrow());
     }
 
     /**
@@ -309,7 +309,7 @@ final class NodeSetSecrets {
     /** Whether the user's credentials Secret exists, and is not a copy of another namespace's Secret. */
     boolean hasOwnCredentials(RedisNodeSet set, NodeUser user) {
         return findCredentialsSecret(NodeSetNames.of(set), user)
-                .map(secret -> SecretStore.value(secret, SidecarFiles.USERNAME))
+                .map(secret -> SecretStore.decodedValue(secret, SidecarFiles.USERNAME))
                 .filter(name -> name.equals(user.name()) || !name.startsWith(NAMESPACE_USER_PREFIX))
                 .isPresent();
     }
@@ -319,12 +319,12 @@ final class NodeSetSecrets {
         String authorities = files.tls().map(Tls::authorities).orElse("");
         Secret wanted = namespaceOf(login.user())
                 .map(namespace ->
-                        withoutInstanceLabel(login.desiredSecret(names.set(), namespace, PodContract.CLUSTER_CREDENTIALS, authorities)))
+                        withoutInstanceLabel(login.desiredSecret(names.setName(), namespace, PodContract.CLUSTER_CREDENTIALS, authorities)))
                 .orElseGet(() ->
-                        withOwner(set, login.desiredSecret(names.set(), names.namespace(), names.credentials(), authorities)));
+                        withOwner(set, login.desiredSecret(names.setName(), names.namespace(), names.credentialsSecretName(), authorities)));
         try {
             store.write(login.secret(), wanted);
-        } catch (ChangedMeanwhile _) {
+        } catch (SecretConflictException _) {
             // Ignore the conflict. A namespace that keeps changing its Secret must not block the others.
         }
     }
@@ -363,7 +363,7 @@ final class NodeSetSecrets {
                                 .map(Tls::authorities)
                                 .stream(),
                         Stream.concat(record.stream(), sidecarSecrets)
-                                .map(known -> SecretStore.value(known, NodeFiles.AUTHORITIES)))
+                                .map(known -> SecretStore.decodedValue(known, NodeFiles.AUTHORITIES)))
                 .distinct()
                 .toList();
     }

@@ -81,10 +81,10 @@ final class PendingLeaseBounds {
 
     private boolean haveOlderLeasesExpired(String uid, Instant until, List<Pod> activePods, Duration maxLeaseDuration) {
         if (wallClock.instant().isBefore(until) || hasPodCreatedBefore(activePods.stream(), until)) {
-            olderPodLeaseWaits.postpone(uid);
+            olderPodLeaseWaits.reset(uid);
             return false;
         }
-        return olderPodLeaseWaits.isOver(uid, maxLeaseDuration);
+        return olderPodLeaseWaits.hasElapsed(uid, maxLeaseDuration);
     }
 
     /**
@@ -92,7 +92,7 @@ final class PendingLeaseBounds {
      * may no longer cover the namespace. Returns the bound unchanged if it cannot be confirmed.
      */
     private LeaseBound confirmPendingBound(String namespace, String uid, LeaseBound pending, Duration maxLeaseDuration) {
-        olderPodLeaseWaits.end(uid);
+        olderPodLeaseWaits.remove(uid);
         try {
             if (hasPodCreatedBefore(pods.listFromApiServer(namespace), pending.pendingUntil().orElseThrow())) {
                 return pending;

@@ -19,7 +19,7 @@ record PublishedLockFiles(List<Secret> secrets) {
     static PublishedLockFiles list(KubernetesClient client, String namespace) {
         return new PublishedLockFiles(client.secrets()
                 .inNamespace(namespace)
-                .withLabel(Labels.MANAGED_BY, Labels.HOLDFAST)
+                .withLabel(Labels.MANAGED_BY, Labels.MANAGED_BY_VALUE)
                 .list()
                 .getItems());
     }
@@ -32,7 +32,7 @@ record PublishedLockFiles(List<Secret> secrets) {
         return secrets.stream()
                 .flatMap(secret -> secret.getData().keySet().stream()
                         .filter(key -> isLockFile(secret, key))
-                        .map(key -> Json.fieldsOf(SecretStore.value(secret, key))))
+                        .map(key -> Json.parseObject(SecretStore.decodedValue(secret, key))))
                 .filter(fields -> LockFile.uidIn(fields).orElse(uid).equals(uid))
                 .map(fields -> requiredQuarantine(fields, maxLeaseDuration))
                 .max(Comparator.naturalOrder())

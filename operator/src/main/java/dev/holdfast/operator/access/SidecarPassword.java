@@ -45,9 +45,9 @@ record SidecarPassword(NodeUser user, Optional<Secret> secret, String password, 
         return new SidecarPassword(
                 user,
                 secret,
-                secret.map(it -> SecretStore.value(it, PASSWORD)).orElse(""),
+                secret.map(it -> SecretStore.decodedValue(it, PASSWORD)).orElse(""),
                 secret.map(SidecarPassword::rotationRequest).orElse(""),
-                secret.flatMap(it -> SecretStore.instant(it, PASSWORD_SINCE_ANNOTATION)).orElse(Instant.EPOCH));
+                secret.flatMap(it -> SecretStore.instantAnnotation(it, PASSWORD_SINCE_ANNOTATION)).orElse(Instant.EPOCH));
     }
 
     /** Returns a copy that ignores the password in the Secret, so that the Redis nodes never accept it. */
@@ -58,7 +58,7 @@ record SidecarPassword(NodeUser user, Optional<Secret> secret, String password, 
     private static String rotationRequest(Secret secret) {
         return secret.getMetadata().getAnnotations().containsKey(ROTATION_REQUEST_ANNOTATION)
                 ? SecretStore.annotation(secret, ROTATION_REQUEST_ANNOTATION)
-                : SecretStore.value(secret, LEGACY_ROTATION_REQUEST_KEY);
+                : SecretStore.decodedValue(secret, LEGACY_ROTATION_REQUEST_KEY);
     }
 
     /**
@@ -102,7 +102,7 @@ record SidecarPassword(NodeUser user, Optional<Secret> secret, String password, 
 
     /** Whether the Secret exists and still holds a different password. */
     boolean differsFromSecret() {
-        return secret.filter(it -> !SecretStore.value(it, PASSWORD).equals(password))
+        return secret.filter(it -> !SecretStore.decodedValue(it, PASSWORD).equals(password))
                 .isPresent();
     }
 
@@ -112,7 +112,7 @@ record SidecarPassword(NodeUser user, Optional<Secret> secret, String password, 
         if (!authorities.isEmpty()) {
             texts.put(NodeFiles.AUTHORITIES, authorities);
         }
-        return SecretStore.secret(set, namespace, name, texts)
+        return SecretStore.secretBuilder(set, namespace, name, texts)
                 .editMetadata()
                 .addToAnnotations(ROTATION_REQUEST_ANNOTATION, rotationRequest)
                 .addToAnnotations(PASSWORD_SINCE_ANNOTATION, passwordSince.toString())

@@ -14,35 +14,35 @@ import org.slf4j.event.Level;
 public final class ApplyErrors {
 
     /** The status reason with which the API server reports a name that is already taken. */
-    static final String ALREADY_EXISTS = "AlreadyExists";
+    static final String ALREADY_EXISTS_REASON = "AlreadyExists";
 
     private static final Logger log = LoggerFactory.getLogger(ApplyErrors.class);
-    private static final int LONGEST = 500;
+    private static final int MAX_MESSAGE_CHARS = 500;
     /** Maximum number of collected messages. A lock can have many pods, and the same policy may reject each of them. */
-    private static final int MOST = 5;
+    private static final int MAX_MESSAGES = 5;
 
     /**
      * Status codes of transient failures: the API server did not respond (-1), or was overloaded. Code 500 is not
      * included, because it can also mean that another admission webhook fails, which may persist.
      */
-    private static final Set<Integer> PASSING = Set.of(-1, 408, 429, 502, 503, 504);
+    private static final Set<Integer> TRANSIENT_STATUS_CODES = Set.of(-1, 408, 429, 502, 503, 504);
 
-    private static final String TAKEN =
+    private static final String NAME_TAKEN_MESSAGE =
             "another object has this name, and Holdfast did not create it; delete it, or choose another name: ";
 
     private final List<String> messages = new ArrayList<>(0);
-    private boolean lacksAdoptionRight;
+    private boolean lacksAdoptionPermission;
 
     /**
      * Applies an object that the rest of the reconciliation does not need, and records a failure instead of throwing.
      */
-    public void collect(String kind, Runnable reconciliation) {
+    public void applyOptional(String kind, Runnable operation) {
         try {
-            reconciliation.run();
+            operation.run();
         } catch (KubernetesClientException e) {
-            refused(kind, e);
+            recordRefusal(kind, e);
         } catch (IllegalArgumentException e) {
-            invalid(kind, e);
+            recordInvalidSpec(kind, e);
         }
     }
 
@@ -53,51 +53,51 @@ public final class ApplyErrors {
      * @throws KubernetesClientException on a transient failure. The reconciliation is then retried, and the status
      *     stays unchanged
      */
-    public <T> Optional<T> attempt(String kind, Supplier<T> reconciliation) {
+    public <T> Optional<T> applyRequired(String kind, Supplier<T> operation) {
         try {
-            return Optional.of(reconciliation.get());
+            return Optional.of(operation.get());
         } catch (KubernetesClientException e) {
-            if (PASSING.contains(e.getCode())) {
+            if (TRANSIENT_STATUS_CODES.contains(e.getCode())) {
                 throw e;
             }
-            refused(kind, e);
+            recordRefusal(kind, e);
         } catch (IllegalArgumentException e) {
-            invalid(kind, e);
+            recordInvalidSpec(kind, e);
         }
         return Optional.empty();
     }
 
     /**
-     * Like {@link #attempt}, for an operation without a result.
+     * Like {@link #applyRequired}, for an operation without a result.
      *
      * @throws KubernetesClientException on a transient failure
      */
-    public void applyOrThrow(String kind, Runnable reconciliation) {
-        attempt(kind, () -> {
-            reconciliation.run();
+    public void runRequired(String kind, Runnable operation) {
+        applyRequired(kind, () -> {
+            operation.run();
             return true;
         });
     }
 
     /** Records a rejection that the API server returned to another controller, such as that of a StatefulSet's pod. */
-    public void addRefusal(String kind, String said) {
-        add(kind + " refused: " + said);
+    public void addRefusal(String kind, String serverMessage) {
+        add(kind + " refused: " + serverMessage);
     }
 
-    private void refused(String kind, KubernetesClientException e) {
-        String said = e.getStatus() == null ? e.getMessage() : e.getStatus().getMessage();
+    private void recordRefusal(String kind, KubernetesClientException e) {
+        String serverMessage = e.getStatus() == null ? e.getMessage() : e.getStatus().getMessage();
         // Check the reason, because code 409 is also returned if one of the operator's own objects has changed since it
         // was cached.
         boolean isTaken =
-                e.getStatus() != null && ALREADY_EXISTS.equals(e.getStatus().getReason());
-        lacksAdoptionRight |= AdoptionRight.isMissingIn(String.valueOf(said));
+                e.getStatus() != null && ALREADY_EXISTS_REASON.equals(e.getStatus().getReason());
+        lacksAdoptionPermission |= AdoptionPermission.isReportedMissing(String.valueOf(serverMessage));
         String message = kind
-                + (PASSING.contains(e.getCode())
+                + (TRANSIENT_STATUS_CODES.contains(e.getCode())
                         ? " not written, because the API server is busy or does not respond: "
                         : " refused: ")
-                + (isTaken ? TAKEN : "")
-                + said;
-        log.atLevel(Deletions.isNamespaceTerminating(e) ? Level.DEBUG : Level.WARN)
+                + (isTaken ? NAME_TAKEN_MESSAGE : "")
+                + serverMessage;
+        log.atLevel(DeletionErrors.isNamespaceTerminating(e) ? Level.DEBUG : Level.WARN)
                 .addKeyValue("kind", kind)
                 .addKeyValue("status", e.getCode())
                 .log(message);
@@ -105,15 +105,15 @@ public final class ApplyErrors {
     }
 
     /** Records an invalid value in a spec that the CRD's schema accepted. */
-    private void invalid(String kind, IllegalArgumentException e) {
+    private void recordInvalidSpec(String kind, IllegalArgumentException e) {
         String message = kind + " cannot be created: " + e.getMessage();
         log.atWarn().addKeyValue("kind", kind).log(message);
         add(message);
     }
 
     private void add(String message) {
-        if (messages.size() < MOST) {
-            messages.add(message.length() > LONGEST ? message.substring(0, LONGEST) + '…' : message);
+        if (messages.size() < MAX_MESSAGES) {
+            messages.add(message.length() > MAX_MESSAGE_CHARS ? message.substring(0, MAX_MESSAGE_CHARS) + '…' : message);
         }
     }
 
@@ -122,12 +122,12 @@ public final class ApplyErrors {
     }
 
     /** Returns all messages, joined into one line. */
-    public String text() {
+    public String joinedMessages() {
         return String.join("; ", messages);
     }
 
     /** Returns all messages, followed by the command that grants the adoption permission if that was missing. */
-    public String text(Supplier<AdoptionRight> right) {
-        return lacksAdoptionRight ? text() + "; " + right.get().advice() : text();
+    public String joinedMessages(Supplier<AdoptionPermission> right) {
+        return lacksAdoptionPermission ? joinedMessages() + "; " + right.get().grantInstructions() : joinedMessages();
     }
 }

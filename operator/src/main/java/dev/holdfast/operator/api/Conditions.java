@@ -11,13 +11,13 @@ import java.util.Optional;
 /** Builds the next status conditions of a resource. A condition keeps its transition time unless its status changes. */
 public final class Conditions {
 
-    private final List<Condition> before;
+    private final List<Condition> previousConditions;
     private final long generation;
     private final Clock wallClock;
-    private final List<Condition> after = new ArrayList<>();
+    private final List<Condition> newConditions = new ArrayList<>();
 
-    public Conditions(List<Condition> before, long generation, Clock wallClock) {
-        this.before = before;
+    public Conditions(List<Condition> previousConditions, long generation, Clock wallClock) {
+        this.previousConditions = previousConditions;
         this.generation = generation;
         this.wallClock = wallClock;
     }
@@ -32,12 +32,12 @@ public final class Conditions {
     }
 
     private Conditions add(String type, String value, String reason, String message) {
-        String since = find(before, type)
+        String since = find(previousConditions, type)
                 .filter(condition -> condition.getStatus().equals(value))
                 .map(Condition::getLastTransitionTime)
                 .orElseGet(() ->
                         wallClock.instant().truncatedTo(ChronoUnit.SECONDS).toString());
-        after.add(new ConditionBuilder()
+        newConditions.add(new ConditionBuilder()
                 .withType(type)
                 .withStatus(value)
                 .withReason(reason)
@@ -49,7 +49,7 @@ public final class Conditions {
     }
 
     public List<Condition> list() {
-        return List.copyOf(after);
+        return List.copyOf(newConditions);
     }
 
     public static Optional<Condition> find(List<Condition> conditions, String type) {

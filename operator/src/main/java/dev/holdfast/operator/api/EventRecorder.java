@@ -19,8 +19,8 @@ import org.slf4j.LoggerFactory;
  */
 public final class EventRecorder {
 
-    private static final int UID_DIGITS = 8;
-    private static final int ANNOUNCED = 409;
+    private static final int UID_PREFIX_LENGTH = 8;
+    private static final int HTTP_CONFLICT = 409;
 
     private final Logger log = LoggerFactory.getLogger(EventRecorder.class);
     private final KubernetesClient client;
@@ -34,27 +34,27 @@ public final class EventRecorder {
     /**
      * Records an Event of type Normal, for an expected transition.
      *
-     * @param occasion distinguishes this transition from others with the same reason; letters, digits and '-'
+     * @param deduplicationKey distinguishes this transition from others with the same reason; letters, digits and '-'
      */
-    public void normal(HasMetadata about, String reason, String occasion, String message) {
-        announce(about, null, "Normal", reason, occasion, message);
+    public void normal(HasMetadata involvedObject, String reason, String deduplicationKey, String message) {
+        createEvent(involvedObject, null, "Normal", reason, deduplicationKey, message);
     }
 
     /**
      * Records an Event of type Warning, for a transition that needs attention.
      *
-     * @param occasion distinguishes this transition from others with the same reason; letters, digits and '-'
+     * @param deduplicationKey distinguishes this transition from others with the same reason; letters, digits and '-'
      */
-    public void warning(HasMetadata about, String reason, String occasion, String message) {
-        announce(about, null, "Warning", reason, occasion, message);
+    public void warning(HasMetadata involvedObject, String reason, String deduplicationKey, String message) {
+        createEvent(involvedObject, null, "Warning", reason, deduplicationKey, message);
     }
 
     /**
      * Records a Warning Event with a second object in its {@code related} field, so that programs need not parse the
      * message to find that object.
      */
-    public void warning(HasMetadata about, HasMetadata related, String reason, String occasion, String message) {
-        announce(about, reference(related), "Warning", reason, occasion, message);
+    public void warning(HasMetadata involvedObject, HasMetadata related, String reason, String deduplicationKey, String message) {
+        createEvent(involvedObject, reference(related), "Warning", reason, deduplicationKey, message);
     }
 
     private static ObjectReference reference(HasMetadata object) {
@@ -67,27 +67,27 @@ public final class EventRecorder {
                 .build();
     }
 
-    private void announce(
-            HasMetadata about,
+    private void createEvent(
+            HasMetadata involvedObject,
             @Nullable ObjectReference related,
             String type,
             String reason,
-            String occasion,
+            String deduplicationKey,
             String message) {
-        String name = about.getMetadata().getName()
+        String name = involvedObject.getMetadata().getName()
                 + '.'
-                + about.getMetadata().getUid().substring(0, UID_DIGITS)
+                + involvedObject.getMetadata().getUid().substring(0, UID_PREFIX_LENGTH)
                 + '.'
                 + reason.toLowerCase(Locale.ROOT)
-                + (occasion.isEmpty() ? "" : '-' + occasion);
+                + (deduplicationKey.isEmpty() ? "" : '-' + deduplicationKey);
         String now = wallClock.instant().truncatedTo(ChronoUnit.SECONDS).toString();
         try {
             client.resource(new EventBuilder()
                             .withNewMetadata()
                             .withName(name)
-                            .withNamespace(about.getMetadata().getNamespace())
+                            .withNamespace(involvedObject.getMetadata().getNamespace())
                             .endMetadata()
-                            .withInvolvedObject(reference(about))
+                            .withInvolvedObject(reference(involvedObject))
                             .withRelated(related)
                             .withType(type)
                             .withReason(reason)
@@ -101,13 +101,13 @@ public final class EventRecorder {
                             .build())
                     .create();
             log.atInfo()
-                    .addKeyValue("kind", about.getKind())
-                    .addKeyValue("namespace", about.getMetadata().getNamespace())
-                    .addKeyValue("name", about.getMetadata().getName())
+                    .addKeyValue("kind", involvedObject.getKind())
+                    .addKeyValue("namespace", involvedObject.getMetadata().getNamespace())
+                    .addKeyValue("name", involvedObject.getMetadata().getName())
                     .addKeyValue("reason", reason)
                     .log(message);
         } catch (KubernetesClientException e) {
-            if (e.getCode() == ANNOUNCED || Deletions.isNamespaceTerminating(e)) {
+            if (e.getCode() == HTTP_CONFLICT || DeletionErrors.isNamespaceTerminating(e)) {
                 return;
             }
             log.atWarn()

@@ -32,12 +32,12 @@ public final class Json {
     }
 
     /** Serializes maps, lists, records and Kubernetes objects as one line of JSON. Byte arrays become Base64. */
-    public static String text(Object value) {
+    public static String serialize(Object value) {
         return write(MAPPER.writer(), value);
     }
 
     /** Serializes a value as pretty-printed JSON, with one line per field. */
-    public static String indented(Object value) {
+    public static String serializePretty(Object value) {
         return write(MAPPER.writerWithDefaultPrettyPrinter(), value);
     }
 
@@ -50,7 +50,7 @@ public final class Json {
     }
 
     /** Parses a JSON object into a map. Returns an empty map if the text is not a JSON object. */
-    public static Map<?, ?> fieldsOf(String text) {
+    public static Map<?, ?> parseObject(String text) {
         try {
             return MAPPER.readValue(text, Object.class) instanceof Map<?, ?> fields ? fields : Map.of();
         } catch (JsonProcessingException _) {

@@ -13,24 +13,24 @@ import java.util.function.LongSupplier;
 public final class LeaseExpiryWait {
 
     /** Factor by which a wait exceeds the lease, because clocks may drift by up to 5 %. */
-    private static final double MARGIN = 1.06;
+    private static final double CLOCK_DRIFT_FACTOR = 1.06;
 
     /**
      * A wait that is not checked for this long is evicted, because its resource was probably deleted. If the resource
      * still exists, its wait merely restarts.
      */
-    private static final Duration FORGET_AFTER = Duration.ofHours(1);
+    private static final Duration IDLE_ENTRY_TTL = Duration.ofHours(1);
 
     private final LongSupplier nanoClock;
-    private final LongSupplier outages;
+    private final LongSupplier cacheOutageCount;
     private final Map<String, Wait> waits = new ConcurrentHashMap<>();
 
     /**
      * The state of one wait. Times are monotonic nanoseconds.
      *
-     * @param since when the last holder was gone; empty while a holder may still exist
+     * @param startedAtNanos when the last holder was gone; empty while a holder may still exist
      */
-    private record Wait(OptionalLong since, long checkedAt, long outages) {}
+    private record Wait(OptionalLong startedAtNanos, long lastCheckedNanos, long cacheOutageCount) {}
 
     /** @param nanoClock monotonic, in nanoseconds */
     public LeaseExpiryWait(LongSupplier nanoClock) {
@@ -40,41 +40,41 @@ public final class LeaseExpiryWait {
     /**
      * Creates waits that restart after each outage of a cache.
      *
-     * @param outages counts the outages of the cache that shows the holders. A holder may have come and gone unseen
+     * @param cacheOutageCount counts the outages of the cache that shows the holders. A holder may have come and gone unseen
      *     during one
      */
-    public LeaseExpiryWait(LongSupplier nanoClock, LongSupplier outages) {
+    public LeaseExpiryWait(LongSupplier nanoClock, LongSupplier cacheOutageCount) {
         this.nanoClock = nanoClock;
-        this.outages = outages;
+        this.cacheOutageCount = cacheOutageCount;
     }
 
-    /** Resets the wait, because a holder may still renew its lease. It starts again at the next {@link #isOver}. */
-    public void postpone(String key) {
-        waits.put(key, new Wait(OptionalLong.empty(), nanoClock.getAsLong(), outages.getAsLong()));
+    /** Resets the wait, because a holder may still renew its lease. It starts again at the next {@link #hasElapsed}. */
+    public void reset(String key) {
+        waits.put(key, new Wait(OptionalLong.empty(), nanoClock.getAsLong(), cacheOutageCount.getAsLong()));
     }
 
     /**
      * Whether all leases have expired. Call it only while no holder can renew a lease. The first call starts the wait,
-     * and the result then stays true until {@link #end}, unless the wait is reset.
+     * and the result then stays true until {@link #remove}, unless the wait is reset.
      */
-    public boolean isOver(String key, Duration longestLease) {
+    public boolean hasElapsed(String key, Duration maxLeaseDuration) {
         long now = nanoClock.getAsLong();
         Wait before = waits.get(key);
-        long outagesNow = outages.getAsLong();
-        long since = before == null || before.outages != outagesNow ? now : before.since.orElse(now);
-        waits.put(key, new Wait(OptionalLong.of(since), now, outagesNow));
-        return now - since >= (long) (longestLease.toNanos() * MARGIN);
+        long outagesNow = cacheOutageCount.getAsLong();
+        long startedAtNanos = before == null || before.cacheOutageCount != outagesNow ? now : before.startedAtNanos.orElse(now);
+        waits.put(key, new Wait(OptionalLong.of(startedAtNanos), now, outagesNow));
+        return now - startedAtNanos >= (long) (maxLeaseDuration.toNanos() * CLOCK_DRIFT_FACTOR);
     }
 
     /** Whether a wait exists for this key, even one that was reset or has elapsed. */
-    public boolean has(String key) {
+    public boolean contains(String key) {
         return waits.containsKey(key);
     }
 
     /** Removes the wait for this key, if there is one, and evicts the waits of deleted resources. */
-    public void end(String key) {
+    public void remove(String key) {
         long now = nanoClock.getAsLong();
         waits.remove(key);
-        waits.values().removeIf(wait -> now - wait.checkedAt > FORGET_AFTER.toNanos());
+        waits.values().removeIf(wait -> now - wait.lastCheckedNanos > IDLE_ENTRY_TTL.toNanos());
     }
 }

@@ -49,25 +49,25 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
     public static final long PAGE_SIZE = 20;
 
     /** Capacity of the cache of last applied states. An evicted object is applied once more, which is harmless. */
-    private static final int MOST_REMEMBERED = 2048;
+    private static final int MAX_LAST_APPLIED_ENTRIES = 2048;
 
-    private final BiPredicate<P, R> isKnown;
-    private final BiConsumer<P, R> beforeCreation;
+    private final BiPredicate<P, R> isKnownToThisVersion;
+    private final BiConsumer<P, R> creationValidator;
 
     /** The last applied state of each object that is too large to compare, by uid. The oldest entry is first. */
-    private final LinkedHashMap<String, Applied> applied = new LinkedHashMap<>();
+    private final LinkedHashMap<String, AppliedState> lastAppliedByUid = new LinkedHashMap<>();
 
     /**
      * Identifies what was last applied to an object.
      *
-     * @param version the object's resourceVersion after the apply
-     * @param wanted a digest of the desired state that was applied
+     * @param resourceVersion the object's resourceVersion after the apply
+     * @param desiredDigest a digest of the desired state that was applied
      */
-    private record Applied(String version, UUID wanted) {
+    private record AppliedState(String resourceVersion, UUID desiredDigest) {
 
-        static Applied of(HasMetadata found, HasMetadata wanted, Context<?> context) {
+        static AppliedState of(HasMetadata found, HasMetadata wanted, Context<?> context) {
             String json = context.getClient().getKubernetesSerialization().asJson(wanted);
-            return new Applied(found.getMetadata().getResourceVersion(), UUID.nameUUIDFromBytes(json.getBytes(UTF_8)));
+            return new AppliedState(found.getMetadata().getResourceVersion(), UUID.nameUUIDFromBytes(json.getBytes(UTF_8)));
         }
     }
 
@@ -79,21 +79,21 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
     /**
      * Creates a manager that also deletes objects that are no longer desired.
      *
-     * @param isKnown whether this version of the operator creates such an object, and so may delete it
+     * @param isKnownToThisVersion whether this version of the operator creates such an object, and so may delete it
      */
-    public ManagedResources(Class<R> kind, BiPredicate<P, R> isKnown) {
-        this(kind, isKnown, (_, _) -> {});
+    public ManagedResources(Class<R> kind, BiPredicate<P, R> isKnownToThisVersion) {
+        this(kind, isKnownToThisVersion, (_, _) -> {});
     }
 
     /**
      * Creates a manager that also validates each object before it creates it.
      *
-     * @param beforeCreation throws an {@link IllegalArgumentException} if the object must not be created
+     * @param creationValidator throws an {@link IllegalArgumentException} if the object must not be created
      */
-    public ManagedResources(Class<R> kind, BiPredicate<P, R> isKnown, BiConsumer<P, R> beforeCreation) {
+    public ManagedResources(Class<R> kind, BiPredicate<P, R> isKnownToThisVersion, BiConsumer<P, R> creationValidator) {
         super(kind, kind.getSimpleName());
-        this.isKnown = isKnown;
-        this.beforeCreation = beforeCreation;
+        this.isKnownToThisVersion = isKnownToThisVersion;
+        this.creationValidator = creationValidator;
         configureWith(new KubernetesDependentResourceConfigBuilder<R>()
                 // Never take over an object that the operator did not create.
                 .withCreateResourceOnlyIfNotExistingWithSSA(true)
@@ -112,14 +112,14 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
         SecondaryToPrimaryMapper<R> byOwner =
                 getSecondaryToPrimaryMapper(context).orElseThrow();
         String kind =
-                context.getPrimaryResourceClass() == DistributedLock.class ? Labels.OF_A_LOCK : Labels.OF_A_NODE_SET;
-        return new TidyEventSource<>(
+                context.getPrimaryResourceClass() == DistributedLock.class ? Labels.LOCK_APP_NAME : Labels.NODE_SET_APP_NAME;
+        return new OwnerAwareEventSource<>(
                 informerConfigurationBuilder(context)
                         .withName(name())
-                        .withLabelSelector(Labels.SELECTOR)
+                        .withLabelSelector(Labels.MANAGED_BY_SELECTOR)
                         .withInformerListLimit(PAGE_SIZE)
                         .withSecondaryToPrimaryMapper((R found) -> Orphans.isOrphan(found)
-                                ? Orphans.namedOwner(found, kind)
+                                ? Orphans.ownerFromLabels(found, kind)
                                 : byOwner.toPrimaryResourceIDs(found))
                         .build(),
                 context);
@@ -134,26 +134,26 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
         if (Orphans.isOrphan(found)) {
             return Result.computed(false, wanted);
         }
-        if (!Trimmed.isIncomplete(found)) {
+        if (!TrimAnnotations.isTruncated(found)) {
             return super.match(found, wanted, owner, context);
         }
         addReferenceHandlingMetadata(wanted, owner);
-        Applied now = Applied.of(found, wanted, context);
-        synchronized (applied) {
-            return Result.computed(now.equals(applied.get(found.getMetadata().getUid())), wanted);
+        AppliedState current = AppliedState.of(found, wanted, context);
+        synchronized (lastAppliedByUid) {
+            return Result.computed(current.equals(lastAppliedByUid.get(found.getMetadata().getUid())), wanted);
         }
     }
 
     @Override
     public R create(R wanted, P owner, Context<P> context) {
-        beforeCreation.accept(owner, wanted);
+        creationValidator.accept(owner, wanted);
         try {
             return super.create(wanted, owner, context);
         } catch (KubernetesClientException e) {
             // Report the conflict as AlreadyExists. The SDK creates an object by applying it with a resourceVersion
             // that no object has, so the API server reports a taken name as if it were a concurrent modification.
             if (e.getCode() == HTTP_CONFLICT && e.getStatus() != null) {
-                e.getStatus().setReason(ApplyErrors.ALREADY_EXISTS);
+                e.getStatus().setReason(ApplyErrors.ALREADY_EXISTS_REASON);
             }
             throw e;
         }
@@ -163,7 +163,7 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
     public R update(R found, R wanted, P owner, Context<P> context) {
         // The SDK updates a Secret by replacing it, which needs its full metadata. It applies all other kinds.
         R whole = found instanceof Secret secret
-                ? resourceType().cast(SecretView.forUpdate(context.getClient(), secret))
+                ? resourceType().cast(SecretView.withFullMetadata(context.getClient(), secret))
                 : found;
         if (found instanceof Secret present) {
             if (Orphans.isOrphan(found)) {
@@ -176,15 +176,15 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
                 }
             }
         } else if (!found.hasOwnerReferenceFor(owner)) {
-            prepareTakeBack(found, wanted, context);
+            prepareAdoption(found, wanted, context);
         }
         R updated = super.update(whole, wanted, owner, context);
-        if (Trimmed.isIncomplete(updated)) {
-            Applied now = Applied.of(updated, wanted, context);
-            synchronized (applied) {
-                applied.putLast(updated.getMetadata().getUid(), now);
-                if (applied.size() > MOST_REMEMBERED) {
-                    applied.pollFirstEntry();
+        if (TrimAnnotations.isTruncated(updated)) {
+            AppliedState current = AppliedState.of(updated, wanted, context);
+            synchronized (lastAppliedByUid) {
+                lastAppliedByUid.putLast(updated.getMetadata().getUid(), current);
+                if (lastAppliedByUid.size() > MAX_LAST_APPLIED_ENTRIES) {
+                    lastAppliedByUid.pollFirstEntry();
                 }
             }
         }
@@ -195,11 +195,11 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
      * Prepares the adoption of an object. Takes over its managed fields if necessary, and pins the resourceVersion, so
      * that the apply fails if somebody else has claimed the object since it was cached.
      */
-    private void prepareTakeBack(R found, R wanted, Context<P> context) {
+    private void prepareAdoption(R found, R wanted, Context<P> context) {
         // The cache keeps only the operator's own managedFields entry, so an empty list means that it manages no field
         // yet.
         R taken = found.getMetadata().getManagedFields().isEmpty()
-                ? Orphans.takeFields(
+                ? Orphans.takeOverManagedFields(
                         context.getClient(),
                         found,
                         context.getControllerConfiguration().fieldManager())
@@ -224,7 +224,7 @@ public final class ManagedResources<R extends HasMetadata, P extends HasMetadata
 
     private boolean isManaged(P owner, R found, @Nullable R wanted) {
         if (wanted == null) {
-            return isKnown.test(owner, found);
+            return isKnownToThisVersion.test(owner, found);
         }
         // Do not adopt while the owner is being deleted, because the garbage collector then orphans objects on purpose.
         return !Orphans.isOrphan(found) || (!owner.isMarkedForDeletion() && Orphans.hasLabelsOf(found, wanted));

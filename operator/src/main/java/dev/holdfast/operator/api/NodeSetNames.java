@@ -13,77 +13,77 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /** Derives the names of a node set's Kubernetes objects, and the addresses of its Redis nodes. */
-public record NodeSetNames(String set, String namespace) {
+public record NodeSetNames(String setName, String namespace) {
 
-    public static final int PORT = 6379;
+    public static final int REDIS_PORT = 6379;
 
     public static NodeSetNames of(RedisNodeSet set) {
         return new NodeSetNames(set.getMetadata().getName(), set.getMetadata().getNamespace());
     }
 
     /** Returns the name of the StatefulSet and the headless Service of the Redis node with this index. */
-    public String node(int slot) {
-        return "holdfast-" + set + '-' + slot;
+    public String nodeName(int nodeIndex) {
+        return "holdfast-" + setName + '-' + nodeIndex;
     }
 
     /** Returns the name of the only pod of a Redis node's StatefulSet. */
-    public static String pod(String node) {
+    public static String podName(String node) {
         return node + "-0";
     }
 
     /** Returns the name of the PersistentVolumeClaim of a Redis node with storage. */
-    public static String claim(String node) {
-        return "data-" + pod(node);
+    public static String volumeClaimName(String node) {
+        return "data-" + podName(node);
     }
 
     /**
      * Whether the StatefulSet of this name runs one of the set's Redis nodes. A newer version may have added others.
      */
-    public static boolean isNode(RedisNodeSet nodeSet, String name) {
+    public static boolean isNodeStatefulSet(RedisNodeSet nodeSet, String name) {
         return IntStream.range(0, nodeSet.getSpec().nodes())
-                .mapToObj(of(nodeSet)::node)
+                .mapToObj(of(nodeSet)::nodeName)
                 .anyMatch(name::equals);
     }
 
     /** Returns the host and port at which sidecars reach the Redis node with this index. */
-    public String address(int slot) {
-        return node(slot) + '.' + namespace + ".svc:" + PORT;
+    public String address(int nodeIndex) {
+        return nodeName(nodeIndex) + '.' + namespace + ".svc:" + REDIS_PORT;
     }
 
     /** Returns the name of the Secret with the credentials of the sidecars. */
-    public String credentials() {
-        return PodContract.credentialsSecret(set);
+    public String credentialsSecretName() {
+        return PodContract.credentialsSecret(setName);
     }
 
     /** Returns the name of the Secret with the files that the Redis nodes read at startup. */
-    public String nodeFiles() {
-        return "holdfast-" + set + "-nodes";
+    public String nodeFilesSecretName() {
+        return "holdfast-" + setName + "-nodes";
     }
 
-    /** Returns the name of the backup copy of the Secret {@link #nodeFiles}, from which the operator restores it. */
-    public String backup() {
-        return "holdfast-" + set + "-backup";
+    /** Returns the name of the backup copy of the Secret {@link #nodeFilesSecretName}, from which the operator restores it. */
+    public String backupSecretName() {
+        return "holdfast-" + setName + "-backup";
     }
 
     /** Returns the name of the Secret with the CA and the Redis nodes' certificate. */
-    public String certificates() {
-        return "holdfast-" + set + "-tls";
+    public String tlsSecretName() {
+        return "holdfast-" + setName + "-tls";
     }
 
     /**
      * Returns the DNS names for the Redis nodes' certificate. Sidecars use the names of the Services, and each node
      * itself uses localhost.
      */
-    public List<String> certified(int nodes) {
+    public List<String> certificateDnsNames(int nodeCount) {
         return Stream.concat(
-                        IntStream.range(0, nodes).mapToObj(slot -> node(slot) + '.' + namespace + ".svc"),
+                        IntStream.range(0, nodeCount).mapToObj(nodeIndex -> nodeName(nodeIndex) + '.' + namespace + ".svc"),
                         Stream.of("localhost"))
                 .toList();
     }
 
     /** Returns the name of the objects that cover all Redis nodes: the PodDisruptionBudget and the NetworkPolicy. */
-    public String all() {
-        return "holdfast-" + set;
+    public String setWideObjectName() {
+        return "holdfast-" + setName;
     }
 
     /** Whether a set's Redis nodes use TLS. */
@@ -93,7 +93,7 @@ public record NodeSetNames(String set, String namespace) {
     }
 
     /** Returns the names of the Kubernetes clusters that share a set; empty if only one cluster uses it. */
-    public static List<String> clusters(RedisNodeSet nodeSet) {
+    public static List<String> sharingClusters(RedisNodeSet nodeSet) {
         External external = nodeSet.getSpec().external();
         return external == null ? List.of() : external.clusters();
     }
@@ -104,9 +104,9 @@ public record NodeSetNames(String set, String namespace) {
      */
     public static String uid(RedisNodeSet nodeSet) {
         NodeSetNames names = of(nodeSet);
-        return clusters(nodeSet).isEmpty()
+        return sharingClusters(nodeSet).isEmpty()
                 ? nodeSet.getMetadata().getUid()
-                : "shared." + names.namespace + '.' + names.set;
+                : "shared." + names.namespace + '.' + names.setName;
     }
 
     /** Whether a set's Redis nodes keep all their data through a restart. */
@@ -121,23 +121,23 @@ public record NodeSetNames(String set, String namespace) {
         return Boolean.TRUE.equals(external.durable()) || (hasStorage && runsAll);
     }
 
-    /** Returns the entries of {@code external.nodes}, ordered by node index. */
+    /** Returns the entries of {@code external.nodeCount}, ordered by node index. */
     public static Map<String, NamedNode> namedNodes(RedisNodeSet nodeSet) {
         External external = nodeSet.getSpec().external();
         return external == null ? Map.of() : external.nodes();
     }
 
     /** Returns the name under which the status lists the Redis node with this index. */
-    public static String title(RedisNodeSet nodeSet, int place) {
+    public static String nodeDisplayName(RedisNodeSet nodeSet, int nodeIndex) {
         if (nodeSet.getSpec().external() == null) {
-            return of(nodeSet).node(place);
+            return of(nodeSet).nodeName(nodeIndex);
         }
-        return namedNodes(nodeSet).keySet().stream().skip(place).findFirst().orElseGet(() -> Integer.toString(place));
+        return namedNodes(nodeSet).keySet().stream().skip(nodeIndex).findFirst().orElseGet(() -> Integer.toString(nodeIndex));
     }
 
     /** Whether a cluster is a witness: it hosts one of the set's Redis nodes, but none of its locks. */
     public static boolean isWitness(RedisNodeSet nodeSet, String cluster) {
-        return namedNodes(nodeSet).containsKey(cluster) && !clusters(nodeSet).contains(cluster);
+        return namedNodes(nodeSet).containsKey(cluster) && !sharingClusters(nodeSet).contains(cluster);
     }
 
     /** Returns the addresses of a set's Redis nodes, ordered by node index. */
@@ -160,7 +160,7 @@ public record NodeSetNames(String set, String namespace) {
         if (nodeSet.getStatus() != null) {
             for (Node node : nodeSet.getStatus().nodes()) {
                 if (node.clusterIP() != null) {
-                    ips.put(node.address().replace(":" + PORT, ""), node.clusterIP());
+                    ips.put(node.address().replace(":" + REDIS_PORT, ""), node.clusterIP());
                 }
             }
         }
@@ -168,7 +168,7 @@ public record NodeSetNames(String set, String namespace) {
     }
 
     /** Returns how messages to users refer to the node set of this name. */
-    public static String inMessages(String name) {
+    public static String displayName(String name) {
         return name.equals(PodContract.CLUSTER_NODE_SET) ? "the cluster's Redis" : "RedisNodeSet \"" + name + '"';
     }
 }

@@ -32,12 +32,12 @@ public final class Orphans {
 
     /**
      * Returns the lock or node set that an orphan's labels name as its owner. Empty unless its label
-     * {@link Labels#NAME} equals {@code kind}.
+     * {@link Labels#NAME} equals {@code appName}.
      */
-    static Set<ResourceID> namedOwner(HasMetadata orphan, String kind) {
+    static Set<ResourceID> ownerFromLabels(HasMetadata orphan, String appName) {
         Map<String, String> labels = orphan.getMetadata().getLabels();
         String owner = labels.get(Labels.INSTANCE);
-        return owner != null && kind.equals(labels.get(Labels.NAME))
+        return owner != null && appName.equals(labels.get(Labels.NAME))
                 ? Set.of(new ResourceID(owner, orphan.getMetadata().getNamespace()))
                 : Set.of();
     }
@@ -53,7 +53,7 @@ public final class Orphans {
                 wanted instanceof StatefulSet node
                         ? node.getSpec().getSelector().getMatchLabels()
                         : wanted.getMetadata().getLabels());
-        labels.remove(Labels.NO_BACKUP);
+        labels.remove(Labels.EXCLUDE_FROM_BACKUP);
         return orphan.getMetadata().getLabels().entrySet().containsAll(labels.entrySet());
     }
 
@@ -63,7 +63,7 @@ public final class Orphans {
      *
      * @param found the cached object; the API server rejects the patch if the object has changed since
      */
-    static <R extends HasMetadata> R takeFields(KubernetesClient client, R found, String manager) {
+    static <R extends HasMetadata> R takeOverManagedFields(KubernetesClient client, R found, String manager) {
         Map<String, Object> fields = new HashMap<>();
         // Claim at least one field, because the API server drops an empty managedFields entry.
         fields.put("f:metadata", Map.of("f:labels", Map.of("f:" + Labels.MANAGED_BY, Map.of())));
@@ -91,6 +91,6 @@ public final class Orphans {
                 "managedFields", List.of(entry),
                 "ownerReferences", earlierOwners);
         return client.resource(found)
-                .patch(PatchContext.of(PatchType.STRATEGIC_MERGE), Json.text(object("metadata", metadata)));
+                .patch(PatchContext.of(PatchType.STRATEGIC_MERGE), Json.serialize(object("metadata", metadata)));
     }
 }

@@ -32,9 +32,9 @@ import java.util.TreeMap;
 public record SecretStore(
         KubernetesClient client, InformerEventSource<Secret, RedisNodeSet> cache, String operatorNamespace) {
 
-    private static final int CONFLICT = 409;
-    private static final int FORBIDDEN = 403;
-    private static final int SERVER_ERROR = 500;
+    private static final int HTTP_CONFLICT = 409;
+    private static final int HTTP_FORBIDDEN = 403;
+    private static final int HTTP_SERVER_ERROR = 500;
 
     /**
      * Returns a Secret from the cache, or else from the API server. Empty if it is missing or not created by the
@@ -42,17 +42,17 @@ public record SecretStore(
      */
     public Optional<Secret> find(String namespace, String name) {
         return cache.get(new ResourceID(name, namespace))
-                .filter(secret -> !Trimmed.isIncomplete(secret) || !namespace.equals(operatorNamespace))
-                .or(() -> read(namespace, name));
+                .filter(secret -> !TrimAnnotations.isTruncated(secret) || !namespace.equals(operatorNamespace))
+                .or(() -> readManaged(namespace, name));
     }
 
     /**
      * Reads a Secret from the API server, bypassing the cache. Empty if it is missing or not created by the operator.
      */
-    public Optional<Secret> read(String namespace, String name) {
-        return get(namespace, name, SecretView.CACHED)
+    public Optional<Secret> readManaged(String namespace, String name) {
+        return readAny(namespace, name, SecretView.CACHED)
                 .filter(secret ->
-                        Labels.HOLDFAST.equals(secret.getMetadata().getLabels().get(Labels.MANAGED_BY)));
+                        Labels.MANAGED_BY_VALUE.equals(secret.getMetadata().getLabels().get(Labels.MANAGED_BY)));
     }
 
     /**
@@ -61,7 +61,7 @@ public record SecretStore(
      *
      * @throws IllegalStateException on a server error. That is not a rejection, so it is not reported in any status
      */
-    public Optional<Secret> get(String namespace, String name, SecretView view) {
+    public Optional<Secret> readAny(String namespace, String name, SecretView view) {
         try {
             return view == SecretView.CACHED && namespace.equals(operatorNamespace)
                     ? Optional.ofNullable(client.secrets()
@@ -70,10 +70,10 @@ public record SecretStore(
                             .get())
                     : view.read(client, namespace, name);
         } catch (KubernetesClientException e) {
-            if (e.getCode() == FORBIDDEN) {
+            if (e.getCode() == HTTP_FORBIDDEN) {
                 return Optional.empty();
             }
-            if (e.getCode() >= SERVER_ERROR) {
+            if (e.getCode() >= HTTP_SERVER_ERROR) {
                 throw new IllegalStateException("Secret " + namespace + '/' + name + " cannot be read now", e);
             }
             throw e;
@@ -81,34 +81,34 @@ public record SecretStore(
     }
 
     /** Signals a write conflict: the Secret has changed since it was read. The next reconciliation reads it again. */
-    public static final class ChangedMeanwhile extends IllegalStateException {
+    public static final class SecretConflictException extends IllegalStateException {
         private static final long serialVersionUID = 1;
 
-        ChangedMeanwhile(String message, Throwable cause) {
+        SecretConflictException(String message, Throwable cause) {
             super(message, cause);
         }
     }
 
     /** The state of a namespace, which decides whether the operator can write Secrets there. */
-    public enum Place {
-        OPEN,
+    public enum NamespaceState {
+        ACTIVE,
         /** The operator no longer watches the namespace. Its pods may still run. */
         NOT_WATCHED,
         /** The namespace is being deleted. */
-        ENDING,
-        GONE
+        TERMINATING,
+        DELETED
     }
 
-    public Place place(String namespace) {
+    public NamespaceState namespaceState(String namespace) {
         try {
             Namespace found = client.namespaces().withName(namespace).get();
             if (found == null) {
-                return Place.GONE;
+                return NamespaceState.DELETED;
             }
-            return found.getMetadata().getDeletionTimestamp() == null ? Place.OPEN : Place.ENDING;
+            return found.getMetadata().getDeletionTimestamp() == null ? NamespaceState.ACTIVE : NamespaceState.TERMINATING;
         } catch (KubernetesClientException e) {
-            if (e.getCode() == FORBIDDEN) {
-                return Place.NOT_WATCHED;
+            if (e.getCode() == HTTP_FORBIDDEN) {
+                return NamespaceState.NOT_WATCHED;
             }
             throw e;
         }
@@ -127,10 +127,10 @@ public record SecretStore(
             return;
         }
         Secret found = before.get();
-        if (isAsWanted(found, wanted)) {
+        if (isUpToDate(found, wanted)) {
             return;
         }
-        Secret edited = new SecretBuilder(SecretView.forUpdate(client, found))
+        Secret edited = new SecretBuilder(SecretView.withFullMetadata(client, found))
                 .withData(wanted.getData())
                 .editMetadata()
                 .addToLabels(wanted.getMetadata().getLabels())
@@ -138,7 +138,7 @@ public record SecretStore(
                 .withOwnerReferences(wanted.getMetadata().getOwnerReferences())
                 .endMetadata()
                 .build();
-        if (hasSurplusInstance(found, wanted)) {
+        if (hasObsoleteInstanceLabel(found, wanted)) {
             edited.getMetadata().getLabels().remove(Labels.INSTANCE);
         }
         cache.handleRecentResourceUpdate(id, update(edited), found);
@@ -150,45 +150,45 @@ public record SecretStore(
                     .lockResourceVersion(edited.getMetadata().getResourceVersion())
                     .update();
         } catch (KubernetesClientException e) {
-            if (e.getCode() == CONFLICT) {
-                throw new ChangedMeanwhile("Secret " + edited.getMetadata().getName() + " has changed meanwhile", e);
+            if (e.getCode() == HTTP_CONFLICT) {
+                throw new SecretConflictException("Secret " + edited.getMetadata().getName() + " has changed meanwhile", e);
             }
             throw e;
         }
     }
 
-    private static boolean isAsWanted(Secret found, Secret wanted) {
-        return !Trimmed.isIncomplete(found)
+    private static boolean isUpToDate(Secret found, Secret wanted) {
+        return !TrimAnnotations.isTruncated(found)
                 && found.getData().equals(wanted.getData())
                 && found.getMetadata()
                         .getAnnotations()
                         .entrySet()
                         .containsAll(wanted.getMetadata().getAnnotations().entrySet())
                 && Labels.isExcludedFromBackups(found)
-                && owners(found).equals(owners(wanted))
-                && !hasSurplusInstance(found, wanted);
+                && ownerUids(found).equals(ownerUids(wanted))
+                && !hasObsoleteInstanceLabel(found, wanted);
     }
 
     /**
      * Whether the Secret has an instance label that must be removed. Older versions gave every Secret this label, with
      * the name of its set. A label with any other value was not set by the operator, and stays.
      */
-    private static boolean hasSurplusInstance(Secret found, Secret wanted) {
+    private static boolean hasObsoleteInstanceLabel(Secret found, Secret wanted) {
         Map<String, String> labels = wanted.getMetadata().getLabels();
         String instance = found.getMetadata().getLabels().get(Labels.INSTANCE);
         return !labels.containsKey(Labels.INSTANCE) && instance != null && instance.equals(labels.get(Labels.NODE_SET));
     }
 
-    private static List<String> owners(Secret secret) {
+    private static List<String> ownerUids(Secret secret) {
         return secret.getMetadata().getOwnerReferences().stream()
                 .map(OwnerReference::getUid)
                 .toList();
     }
 
     /** Returns a builder for a Secret of a node set, with these plain-text values as its data. */
-    public static SecretBuilder secret(String set, String namespace, String name, Map<String, String> texts) {
+    public static SecretBuilder secretBuilder(String set, String namespace, String name, Map<String, String> texts) {
         Map<String, String> data = new TreeMap<>();
-        texts.forEach((key, text) -> data.put(key, encode(text)));
+        texts.forEach((key, text) -> data.put(key, encodeBase64(text)));
         return new SecretBuilder()
                 .withNewMetadata()
                 .withName(name)
@@ -199,13 +199,13 @@ public record SecretStore(
     }
 
     /** Returns the decoded value of a key in a Secret, or an empty string if there is none. */
-    public static String value(Secret secret, String key) {
+    public static String decodedValue(Secret secret, String key) {
         String encoded = secret.getData().get(key);
         return encoded == null ? "" : new String(Base64.getDecoder().decode(encoded), UTF_8);
     }
 
     /** Encodes a text as Base64, for the data of a Secret. */
-    public static String encode(String text) {
+    public static String encodeBase64(String text) {
         return Base64.getEncoder().encodeToString(text.getBytes(UTF_8));
     }
 
@@ -213,7 +213,7 @@ public record SecretStore(
         return resource.getMetadata().getAnnotations().getOrDefault(name, "");
     }
 
-    public static Optional<Instant> instant(Secret secret, String annotation) {
+    public static Optional<Instant> instantAnnotation(Secret secret, String annotation) {
         try {
             return Optional.of(Instant.parse(annotation(secret, annotation)));
         } catch (DateTimeException _) {

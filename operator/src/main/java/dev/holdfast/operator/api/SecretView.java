@@ -22,10 +22,10 @@ public enum SecretView {
     METADATA;
 
     /** Size limit of a Secret's metadata, in approximate heap bytes. Kubernetes allows 256 KiB of annotations. */
-    public static final int LARGEST_METADATA = 320 << 10;
+    public static final int MAX_METADATA_BYTES = 320 << 10;
 
     /** Returns the query parameter that selects this view in the operator's HTTP client. The API server ignores it. */
-    public String parameter() {
+    public String queryParameter() {
         return "holdfastView=" + name();
     }
 
@@ -38,7 +38,7 @@ public enum SecretView {
     public Optional<Secret> read(KubernetesClient client, String namespace, String name) {
         // Encode the name to prevent path traversal, because users choose the name of external credentials.
         String path = "/api/v1/namespaces/" + namespace + "/secrets/" + URLEncoder.encode(name, UTF_8);
-        return Optional.ofNullable(client.raw(path + '?' + parameter()))
+        return Optional.ofNullable(client.raw(path + '?' + queryParameter()))
                 .map(json -> client.getKubernetesSerialization().unmarshal(json, Secret.class));
     }
 
@@ -49,12 +49,12 @@ public enum SecretView {
      *
      * @throws IllegalArgumentException if the metadata is too large; the message says what to do
      */
-    public static Secret forUpdate(KubernetesClient client, Secret cached) {
+    public static Secret withFullMetadata(KubernetesClient client, Secret cached) {
         ObjectMeta known = cached.getMetadata();
         Optional<Secret> whole = METADATA.read(client, known.getNamespace(), known.getName());
-        if (whole.filter(Trimmed::isIncomplete).isPresent()) {
+        if (whole.filter(TrimAnnotations::isTruncated).isPresent()) {
             throw new IllegalArgumentException("the labels, annotations, owners and finalizers of " + known.getName()
-                    + " are larger than " + (LARGEST_METADATA >> 10) + " KiB; remove some");
+                    + " are larger than " + (MAX_METADATA_BYTES >> 10) + " KiB; remove some");
         }
         // If the Secret was deleted, keep the cached metadata. The API server then rejects the update.
         return new SecretBuilder(cached)

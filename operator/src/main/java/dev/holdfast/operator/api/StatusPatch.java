@@ -18,20 +18,20 @@ public final class StatusPatch {
     private StatusPatch() {}
 
     /** Replaces the status, even if another one was written after the resource was read. */
-    public static void write(KubernetesClient client, HasMetadata read, Object status) {
-        patch(client, read, List.of(add("/status", status)));
+    public static void write(KubernetesClient client, HasMetadata resource, Object status) {
+        patch(client, resource, List.of(addOperation("/status", status)));
     }
 
     /**
      * Replaces the status with optimistic locking: the API server returns 409 if the resource has changed since the
      * read.
      */
-    public static void writeIfUnchanged(KubernetesClient client, HasMetadata read, Object status) {
-        String version = read.getMetadata().getResourceVersion();
-        patch(client, read, List.of(add("/metadata/resourceVersion", version), add("/status", status)));
+    public static void writeIfUnchanged(KubernetesClient client, HasMetadata resource, Object status) {
+        String version = resource.getMetadata().getResourceVersion();
+        patch(client, resource, List.of(addOperation("/metadata/resourceVersion", version), addOperation("/status", status)));
     }
 
-    private static void patch(KubernetesClient client, HasMetadata read, List<Object> additions) {
+    private static void patch(KubernetesClient client, HasMetadata resource, List<Object> additions) {
         List<Object> operations = new ArrayList<>();
         operations.add(object(
                 "op",
@@ -39,14 +39,14 @@ public final class StatusPatch {
                 "path",
                 "/metadata/uid",
                 "value",
-                read.getMetadata().getUid()));
+                resource.getMetadata().getUid()));
         operations.addAll(additions);
         // Use the client's serializer, which is configured for the operator's resources.
         String patch = client.getKubernetesSerialization().asJson(operations);
-        client.resource(read).subresource("status").patch(PatchContext.of(PatchType.JSON), patch);
+        client.resource(resource).subresource("status").patch(PatchContext.of(PatchType.JSON), patch);
     }
 
-    private static Object add(String path, Object value) {
+    private static Object addOperation(String path, Object value) {
         return object("op", "add", "path", path, "value", value);
     }
 }

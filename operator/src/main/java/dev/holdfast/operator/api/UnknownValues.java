@@ -34,58 +34,58 @@ import org.jspecify.annotations.Nullable;
  */
 public final class UnknownValues {
 
-    public static final String ANNOTATION = "holdfast.dev/unknown-value";
-    private static final Set<Class<?>> KINDS = Set.of(DistributedLock.class, RedisNodeSet.class);
-    private static final String SPEC = "/spec/";
-    private static final int SHOWN = 100;
+    public static final String UNKNOWN_VALUE_ANNOTATION = "holdfast.dev/unknown-value";
+    private static final Set<Class<?>> CUSTOM_RESOURCE_CLASSES = Set.of(DistributedLock.class, RedisNodeSet.class);
+    private static final String SPEC_PATH_SEGMENT = "/spec/";
+    private static final int MAX_SHOWN_VALUE_CHARS = 100;
 
     private UnknownValues() {}
 
     /**
      * Returns a message that names the unknown value in a resource's spec, and says what to do. Empty if there is none.
      */
-    public static Optional<String> in(HasMetadata resource) {
+    public static Optional<String> describeUnknownValue(HasMetadata resource) {
         return Optional.ofNullable(resource.getMetadata().getAnnotations())
-                .map(annotations -> annotations.get(ANNOTATION))
+                .map(annotations -> annotations.get(UNKNOWN_VALUE_ANNOTATION))
                 .map(value -> "this version of the operator does not know " + value
                         + "; upgrade the operator, or change the value");
     }
 
-    public static Module module() {
+    public static Module jacksonModule() {
         return new SimpleModule("unknown-values").setDeserializerModifier(new BeanDeserializerModifier() {
             @Override
             public JsonDeserializer<?> modifyDeserializer(
                     DeserializationConfig config, BeanDescription description, JsonDeserializer<?> deserializer) {
-                return KINDS.contains(description.getBeanClass()) ? new Marking(deserializer) : deserializer;
+                return CUSTOM_RESOURCE_CLASSES.contains(description.getBeanClass()) ? new AnnotatingDeserializer(deserializer) : deserializer;
             }
         });
     }
 
     /** Deserializes a resource, and annotates it with the first unknown value in its spec, if there is one. */
-    private static final class Marking extends DelegatingDeserializer {
+    private static final class AnnotatingDeserializer extends DelegatingDeserializer {
 
         private static final long serialVersionUID = 1;
 
-        Marking(JsonDeserializer<?> delegate) {
+        AnnotatingDeserializer(JsonDeserializer<?> delegate) {
             super(delegate);
         }
 
         @Override
         protected JsonDeserializer<?> newDelegatingInstance(JsonDeserializer<?> delegate) {
-            return new Marking(delegate);
+            return new AnnotatingDeserializer(delegate);
         }
 
         @Override
         public Object deserialize(JsonParser json, DeserializationContext context) throws IOException {
             AtomicReference<String> unknown = new AtomicReference<>("");
-            context.setAttribute(Marking.class, unknown);
+            context.setAttribute(AnnotatingDeserializer.class, unknown);
             HasMetadata resource = (HasMetadata) super.deserialize(json, context);
-            context.setAttribute(Marking.class, null);
+            context.setAttribute(AnnotatingDeserializer.class, null);
             if (!unknown.get().isEmpty()) {
                 ObjectMeta metadata = Objects.requireNonNullElseGet(resource.getMetadata(), ObjectMeta::new);
                 Map<String, String> annotations =
                         new HashMap<>(Objects.requireNonNullElse(metadata.getAnnotations(), Map.of()));
-                annotations.put(ANNOTATION, unknown.get());
+                annotations.put(UNKNOWN_VALUE_ANNOTATION, unknown.get());
                 metadata.setAnnotations(annotations);
                 resource.setMetadata(metadata);
             }
@@ -94,19 +94,19 @@ public final class UnknownValues {
     }
 
     /** A Jackson problem handler that deserializes a value as absent if the target type does not know it. */
-    public static final class AsAbsent extends DeserializationProblemHandler {
+    public static final class UnknownAsAbsentHandler extends DeserializationProblemHandler {
 
         @Override
         public @Nullable Object handleWeirdStringValue(
                 DeserializationContext context, Class<?> type, String value, String problem) {
-            return note(context, '"' + value + '"') ? null : NOT_HANDLED;
+            return recordUnknownValue(context, '"' + value + '"') ? null : NOT_HANDLED;
         }
 
         @Override
         public @Nullable Object handleUnexpectedToken(
                 DeserializationContext context, JavaType type, JsonToken token, JsonParser json, String problem)
                 throws IOException {
-            if (!note(context, json.getText())) {
+            if (!recordUnknownValue(context, json.getText())) {
                 return NOT_HANDLED;
             }
             json.skipChildren();
@@ -119,16 +119,16 @@ public final class UnknownValues {
          * it.
          */
         @SuppressWarnings("unchecked")
-        private static boolean note(DeserializationContext context, String value) {
-            AtomicReference<String> unknown = (AtomicReference<String>) context.getAttribute(Marking.class);
+        private static boolean recordUnknownValue(DeserializationContext context, String value) {
+            AtomicReference<String> unknown = (AtomicReference<String>) context.getAttribute(AnnotatingDeserializer.class);
             if (unknown == null) {
                 return false;
             }
             String path =
                     context.getParser().getParsingContext().pathAsPointer().toString();
-            int spec = path.lastIndexOf(SPEC);
+            int spec = path.lastIndexOf(SPEC_PATH_SEGMENT);
             if (spec >= 0) {
-                String shown = value.length() > SHOWN ? value.substring(0, SHOWN) + "..." : value;
+                String shown = value.length() > MAX_SHOWN_VALUE_CHARS ? value.substring(0, MAX_SHOWN_VALUE_CHARS) + "..." : value;
                 unknown.compareAndSet("", path.substring(spec + 1).replace('/', '.') + ' ' + shown);
             }
             return true;

@@ -5,7 +5,7 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.ManagedResources;
 import dev.holdfast.operator.api.NodeSetNames;
-import dev.holdfast.operator.api.TidyEventSource;
+import dev.holdfast.operator.api.OwnerAwareEventSource;
 import dev.holdfast.operator.lock.clusters.LockNotes;
 import dev.holdfast.operator.lock.handover.CordonedMachines;
 import dev.holdfast.operator.lock.pods.EndedPods;
@@ -73,7 +73,7 @@ final class LockEventSources {
     }
 
     List<EventSource<?, DistributedLock>> prepare(EventSourceContext<DistributedLock> context) {
-        InformerEventSource<Pod, DistributedLock> pods = new TidyEventSource<>(
+        InformerEventSource<Pod, DistributedLock> pods = new OwnerAwareEventSource<>(
                 InformerEventSourceConfiguration.from(Pod.class, DistributedLock.class)
                         .withLabelSelector(PodContract.INJECT_LABEL + "=true")
                         .withInformerListLimit(ManagedResources.PAGE_SIZE)
@@ -90,7 +90,7 @@ final class LockEventSources {
         var informer = context.getControllerConfiguration().getInformerConfig();
         Set<String> namespaces =
                 informer.watchAllNamespaces() ? informer.getNamespaces() : nodeSets.watched(informer.getNamespaces());
-        InformerEventSource<RedisNodeSet, DistributedLock> sets = new TidyEventSource<>(
+        InformerEventSource<RedisNodeSet, DistributedLock> sets = new OwnerAwareEventSource<>(
                 InformerEventSourceConfiguration.from(RedisNodeSet.class, DistributedLock.class)
                         .withNamespaces(namespaces)
                         .withInformerListLimit(ManagedResources.PAGE_SIZE)
@@ -155,7 +155,7 @@ final class LockEventSources {
     }
 
     private Set<ResourceID> locksOn(RedisNodeSet set, EventSourceContext<DistributedLock> context) {
-        boolean isShared = !NodeSetNames.clusters(set).isEmpty();
+        boolean isShared = !NodeSetNames.sharingClusters(set).isEmpty();
         return context.getPrimaryCache()
                 .list(lock -> choice.nodeSetOf(lock).equals(ResourceID.fromResource(set))
                         || (isShared

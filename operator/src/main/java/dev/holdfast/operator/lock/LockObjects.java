@@ -72,7 +72,7 @@ final class LockObjects {
         LockResources wanted = new LockResources(lock);
         if (OwnNodeSet.isWantedBy(lock)
                 && context.getSecondaryResource(RedisNodeSet.class).isEmpty()) {
-            errors.applyOrThrow(
+            errors.runRequired(
                     "RedisNodeSet", () -> ownNodeSet.create(lock.getMetadata().getNamespace()));
         }
         if (division.nodes() instanceof LockNodes.Ready ready) {
@@ -83,7 +83,7 @@ final class LockObjects {
                             .orElse(SidecarVersions.ANY)
                             .next(sidecarImage, holders.living())
                     : SidecarVersions.ANY;
-            errors.collect("Secret", () -> {
+            errors.applyOptional("Secret", () -> {
                 Secret next = wanted.configuration(ready.nodes(), division, isPausedElsewhere, sidecars);
                 present.filter(Orphans::isOrphan).ifPresent(orphan -> checkNotShared(wanted, orphan, ready.nodes()));
                 if (isOnCluster(lock)
@@ -96,9 +96,9 @@ final class LockObjects {
                 secrets.apply(lock, List.of(next), context);
             });
         }
-        errors.collect(
+        errors.applyOptional(
                 "RoleBinding", () -> roleBindings.apply(lock, wanted.roleBindings(holders.serviceAccounts()), context));
-        errors.collect("Service", () -> services.apply(lock, wanted.services(), context));
+        errors.applyOptional("Service", () -> services.apply(lock, wanted.services(), context));
     }
 
     /**
@@ -119,9 +119,9 @@ final class LockObjects {
 
     /** Corrects the conditions of the pods that wrongly claim the lock. */
     void withdrawClaims(LockHolders holders, ApplyErrors errors) {
-        holders.claims().forEach(pod -> errors.applyOrThrow("Pod", () -> patches.withdraw(holders.lock(), pod)));
+        holders.claims().forEach(pod -> errors.runRequired("Pod", () -> patches.withdraw(holders.lock(), pod)));
         holders.contradictedInFull()
-                .forEach(pod -> errors.applyOrThrow("Pod", () -> patches.withdrawContradicted(holders.lock(), pod)));
+                .forEach(pod -> errors.runRequired("Pod", () -> patches.withdrawContradicted(holders.lock(), pod)));
     }
 
     /**
@@ -133,10 +133,10 @@ final class LockObjects {
             List<Pod> targets,
             ApplyErrors errors,
             Context<DistributedLock> context) {
-        errors.applyOrThrow("EndpointSlice", () -> endpoints.apply(lock, endpoints(lock, targets, context), context));
+        errors.runRequired("EndpointSlice", () -> endpoints.apply(lock, endpoints(lock, targets, context), context));
         pods.all()
                 .forEach(pod ->
-                        errors.applyOrThrow("Pod", () -> patches.label(pods.lock(), pod, targets.contains(pod))));
+                        errors.runRequired("Pod", () -> patches.label(pods.lock(), pod, targets.contains(pod))));
     }
 
     /**

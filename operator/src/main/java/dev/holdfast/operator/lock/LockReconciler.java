@@ -3,12 +3,12 @@ package dev.holdfast.operator.lock;
 import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.operator.api.ApplyErrors;
-import dev.holdfast.operator.api.Deletions;
+import dev.holdfast.operator.api.DeletionErrors;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.LeaseExpiryWait;
 import dev.holdfast.operator.api.ManagedResources;
-import dev.holdfast.operator.api.MatchingResources;
-import dev.holdfast.operator.api.SpecChanged;
+import dev.holdfast.operator.api.ResourceCounter;
+import dev.holdfast.operator.api.SpecChangeFilter;
 import dev.holdfast.operator.lock.handover.Handover;
 import dev.holdfast.operator.lock.pods.LiveReads;
 import dev.holdfast.operator.lock.pods.LockHolders;
@@ -50,14 +50,14 @@ import java.util.stream.Stream;
         // event would correct that.
         maxReconciliationInterval = @MaxReconciliationInterval(interval = 2, timeUnit = TimeUnit.MINUTES),
         generationAwareEventProcessing = false,
-        informer = @Informer(onUpdateFilter = SpecChanged.class, informerListLimit = ManagedResources.PAGE_SIZE))
+        informer = @Informer(onUpdateFilter = SpecChangeFilter.class, informerListLimit = ManagedResources.PAGE_SIZE))
 @GradualRetry(maxAttempts = -1, initialInterval = 500, maxInterval = 30_000)
 public final class LockReconciler implements Reconciler<DistributedLock> {
 
     private final LockEventSources sources;
-    private final MatchingResources<DistributedLock> withoutWorker;
-    private final MatchingResources<DistributedLock> runWithoutLock =
-            new MatchingResources<>(DegradedCondition::showsPodsWithoutLock);
+    private final ResourceCounter<DistributedLock> withoutWorker;
+    private final ResourceCounter<DistributedLock> runWithoutLock =
+            new ResourceCounter<>(DegradedCondition::showsPodsWithoutLock);
     private final LockReconciliation.Tools tools;
     private final Watches watches;
 
@@ -97,7 +97,7 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
                 sharedSets,
                 new NodeSetMigration(new LeaseExpiryWait(nanoClock, watches::outages)));
         this.sources = new LockEventSources(client, wallClock, nanoClock, nodeSets, choice, sharedSets, bars);
-        this.withoutWorker = new MatchingResources<>(sources::hasHolderWithoutWorker);
+        this.withoutWorker = new ResourceCounter<>(sources::hasHolderWithoutWorker);
         this.tools = new LockReconciliation.Tools(
                 wallClock,
                 choice,
@@ -153,11 +153,11 @@ public final class LockReconciler implements Reconciler<DistributedLock> {
     @Override
     public UpdateControl<DistributedLock> reconcile(DistributedLock lock, Context<DistributedLock> context) {
         // The gauges get the cache here instead of in the constructor, because it cannot be read before it has started.
-        withoutWorker.follow(context.getPrimaryCache()::list);
-        runWithoutLock.follow(context.getPrimaryCache()::list);
+        withoutWorker.setSource(context.getPrimaryCache()::list);
+        runWithoutLock.setSource(context.getPrimaryCache()::list);
         UpdateControl<DistributedLock> done = UpdateControl.noUpdate();
         LockReconciliation steps = new LockReconciliation(tools, lock, context);
-        return Deletions.tolerate(
+        return DeletionErrors.runIgnoringDeletion(
                 context.getClient(),
                 lock,
                 () -> watches.areCurrent()

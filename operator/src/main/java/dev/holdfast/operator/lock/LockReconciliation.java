@@ -6,7 +6,7 @@ import dev.holdfast.contract.ResignRequest;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.DistributedLockSpec.Mode;
 import dev.holdfast.crds.RedisNodeSet;
-import dev.holdfast.operator.api.AdoptionRight;
+import dev.holdfast.operator.api.AdoptionPermission;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.Orphans;
 import dev.holdfast.operator.api.SecretStore;
@@ -115,7 +115,7 @@ final class LockReconciliation {
                 .filter(it -> it.getMetadata().getName().equals(PodContract.lockObject(name)))
                 .findAny();
         this.configuration =
-                secret.map(it -> SecretStore.value(it, LockFile.name(name))).filter(text -> !text.isEmpty());
+                secret.map(it -> SecretStore.decodedValue(it, LockFile.name(name))).filter(text -> !text.isEmpty());
         this.published = secret.filter(Orphans::isOrphan).isPresent() ? Optional.empty() : configuration;
         this.shared = set.flatMap(it -> tools.sharedSets.find(it, name));
     }
@@ -142,7 +142,7 @@ final class LockReconciliation {
                     checkClaims(ShardClaims.of(lock, now.shards(), readPods()), now.shards(), nodes, knownSets);
             AcrossClusters across = AcrossClusters.of(lock, Optional.empty(), Optional.empty(), owners, notNamed);
             configure(now, owners, across);
-            pause.ifPresent(it -> errors.applyOrThrow("Pod", () -> tools.suspension.withdrawExpiredShards(it, owners)));
+            pause.ifPresent(it -> errors.runRequired("Pod", () -> tools.suspension.withdrawExpiredShards(it, owners)));
             nudgeSidecars(nodes, () -> tools.nudges.send(lock, owners, now.resize()));
             Suspension.Shown shown = tools.suspension.shown(lock, isPaused, nodes, pause, owners);
             boolean isWritten = writeStatus(nodes, owners, across, new ShardStatus(lock, owners, now, shown));
@@ -292,8 +292,8 @@ final class LockReconciliation {
     private Optional<PreferredCondition> handOver(
             Succession succession, AcrossClusters across, Optional<Finding> pause) {
         LockHolders holders = succession.pods();
-        errors.applyOrThrow("Pod", () -> requestHandover(succession));
-        pause.ifPresent(it -> errors.applyOrThrow("Pod", () -> tools.suspension.askHolders(lock, it, holders)));
+        errors.runRequired("Pod", () -> requestHandover(succession));
+        pause.ifPresent(it -> errors.runRequired("Pod", () -> tools.suspension.askHolders(lock, it, holders)));
         tools.handover.untilNextStep(succession).ifPresent(requeues::add);
         // A cross-cluster request is acted on only after the status has recorded it, so reconcile again soon.
         if (across.handover().filter(it -> it.isNewFor(lock)).isPresent()) {
@@ -321,7 +321,7 @@ final class LockReconciliation {
 
     private void nudgeSidecars(LockNodes nodes, Supplier<Optional<Duration>> nudges) {
         if (nodes instanceof LockNodes.Ready) {
-            errors.applyOrThrow("Pod", () -> nudges.get().ifPresent(requeues::add));
+            errors.runRequired("Pod", () -> nudges.get().ifPresent(requeues::add));
         }
     }
 
@@ -354,7 +354,7 @@ final class LockReconciliation {
      * migration is preserved, because another replica reads it from the status to continue the migration.
      */
     private LockNodes withRefusals(LockNodes nodes) {
-        String refusals = errors.text(() -> AdoptionRight.of(lock, tools.nodeSets.operatorNamespace()));
+        String refusals = errors.joinedMessages(() -> AdoptionPermission.of(lock, tools.nodeSets.operatorNamespace()));
         return nodes instanceof Waiting(var reason, var message)
                         && (reason.equals(Waiting.NODE_SET_REPLACED) || reason.equals(ShardMigration.MODE_CHANGING))
                 ? new Waiting(reason, message + "; " + refusals)

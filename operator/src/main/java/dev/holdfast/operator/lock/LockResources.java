@@ -89,7 +89,7 @@ final class LockResources {
                 .withType("Opaque")
                 .addToData(
                         LockFile.name(name),
-                        SecretStore.encode(Json.indented(
+                        SecretStore.encodeBase64(Json.serializePretty(
                                 (isPausedElsewhere || division.resize().pauses() ? file.suspended() : file).toJson())))
                 .build();
     }
@@ -97,13 +97,13 @@ final class LockResources {
     /** Reads back the sidecar compatibility state that {@link #configuration} stored in this Secret. */
     SidecarVersions sidecarVersions(Secret secret) {
         return new SidecarVersions(
-                LockFile.requiresLeaseLimit(Json.fieldsOf(SecretStore.value(secret, LockFile.name(name)))),
+                LockFile.requiresLeaseLimit(Json.parseObject(SecretStore.decodedValue(secret, LockFile.name(name)))),
                 Optional.of(SecretStore.annotation(secret, OLDER_SIDECAR)).filter(image -> !image.isEmpty()));
     }
 
     /** Whether this Secret names a node set that clusters share; see {@link NodeSetNames#uid}. */
     boolean wasShared(Secret secret) {
-        return LockFile.uidIn(Json.fieldsOf(SecretStore.value(secret, LockFile.name(name))))
+        return LockFile.uidIn(Json.parseObject(SecretStore.decodedValue(secret, LockFile.name(name))))
                 .filter(uid -> uid.startsWith("shared."))
                 .isPresent();
     }

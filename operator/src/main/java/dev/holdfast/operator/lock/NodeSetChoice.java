@@ -65,14 +65,14 @@ final class NodeSetChoice {
 
     /** The Redis nodes that the lock's spec requests, regardless of any migration. */
     private LockNodes nodes(DistributedLock lock, Optional<RedisNodeSet> set) {
-        Optional<String> unknown = UnknownValues.in(lock).or(() -> set.flatMap(UnknownValues::in));
+        Optional<String> unknown = UnknownValues.describeUnknownValue(lock).or(() -> set.flatMap(UnknownValues::describeUnknownValue));
         if (unknown.isPresent()) {
             return new LockNodes.Waiting("UnknownValue", unknown.get());
         }
         boolean isOnCluster = lock.getSpec().nodeSet() == null;
         String name = nodeSetOf(lock).getName();
         if (set.isEmpty() && OwnNodeSet.isWantedBy(lock)) {
-            return new LockNodes.Waiting("NodeSetStarting", "the operator creates " + NodeSetNames.inMessages(name));
+            return new LockNodes.Waiting("NodeSetStarting", "the operator creates " + NodeSetNames.displayName(name));
         }
         if (set.isEmpty()) {
             return new LockNodes.Waiting("NodeSetMissing", isOnCluster ? WITHOUT_CLUSTER : withoutNodeSet(name));
@@ -83,7 +83,7 @@ final class NodeSetChoice {
             return new LockNodes.Waiting(
                     "LeaseTooLong",
                     "leaseDuration " + DurationText.format(lease) + " is above maxLeaseDuration "
-                            + DurationText.format(longest) + " of " + NodeSetNames.inMessages(name)
+                            + DurationText.format(longest) + " of " + NodeSetNames.displayName(name)
                             + "; shorten it, or delete the lock and apply it again with another node set");
         }
         LockNodes nodes = isOnCluster
@@ -105,7 +105,7 @@ final class NodeSetChoice {
 
     /** The name of this cluster, if it shares the set with others. */
     Optional<String> clusterIn(Optional<RedisNodeSet> set) {
-        return set.filter(it -> NodeSetNames.clusters(it).contains(nodeSets.clusterName()))
+        return set.filter(it -> NodeSetNames.sharingClusters(it).contains(nodeSets.clusterName()))
                 .map(_ -> nodeSets.clusterName());
     }
 

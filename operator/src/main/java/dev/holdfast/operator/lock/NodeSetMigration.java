@@ -52,39 +52,39 @@ final class NodeSetMigration {
         // A configuration that a user has damaged names no nodes. The operator writes it again when no pod uses it.
         boolean mustMove = configuration
                 .map(text -> found instanceof Ready ready
-                        && !LockFile.uidIn(Json.fieldsOf(text))
+                        && !LockFile.uidIn(Json.parseObject(text))
                                 .equals(Optional.of(ready.nodes().uid()))
                         && !isUnusedCopy(lock, text, lockHolders))
                 // The old configuration is gone. A sidecar may use other nodes if its pod names another set or is older
                 // than this set.
-                .orElseGet(() -> moving.has(uid) || hadToMove(lock) || lockHolders.runsSidecarOfAnother(set, made));
+                .orElseGet(() -> moving.contains(uid) || hadToMove(lock) || lockHolders.runsSidecarOfAnother(set, made));
         if (!mustMove) {
-            moving.end(uid);
+            moving.remove(uid);
             return found;
         }
         if (!lockHolders.living().isEmpty()) {
-            moving.postpone(uid);
+            moving.reset(uid);
             return waiting(
                     found,
                     "pods still use the old Redis nodes, which belong to another node set or to a deleted node set of the same name, or come from a backup: "
                             + ShardMigration.names(lockHolders.living()) + "; scale all pods of the lock ("
                             + lockHolders.living().size() + ") to zero to move it to "
-                            + NodeSetNames.inMessages(set));
+                            + NodeSetNames.displayName(set));
         }
         // Use the old configuration's limit, because the new node set's maxLeaseDuration says nothing about the old
         // leases.
         Duration longest = configuration
-                .map(Json::fieldsOf)
+                .map(Json::parseObject)
                 .flatMap(LockFile::maxLeaseIn)
                 .orElse(DistributedLockSpec.LONGEST_LEASE);
-        if (!moving.isOver(uid, longest)) {
+        if (!moving.hasElapsed(uid, longest)) {
             return waiting(
                     found,
-                    "the lock moves to " + NodeSetNames.inMessages(set) + " when all old leases have expired, in about "
+                    "the lock moves to " + NodeSetNames.displayName(set) + " when all old leases have expired, in about "
                             + DurationText.format(longest));
         }
         if (!(found instanceof Ready)) {
-            moving.end(uid);
+            moving.remove(uid);
         }
         // Otherwise keep the completed wait until the configuration names the new nodes, because writing it may fail.
         return found;
@@ -95,10 +95,10 @@ final class NodeSetMigration {
      * it. No migration is needed then: its leases belong to another lock, and the webhook has rejected new pods.
      */
     private boolean isUnusedCopy(DistributedLock lock, String configuration, LockHolders pods) {
-        return Json.fieldsOf(configuration).get("namespace") instanceof String original
+        return Json.parseObject(configuration).get("namespace") instanceof String original
                 && !original.equals(lock.getMetadata().getNamespace())
                 && pods.all().isEmpty()
-                && !moving.has(lock.getMetadata().getUid())
+                && !moving.contains(lock.getMetadata().getUid())
                 && !hadToMove(lock);
     }
 

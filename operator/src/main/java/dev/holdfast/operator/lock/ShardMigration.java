@@ -118,7 +118,7 @@ final class ShardMigration {
                     "ShardCountMissing", "the lock has lost spec.shards, as in a rollback of Holdfast; apply it again");
             return new Division(unless(nodes, missing), reported(pods).findAny().orElse(NONE), Optional.empty(), lease);
         }
-        Optional<Map<?, ?>> file = configuration.<Map<?, ?>>map(Json::fieldsOf).filter(it -> it.containsKey("mode"));
+        Optional<Map<?, ?>> file = configuration.<Map<?, ?>>map(Json::parseObject).filter(it -> it.containsKey("mode"));
         Optional<List<Pod>> ofOtherMode = ofOtherMode(lock, file, pods);
         if (ofOtherMode.isPresent()) {
             Duration allowed = maxLease(file, nodes); // Assume the maximum: the deleted lock's lease duration is unknown.
@@ -134,7 +134,7 @@ final class ShardMigration {
                 recorded.orElseGet(
                         () -> isSharded && mayHaveOtherLeases(lock, file, pods) ? maxLease(file, nodes) : lease)));
         if (used == wanted) {
-            waits.end(lock.getMetadata().getUid());
+            waits.remove(lock.getMetadata().getUid());
             return new Division(nodes, wanted, isSharded ? strays(wanted, pods) : Optional.empty(), longest);
         }
         ShardResize resize = ShardResize.of(wanted, pods);
@@ -252,9 +252,9 @@ final class ShardMigration {
      */
     private boolean haveExpired(DistributedLock lock, List<Pod> old, Duration lease) {
         if (!old.isEmpty()) {
-            waits.postpone(lock.getMetadata().getUid());
+            waits.reset(lock.getMetadata().getUid());
         }
-        return old.isEmpty() && waits.isOver(lock.getMetadata().getUid(), lease);
+        return old.isEmpty() && waits.hasElapsed(lock.getMetadata().getUid(), lease);
     }
 
     /**

@@ -1,7 +1,7 @@
 package dev.holdfast.operator.lock;
 
 import dev.holdfast.contract.LockFile;
-import dev.holdfast.operator.api.Trimmed;
+import dev.holdfast.operator.api.TrimAnnotations;
 import dev.holdfast.operator.lock.pods.LockHolders;
 import io.fabric8.kubernetes.api.model.Pod;
 import java.util.List;
@@ -40,7 +40,7 @@ record SidecarVersions(boolean isLimitRequired, Optional<String> older) {
     }
 
     private static String imageOf(Pod pod) {
-        return name(pod.getMetadata().getAnnotations().getOrDefault(Trimmed.SIDECAR_IMAGE, ""));
+        return name(pod.getMetadata().getAnnotations().getOrDefault(TrimAnnotations.SIDECAR_IMAGE, ""));
     }
 
     /** Returns the image's name and tag without its registry and path, which another webhook may rewrite. */

@@ -53,7 +53,7 @@ record UsedNodes(ResourceID set, String uid, Optional<String> cluster) {
                     .map(set -> new UsedNodes(
                             ResourceID.fromResource(set),
                             NodeSetNames.uid(set),
-                            Optional.of(settings.clusterName()).filter(NodeSetNames.clusters(set)::contains)));
+                            Optional.of(settings.clusterName()).filter(NodeSetNames.sharingClusters(set)::contains)));
         }
         return configuration
                 .flatMap(UsedNodes::nodesIn)
@@ -74,7 +74,7 @@ record UsedNodes(ResourceID set, String uid, Optional<String> cluster) {
 
     private static Optional<LockFile.Nodes> nodesIn(String configuration) {
         try {
-            return Optional.of(LockFile.ofJson(Json.fieldsOf(configuration)).nodeSet());
+            return Optional.of(LockFile.ofJson(Json.parseObject(configuration)).nodeSet());
         } catch (IllegalArgumentException _) {
             return Optional.empty();
         }

@@ -52,7 +52,7 @@ public sealed interface LockNodes {
      */
     static LockNodes of(RedisNodeSet set, String cluster) {
         String name = set.getMetadata().getName();
-        List<String> clusters = NodeSetNames.clusters(set);
+        List<String> clusters = NodeSetNames.sharingClusters(set);
         if (!clusters.isEmpty() && !clusters.contains(cluster)) {
             ClusterAgreement refusal = ClusterAgreement.withoutName(cluster, set);
             return new Waiting(refusal.reason(), refusal.message());

@@ -5,7 +5,7 @@ import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.operator.api.Labels;
 import dev.holdfast.operator.api.ManagedResources;
-import dev.holdfast.operator.api.TidyEventSource;
+import dev.holdfast.operator.api.OwnerAwareEventSource;
 import dev.holdfast.operator.nodeset.placement.Placement;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.fabric8.kubernetes.api.model.Pod;
@@ -31,9 +31,9 @@ final class NodeSetEventSources {
      */
     static InformerEventSource<Secret, RedisNodeSet> secrets(
             EventSourceContext<RedisNodeSet> context, String operatorNamespace) {
-        return new TidyEventSource<>(
+        return new OwnerAwareEventSource<>(
                 InformerEventSourceConfiguration.from(Secret.class, RedisNodeSet.class)
-                        .withLabelSelector(Labels.SELECTOR)
+                        .withLabelSelector(Labels.MANAGED_BY_SELECTOR)
                         .withInformerListLimit(ManagedResources.PAGE_SIZE)
                         .withSecondaryToPrimaryMapper(secret -> labelledSet(
                                 secret,
@@ -45,7 +45,7 @@ final class NodeSetEventSources {
     }
 
     static InformerEventSource<DistributedLock, RedisNodeSet> locks(EventSourceContext<RedisNodeSet> context) {
-        return new TidyEventSource<>(
+        return new OwnerAwareEventSource<>(
                 InformerEventSourceConfiguration.from(DistributedLock.class, RedisNodeSet.class)
                         .withInformerListLimit(ManagedResources.PAGE_SIZE)
                         .withSecondaryToPrimaryMapper(lock -> named(
@@ -57,9 +57,9 @@ final class NodeSetEventSources {
     }
 
     static InformerEventSource<Pod, RedisNodeSet> pods(EventSourceContext<RedisNodeSet> context) {
-        return new TidyEventSource<>(
+        return new OwnerAwareEventSource<>(
                 InformerEventSourceConfiguration.from(Pod.class, RedisNodeSet.class)
-                        .withLabelSelector(Labels.SELECTOR + ',' + Labels.NODE_SET)
+                        .withLabelSelector(Labels.MANAGED_BY_SELECTOR + ',' + Labels.NODE_SET)
                         .withInformerListLimit(ManagedResources.PAGE_SIZE)
                         .withSecondaryToPrimaryMapper(
                                 pod -> labelledSet(pod, pod.getMetadata().getNamespace()))

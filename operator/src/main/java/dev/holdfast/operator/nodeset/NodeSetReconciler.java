@@ -4,13 +4,13 @@ import dev.holdfast.contract.PodContract;
 import dev.holdfast.crds.DistributedLock;
 import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus;
-import dev.holdfast.operator.api.Deletions;
+import dev.holdfast.operator.api.DeletionErrors;
 import dev.holdfast.operator.api.EventRecorder;
 import dev.holdfast.operator.api.ManagedResources;
-import dev.holdfast.operator.api.MatchingResources;
+import dev.holdfast.operator.api.ResourceCounter;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.SecretStore;
-import dev.holdfast.operator.api.SpecChanged;
+import dev.holdfast.operator.api.SpecChangeFilter;
 import dev.holdfast.operator.api.UnknownValues;
 import dev.holdfast.operator.nodeset.clusters.LocalNodes;
 import dev.holdfast.operator.nodeset.clusters.SharedSets;
@@ -57,7 +57,7 @@ import org.jspecify.annotations.Nullable;
 @ControllerConfiguration(
         name = NodeSetReconciler.NAME,
         generationAwareEventProcessing = false,
-        informer = @Informer(onUpdateFilter = SpecChanged.class, informerListLimit = ManagedResources.PAGE_SIZE))
+        informer = @Informer(onUpdateFilter = SpecChangeFilter.class, informerListLimit = ManagedResources.PAGE_SIZE))
 @GradualRetry(maxAttempts = -1, initialInterval = 500, maxInterval = 30_000)
 public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
 
@@ -85,9 +85,9 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
      */
     private record KnownLogin(String version, NodeClient.Credentials credentials) {}
 
-    private final MatchingResources<RedisNodeSet> crowded =
-            new MatchingResources<>(SpreadCondition::showsMajorityOnOneMachine);
-    private final MatchingResources<RedisNodeSet> exhausted = new MatchingResources<>(Capacity::isExhaustedIn);
+    private final ResourceCounter<RedisNodeSet> crowded =
+            new ResourceCounter<>(SpreadCondition::showsMajorityOnOneMachine);
+    private final ResourceCounter<RedisNodeSet> exhausted = new ResourceCounter<>(Capacity::isExhaustedIn);
 
     /** Access to Secrets. Null until the event sources are prepared, which happens before the first reconciliation. */
     private volatile @Nullable SecretStore store;
@@ -175,7 +175,7 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     public void watchAsStandby(RedisNodeSet cluster) {
         NodeSetNames names = NodeSetNames.of(cluster);
         Objects.requireNonNull(store)
-                .read(names.namespace(), names.nodeFiles())
+                .readManaged(names.namespace(), names.nodeFilesSecretName())
                 .filter(NodeFiles::isIntact)
                 .ifPresent(secret -> tools.standbyWatch().watch(cluster, secret));
     }
@@ -213,18 +213,18 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
     @Override
     public UpdateControl<RedisNodeSet> reconcile(RedisNodeSet set, Context<RedisNodeSet> context) {
         // Connect the counters to the cache only now, because it cannot be read before it has started.
-        crowded.follow(context.getPrimaryCache()::list);
-        exhausted.follow(context.getPrimaryCache()::list);
+        crowded.setSource(context.getPrimaryCache()::list);
+        exhausted.setSource(context.getPrimaryCache()::list);
         if (!hasCurrentCaches.getAsBoolean()) {
             return UpdateControl.<RedisNodeSet>noUpdate().rescheduleAfter(Duration.ofSeconds(1));
         }
         externalLogins.keySet().removeIf(id -> !context.getPrimaryCache().contains(id));
-        Optional<String> unknown = UnknownValues.in(set);
+        Optional<String> unknown = UnknownValues.describeUnknownValue(set);
         if (unknown.isPresent()) {
             events.warning(set, "UnknownValue", "", unknown.get() + "; until then, it leaves this node set as it is");
             return UpdateControl.noUpdate();
         }
-        return Deletions.tolerate(tools.client(), set, () -> {
+        return DeletionErrors.runIgnoringDeletion(tools.client(), set, () -> {
             Tenants tenants = Objects.requireNonNull(directory).of(set);
             Duration poll = new NodeSetReconciliation(tools, set, tenants, context).run(Objects.requireNonNull(store));
             return UpdateControl.<RedisNodeSet>noUpdate().rescheduleAfter(poll);
@@ -252,8 +252,8 @@ public final class NodeSetReconciler implements Reconciler<RedisNodeSet> {
         NodeSetNames names = NodeSetNames.of(set);
         return Optional.of(secrets.cache())
                 .filter(InformerEventSource::isRunning)
-                .flatMap(cache -> cache.get(new ResourceID(names.nodeFiles(), names.namespace())))
-                .or(() -> secrets.read(names.namespace(), names.nodeFiles()))
+                .flatMap(cache -> cache.get(new ResourceID(names.nodeFilesSecretName(), names.namespace())))
+                .or(() -> secrets.readManaged(names.namespace(), names.nodeFilesSecretName()))
                 .map(NodeFiles::credentials)
                 .orElse(NodeClient.Credentials.NONE);
     }

@@ -5,7 +5,7 @@ import dev.holdfast.crds.RedisNodeSet;
 import dev.holdfast.crds.RedisNodeSetStatus;
 import dev.holdfast.crds.RedisNodeSetStatus.Node;
 import dev.holdfast.crds.RedisNodeSetStatus.State;
-import dev.holdfast.operator.api.AdoptionRight;
+import dev.holdfast.operator.api.AdoptionPermission;
 import dev.holdfast.operator.api.ApplyErrors;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.SecretStore;
@@ -120,7 +120,7 @@ final class NodeSetReconciliation {
 
     /** Reconciles a set whose Redis nodes the operator runs, that is, one without {@code external}. */
     private NodeSetStatus reconcileManagedNodes() {
-        Optional<NodeFiles> updated = errors.attempt("Secret", () -> tenants.updateUsers(errors));
+        Optional<NodeFiles> updated = errors.applyRequired("Secret", () -> tenants.updateUsers(errors));
         if (updated.isEmpty()) {
             // Without the nodes' Secret, the operator cannot log in to them.
             return new NodeSetStatus(
@@ -146,7 +146,7 @@ final class NodeSetReconciliation {
             takeOverWatch(haveKeptKeys);
         }
         status.quorumExpectedAt = watchQuarantines(nodes, files.credentials());
-        errors.applyOrThrow("Pod", () -> tools.replacement.showVotes(statefulSets, nodes));
+        errors.runRequired("Pod", () -> tools.replacement.showVotes(statefulSets, nodes));
         boolean isUpToDate = replaceOutdatedPod(files, statefulSets, inspection, status);
         status.spread = spreadPods(placement, statefulSets, isUpToDate, inspection);
         status.isPasswordChanging = tenants.isPasswordChanging(files);
@@ -170,7 +170,7 @@ final class NodeSetReconciliation {
         if (!NodeSetNames.isDurable(set)) {
             copyKeptKeys(nodes, credentials);
         }
-        if (NodeSetNames.clusters(set).isEmpty()) {
+        if (NodeSetNames.sharingClusters(set).isEmpty()) {
             watchQuarantines(nodes, credentials);
         }
         status.replacement = local.map(it -> tools.localNodes.advance(it, credentials, nodes, errors));
@@ -193,12 +193,12 @@ final class NodeSetReconciliation {
         NodeSetResources wanted = new NodeSetResources(set, files);
         NetworkPolicy policy = wanted.networkPolicy(
                 tools.settings.operatorNamespace(), tenants.areInAllNamespaces(), tools.settings.operatorCidrs());
-        errors.collect("Service", () -> objects.services.apply(set, wanted.services(), context));
+        errors.applyOptional("Service", () -> objects.services.apply(set, wanted.services(), context));
         // The nodes work without the ClusterIP Services, so do not report it in the status if a quota rejects them.
-        new ApplyErrors().collect("Service", () -> objects.services.apply(set, wanted.clusterIpServices(), context));
-        errors.collect("NetworkPolicy", () -> objects.networkPolicies.apply(set, List.of(policy), context));
-        errors.collect("PodDisruptionBudget", () -> objects.budgets.apply(set, wanted.budgets(), context));
-        errors.collect(
+        new ApplyErrors().applyOptional("Service", () -> objects.services.apply(set, wanted.clusterIpServices(), context));
+        errors.applyOptional("NetworkPolicy", () -> objects.networkPolicies.apply(set, List.of(policy), context));
+        errors.applyOptional("PodDisruptionBudget", () -> objects.budgets.apply(set, wanted.budgets(), context));
+        errors.applyOptional(
                 "StatefulSet",
                 () -> objects.statefulSets.apply(
                         set,
@@ -316,7 +316,7 @@ final class NodeSetReconciliation {
     }
 
     private String refusals() {
-        return errors.text(() -> AdoptionRight.of(set, tools.settings.operatorNamespace()));
+        return errors.joinedMessages(() -> AdoptionPermission.of(set, tools.settings.operatorNamespace()));
     }
 
     private void writeStatus(NodeSetStatus status) {

@@ -14,7 +14,7 @@ import dev.holdfast.contract.Start;
 import dev.holdfast.crds.DistributedLockStatus;
 import dev.holdfast.operator.api.Labels;
 import dev.holdfast.operator.api.SecretView;
-import dev.holdfast.operator.api.Trimmed;
+import dev.holdfast.operator.api.TrimAnnotations;
 import dev.holdfast.operator.api.UnknownValues;
 import dev.holdfast.operator.trimming.Shape.Fields;
 import dev.holdfast.operator.trimming.Shape.Resource;
@@ -95,7 +95,7 @@ final class Kinds {
             Labels.MANAGED_BY,
             Labels.NODE_SET,
             Labels.SLOT,
-            Labels.NO_BACKUP,
+            Labels.EXCLUDE_FROM_BACKUP,
             "app.kubernetes.io/name",
             "app.kubernetes.io/instance",
             "app.kubernetes.io/component",
@@ -207,7 +207,7 @@ final class Kinds {
                 new Resource(
                         // Dropping managedFields is safe, because an update without them leaves them unchanged.
                         STATUS.with(IDENTITY.andRest(name -> !name.equals("managedFields")), "metadata"),
-                        SecretView.LARGEST_METADATA,
+                        SecretView.MAX_METADATA_BYTES,
                         markIfCut("metadata"));
         };
     }
@@ -258,7 +258,7 @@ final class Kinds {
                 room,
                 (resource, cut) -> {
                     if (cut.contains("spec")) {
-                        annotate(resource, UnknownValues.ANNOTATION, "a spec of more than " + room / KIB + " KiB");
+                        annotate(resource, UnknownValues.UNKNOWN_VALUE_ANNOTATION, "a spec of more than " + room / KIB + " KiB");
                     }
                 });
     }
@@ -268,7 +268,7 @@ final class Kinds {
         Fields labels = new Fields(
                 Map.of(), (key, pod) -> pod.at("/metadata/labels").size() < POD_LABELS ? WORD : OWN_KEYS.of(key, pod));
         Fields metadata = IDENTITY.with(CONTROLLER, "ownerReferences")
-                .with(labels.with(WORD, Labels.NODE_SET, Labels.NO_BACKUP, "controller-revision-hash"), "labels")
+                .with(labels.with(WORD, Labels.NODE_SET, Labels.EXCLUDE_FROM_BACKUP, "controller-revision-hash"), "labels")
                 .with(
                         OWN_KEYS.with(
                                         text(8 * KIB),
@@ -376,7 +376,7 @@ final class Kinds {
                 .valueStream()
                 .filter(Kinds::isSidecar)
                 .forEach(sidecar -> annotate(
-                        pod, Trimmed.SIDECAR_IMAGE, sidecar.path("image").asText()));
+                        pod, TrimAnnotations.SIDECAR_IMAGE, sidecar.path("image").asText()));
     }
 
     /**
@@ -469,7 +469,7 @@ final class Kinds {
 
     private static Fields claim() {
         return STATUS.with(
-                        IDENTITY.with(fields().with(WORD, Labels.MANAGED_BY, Labels.NO_BACKUP), "labels"), "metadata")
+                        IDENTITY.with(fields().with(WORD, Labels.MANAGED_BY, Labels.EXCLUDE_FROM_BACKUP), "labels"), "metadata")
                 .with(fields().with(NAME, "volumeName"), "spec");
     }
 
@@ -548,7 +548,7 @@ final class Kinds {
 
     private static void mark(ObjectNode resource) {
         resource.withObjectProperty("metadata").remove("managedFields");
-        annotate(resource, Trimmed.ANNOTATION, "");
+        annotate(resource, TrimAnnotations.TOO_LARGE, "");
     }
 
     private static void annotate(ObjectNode resource, String name, String value) {

@@ -63,18 +63,18 @@ final class Ownership {
 
     /** Whether this is a lock's Secret or RoleBinding that has lost its owner reference. */
     static boolean isOrphanedLockObject(JsonNode resource) {
-        return isOrphan(resource, Labels.OF_A_LOCK)
+        return isOrphan(resource, Labels.LOCK_APP_NAME)
                 && name(resource).equals(PodContract.lockObject(label(resource, Labels.INSTANCE)));
     }
 
     static boolean isOrphanedService(JsonNode service) {
         return isOrphanOfASet(service)
-                || (isOrphan(service, Labels.OF_A_LOCK)
+                || (isOrphan(service, Labels.LOCK_APP_NAME)
                         && label(service, "app.kubernetes.io/component").equals("holder"));
     }
 
     static boolean isOrphanedSlice(JsonNode slice) {
-        return isOrphan(slice, Labels.OF_A_LOCK)
+        return isOrphan(slice, Labels.LOCK_APP_NAME)
                 && label(slice, "endpointslice.kubernetes.io/managed-by").equals("holdfast.dev");
     }
 
@@ -88,7 +88,7 @@ final class Ownership {
     }
 
     static boolean isOrphanOfASet(JsonNode resource) {
-        return isOrphan(resource, Labels.OF_A_NODE_SET)
+        return isOrphan(resource, Labels.NODE_SET_APP_NAME)
                 && isNamedAfter(label(resource, Labels.INSTANCE), OF_A_SET, name(resource));
     }
 

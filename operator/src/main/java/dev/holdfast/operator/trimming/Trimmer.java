@@ -65,7 +65,7 @@ final class Trimmer {
         if (isRead && isOne && path.group("plural").equals("secrets")) {
             // A request without a view is for a Secret in the operator's own namespace, which is not trimmed.
             return Stream.of(SecretView.values())
-                    .filter(view -> query.contains(view.parameter()))
+                    .filter(view -> query.contains(view.queryParameter()))
                     .findAny()
                     .map(view -> new Trimmer(Kinds.of(view), UnaryOperator.identity()));
         }

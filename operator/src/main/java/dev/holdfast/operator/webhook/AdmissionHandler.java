@@ -239,11 +239,11 @@ public final class AdmissionHandler {
     private static void addPatch(Map<String, @Nullable Object> response, List<Addition> additions) {
         response.put("patchType", "JSONPatch");
         // A byte array is serialized as Base64, which the API server expects.
-        response.put("patch", Json.text(additions).getBytes(StandardCharsets.UTF_8));
+        response.put("patch", Json.serialize(additions).getBytes(StandardCharsets.UTF_8));
     }
 
     private static String review(Object response) {
-        return Json.text(object("apiVersion", API_VERSION, "kind", "AdmissionReview", "response", response));
+        return Json.serialize(object("apiVersion", API_VERSION, "kind", "AdmissionReview", "response", response));
     }
 
     /** Provides the cluster state that admission decisions depend on. */

@@ -86,7 +86,7 @@ final class PodInjector {
             if (found.isEmpty()) {
                 throw Refusals.unknownLock(pod, namespace, name);
             }
-            Optional<String> unknown = UnknownValues.in(found.get());
+            Optional<String> unknown = UnknownValues.describeUnknownValue(found.get());
             if (unknown.isPresent()) {
                 throw Refusals.withUnknownValue(pod, "DistributedLock", name, unknown.get());
             }
@@ -107,11 +107,11 @@ final class PodInjector {
                             ? Refusals.withoutOwnNodes(pod, namespace, lock)
                             : Refusals.withoutNodeSet(pod, namespace, lock, settings.hasClusterRedis());
                 }
-                unknown = UnknownValues.in(nodeSet.get());
+                unknown = UnknownValues.describeUnknownValue(nodeSet.get());
                 if (unknown.isPresent()) {
                     throw Refusals.withUnknownValue(pod, "RedisNodeSet", lock.nodeSet(), unknown.get());
                 }
-                if (!NodeSetNames.clusters(nodeSet.get()).isEmpty()) {
+                if (!NodeSetNames.sharingClusters(nodeSet.get()).isEmpty()) {
                     Refusals.checkNotRestored(found.get(), nodeSet.get(), configuration);
                 }
                 WantedCredentials.of(nodeSet.get()).ifPresent(credentials::add);

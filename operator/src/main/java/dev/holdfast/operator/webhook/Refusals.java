@@ -312,7 +312,7 @@ final class Refusals {
 
     private static boolean isRestored(Secret secret, String namespace, String lock) {
         boolean isCopy =
-                Json.fieldsOf(SecretStore.value(secret, LockFile.name(lock))).get("namespace")
+                Json.parseObject(SecretStore.decodedValue(secret, LockFile.name(lock))).get("namespace")
                                 instanceof String original
                         && !original.equals(namespace);
         return secret.getMetadata()

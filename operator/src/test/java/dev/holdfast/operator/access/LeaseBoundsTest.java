@@ -50,7 +50,7 @@ class LeaseBoundsTest {
         Secret stored = Released.version("eaf571bc").object(Secret.class, "holdfast-cluster-nodes");
         String header = "secret " + stored.getMetadata().getUid() + " version 2";
 
-        LeaseBounds bounds = LeaseBounds.parse(SecretStore.value(stored, "lease-bounds"), header);
+        LeaseBounds bounds = LeaseBounds.parse(SecretStore.decodedValue(stored, "lease-bounds"), header);
 
         assertThat(bounds.effectiveBound("e9a5e1c1-3a9d-4278-8dd9-360ee39cecc1")).hasValue(Duration.ofSeconds(20));
     }

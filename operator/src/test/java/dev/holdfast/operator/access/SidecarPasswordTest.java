@@ -101,7 +101,7 @@ class SidecarPasswordTest {
     @Test
     void aRequestThatAReleasedVersionHasAnsweredIsNotAnsweredAgain() {
         Secret secret = Released.version("8c2a253").object(Secret.class, "holdfast-default-credentials");
-        secret.getData().put("rotation", SecretStore.encode("monday"));
+        secret.getData().put("rotation", SecretStore.encodeBase64("monday"));
 
         SidecarPassword kept =
                 SidecarPassword.read(UNKNOWN, Optional.of(secret)).advanceRotation("monday", NOW, PROPAGATION);

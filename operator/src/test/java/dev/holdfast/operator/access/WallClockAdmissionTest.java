@@ -36,7 +36,7 @@ class WallClockAdmissionTest {
     void createSecret(ApiServer server) {
         client = server.client();
         operator = server.operatorClient();
-        client.resource(SecretStore.secret(name, "default", "holdfast-" + name + "-nodes", Map.of())
+        client.resource(SecretStore.secretBuilder(name, "default", "holdfast-" + name + "-nodes", Map.of())
                         .build())
                 .create();
     }

@@ -24,7 +24,7 @@ class ApplyErrorsTest {
     void aTemporaryErrorIsNotCollected(int code) {
         KubernetesClientException temporary = answer(code);
 
-        assertThatThrownBy(() -> errors.attempt("Secret", () -> {
+        assertThatThrownBy(() -> errors.applyRequired("Secret", () -> {
                     throw temporary;
                 }))
                 .isSameAs(temporary);
@@ -35,17 +35,17 @@ class ApplyErrorsTest {
     /** An admission webhook of one namespace may never answer. The other namespaces must not wait for it. */
     @Test
     void anOptionalObjectNeverEndsTheReconciliation() {
-        errors.collect("Secret", () -> {
+        errors.applyOptional("Secret", () -> {
             throw answer(-1);
         });
 
-        assertThat(errors.text()).startsWith("Secret not written, because the API server is busy");
+        assertThat(errors.joinedMessages()).startsWith("Secret not written, because the API server is busy");
     }
 
     @ParameterizedTest
     @CsvSource({"AlreadyExists, true", "Conflict, false"})
     void onlyAForeignObjectShouldBeDeleted(String reason, boolean isForeign) {
-        errors.collect("Service", () -> {
+        errors.applyOptional("Service", () -> {
             throw new KubernetesClientException(new StatusBuilder()
                     .withCode(409)
                     .withReason(reason)
@@ -53,17 +53,17 @@ class ApplyErrorsTest {
                     .build());
         });
 
-        assertThat(errors.text().contains("delete it")).isEqualTo(isForeign);
+        assertThat(errors.joinedMessages().contains("delete it")).isEqualTo(isForeign);
     }
 
     /** Code 500 also means that an admission webhook of the cluster does not answer. */
     @ParameterizedTest
     @ValueSource(ints = {400, 403, 409, 422, 500})
     void aRefusalIsCollected(int code) {
-        errors.collect("Secret", () -> {
+        errors.applyOptional("Secret", () -> {
             throw answer(code);
         });
 
-        assertThat(errors.text()).startsWith("Secret refused: ").endsWith("answer " + code);
+        assertThat(errors.joinedMessages()).startsWith("Secret refused: ").endsWith("answer " + code);
     }
 }

@@ -13,14 +13,14 @@ class LeaseExpiryWaitTest {
     void forgetsOnlyTheWaitsThatNobodyChecks() {
         AtomicLong nanos = new AtomicLong(Long.MAX_VALUE);
         LeaseExpiryWait waits = new LeaseExpiryWait(nanos::get);
-        waits.postpone("deleted");
-        waits.postpone("waiting");
+        waits.reset("deleted");
+        waits.reset("waiting");
         nanos.addAndGet(Duration.ofHours(2).toNanos());
-        waits.postpone("waiting");
+        waits.reset("waiting");
 
-        waits.end("another");
+        waits.remove("another");
 
-        assertThat(List.of("deleted", "waiting")).filteredOn(waits::has).containsExactly("waiting");
+        assertThat(List.of("deleted", "waiting")).filteredOn(waits::contains).containsExactly("waiting");
     }
 
     @Test
@@ -29,13 +29,13 @@ class LeaseExpiryWaitTest {
         AtomicLong outages = new AtomicLong();
         LeaseExpiryWait waits = new LeaseExpiryWait(nanos::get, outages::get);
         Duration lease = Duration.ofSeconds(10);
-        assertThat(waits.isOver("lock", lease)).isFalse();
+        assertThat(waits.hasElapsed("lock", lease)).isFalse();
 
         nanos.addAndGet(2 * lease.toNanos());
         outages.incrementAndGet();
-        assertThat(waits.isOver("lock", lease)).isFalse();
+        assertThat(waits.hasElapsed("lock", lease)).isFalse();
 
         nanos.addAndGet(2 * lease.toNanos());
-        assertThat(waits.isOver("lock", lease)).isTrue();
+        assertThat(waits.hasElapsed("lock", lease)).isTrue();
     }
 }

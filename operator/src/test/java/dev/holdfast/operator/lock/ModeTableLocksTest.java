@@ -157,7 +157,7 @@ class ModeTableLocksTest {
                 Objects.requireNonNullElse(lock.getSpec().shards(), 0),
                 Optional.empty(),
                 lock.getSpec().leaseDuration());
-        return SecretStore.value(
+        return SecretStore.decodedValue(
                 new LockResources(lock).configuration(nodes, division, false, SidecarVersions.ANY), "modes.json");
     }
 

@@ -8,7 +8,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.holdfast.operator.api.SecretView;
-import dev.holdfast.operator.api.Trimmed;
+import dev.holdfast.operator.api.TrimAnnotations;
 import dev.holdfast.operator.api.UnknownValues;
 import java.io.IOException;
 import java.net.URI;
@@ -201,7 +201,7 @@ class TrimmerTest {
 
         JsonNode read = listed("services", ours("services").replace("{\"f:spec\":{}}", deep));
 
-        assertThat(read.at("/0/metadata/annotations").has(Trimmed.ANNOTATION)).isTrue();
+        assertThat(read.at("/0/metadata/annotations").has(TrimAnnotations.TOO_LARGE)).isTrue();
         assertThat(read.at("/0/spec/ports/0/port").asInt()).isEqualTo(80);
     }
 
@@ -287,7 +287,7 @@ class TrimmerTest {
         JsonNode set = trim("redisnodesets", ours("redisnodesets").replace("\"k\"", '"' + LONG + '"'));
 
         assertThat(set.at("/metadata/annotations")
-                        .path(UnknownValues.ANNOTATION)
+                        .path(UnknownValues.UNKNOWN_VALUE_ANNOTATION)
                         .asText())
                 .isEqualTo("a spec of more than 128 KiB");
     }
@@ -361,7 +361,7 @@ class TrimmerTest {
     void credentialsMayHave256KiB() throws IOException {
         String authority = Base64.getEncoder().encodeToString(new byte[(256 << 10) + 1]);
 
-        String read = trimmer("GET", "secrets/login?" + SecretView.CREDENTIALS.parameter())
+        String read = trimmer("GET", "secrets/login?" + SecretView.CREDENTIALS.queryParameter())
                 .read("{\"data\":{\"a\":\"" + LONG + "\",\"ca.crt\":\"" + authority + "\"}}");
 
         assertThat(JSON.readTree(read).path("data")).isEqualTo(JSON.valueToTree(Map.of("ca.crt", authority)));

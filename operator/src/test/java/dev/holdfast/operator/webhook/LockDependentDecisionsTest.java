@@ -50,7 +50,7 @@ class LockDependentDecisionsTest {
         Secret secret = Serialization.unmarshal(
                 "metadata: {name: holdfast-pay-lock, ownerReferences: %s}".formatted(owners), Secret.class);
         secret.getMetadata().setLabels(Labels.ofLock("pay"));
-        secret.getData().put("pay.json", SecretStore.encode("{\"namespace\":\"" + namespace + "\"}"));
+        secret.getData().put("pay.json", SecretStore.encodeBase64("{\"namespace\":\"" + namespace + "\"}"));
 
         assertThat(decide("", lock(""), secret).reasonName()).isEqualTo(reason);
     }

@@ -114,7 +114,7 @@ public final class ClusterRedis implements AutoCloseable {
         int port = endpoint(node + '.').port();
         DefaultJedisClientConfig operator = DefaultJedisClientConfig.builder()
                 .user("operator")
-                .password(SecretStore.value(
+                .password(SecretStore.decodedValue(
                         client.secrets()
                                 .inNamespace(namespace)
                                 .withName(node.substring(0, node.lastIndexOf('-')) + "-nodes")

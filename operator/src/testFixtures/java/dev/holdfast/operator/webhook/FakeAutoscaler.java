@@ -93,7 +93,7 @@ final class FakeAutoscaler {
             }
         }
         var response = object("uid", request.path("uid").asText(), "allowed", true, "patchType", "JSONPatch");
-        response.put("patch", Json.text(patch).getBytes(StandardCharsets.UTF_8));
-        return Json.text(object("apiVersion", "admission.k8s.io/v1", "kind", "AdmissionReview", "response", response));
+        response.put("patch", Json.serialize(patch).getBytes(StandardCharsets.UTF_8));
+        return Json.serialize(object("apiVersion", "admission.k8s.io/v1", "kind", "AdmissionReview", "response", response));
     }
 }

@@ -60,7 +60,7 @@ public final class SharingRules {
     public static Optional<Waiting> notNamed(
             DistributedLock lock, List<RedisNodeSet> sets, Function<RedisNodeSet, Stream<String>> notes) {
         List<RedisNodeSet> shared = sets.stream()
-                .filter(set -> !NodeSetNames.clusters(set).isEmpty())
+                .filter(set -> !NodeSetNames.sharingClusters(set).isEmpty())
                 .toList();
         boolean isSettled = shared.stream()
                         .anyMatch(set -> set.getMetadata()
@@ -75,7 +75,7 @@ public final class SharingRules {
                 .min(Comparator.naturalOrder())
                 .map(set -> new Waiting(
                         NOT_NAMED,
-                        "clusters share " + NodeSetNames.inMessages(set)
+                        "clusters share " + NodeSetNames.displayName(set)
                                 + " of this namespace, but this lock does not name it, so"
                                 + " each cluster could have a holder; scale its pods to zero, delete it, and apply it with"
                                 + " nodeSet: " + set + "; if it is for this cluster alone, annotate it with "
@@ -99,7 +99,7 @@ public final class SharingRules {
                 : Optional.of(new Waiting(
                         "NodeSetStarting",
                         "the operator checks that no other cluster has this lock on "
-                                + NodeSetNames.inMessages(set.getMetadata().getName())
+                                + NodeSetNames.displayName(set.getMetadata().getName())
                                 + "; if that lasts, see the status of that set, or annotate the lock with "
                                 + PodContract.THIS_CLUSTER_ONLY_ANNOTATION + "=true"));
     }
@@ -108,7 +108,7 @@ public final class SharingRules {
     public static Waiting afterDeletion(String lock, String set) {
         return new Waiting(
                 "SharedSetDeleted",
-                "clusters shared this lock on " + NodeSetNames.inMessages(set)
+                "clusters shared this lock on " + NodeSetNames.displayName(set)
                         + ", and another cluster may still hold it; apply that set and name it in nodeSet, or, if no other cluster runs this lock, delete the Secret "
                         + SharedLockRecords.secretOf(lock));
     }
@@ -145,7 +145,7 @@ public final class SharingRules {
     public static boolean isFirstOn(LockNodes nodes, Optional<String> configuration) {
         return nodes instanceof Ready ready
                 && !configuration
-                        .flatMap(text -> LockFile.uidIn(Json.fieldsOf(text)))
+                        .flatMap(text -> LockFile.uidIn(Json.parseObject(text)))
                         .equals(Optional.of(ready.nodes().uid()));
     }
 
@@ -175,7 +175,7 @@ public final class SharingRules {
      * unavailable, or while one of them has the lock on other Redis nodes (rule 2 of this class).
      */
     private static Optional<Waiting> beforeFirst(Ready ready, Optional<SharedLock> seen) {
-        String set = NodeSetNames.inMessages(ready.nodes().name());
+        String set = NodeSetNames.displayName(ready.nodes().name());
         if (seen.filter(SharedLock::hasName).isEmpty()) {
             return Optional.of(new Waiting(
                     "NodeSetStarting", "the operator has not reached a quorum of " + set + " yet; see its status"));

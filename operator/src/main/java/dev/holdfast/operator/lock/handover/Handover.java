@@ -77,7 +77,7 @@ public final class Handover {
     }
 
     private Revisions revisions(LockHolders pods, ApplyErrors errors) {
-        return errors.attempt("Pod", () -> Revisions.read(client, pods.living()))
+        return errors.applyRequired("Pod", () -> Revisions.read(client, pods.living()))
                 .orElse(Revisions.UNREADABLE);
     }
 

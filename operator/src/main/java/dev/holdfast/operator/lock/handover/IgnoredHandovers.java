@@ -41,11 +41,11 @@ record IgnoredHandovers(KubernetesClient client, EventRecorder events, LeaseExpi
         String pod = hold.pod().getMetadata().getName();
         String term = Long.toString(hold.token());
         String key = lock.getMetadata().getUid() + ' ' + term;
-        if (!waits.has(key)) {
-            waits.end(key); // Called for its side effect: it discards the idle timers of old terms.
+        if (!waits.contains(key)) {
+            waits.remove(key); // Called for its side effect: it discards the idle timers of old terms.
         }
         Duration ofLock = Objects.requireNonNullElse(lock.getSpec().handOverTimeout(), TIMEOUT);
-        if (!waits.isOver(key, ofLock.compareTo(TIMEOUT) > 0 ? ofLock : TIMEOUT)) {
+        if (!waits.hasElapsed(key, ofLock.compareTo(TIMEOUT) > 0 ? ofLock : TIMEOUT)) {
             return;
         }
         String why = pod

@@ -64,7 +64,7 @@ final class PatchBatches {
             batch.isSent = true;
         }
         try {
-            request.accept(Json.text(batch.patch));
+            request.accept(Json.serialize(batch.patch));
             batch.response.complete(null);
         } catch (RuntimeException | Error e) {
             batch.response.completeExceptionally(e);

@@ -64,11 +64,11 @@ public record ClusterAgreement(String reason, String message) {
 
     /**
      * Returns the condition for a cluster whose name is empty or is not listed in the node set's
-     * {@code external.clusters}.
+     * {@code external.sharingClusters}.
      */
     public static ClusterAgreement withoutName(String cluster, RedisNodeSet set) {
         String listed = "external.clusters of RedisNodeSet \""
-                + set.getMetadata().getName() + "\" (" + String.join(", ", NodeSetNames.clusters(set)) + ')';
+                + set.getMetadata().getName() + "\" (" + String.join(", ", NodeSetNames.sharingClusters(set)) + ')';
         return new ClusterAgreement(
                 NAME_MISSING,
                 cluster.isEmpty()
@@ -108,7 +108,7 @@ public record ClusterAgreement(String reason, String message) {
                 "another cluster uses these Redis nodes under the name " + cluster
                         + "; if this cluster is a copy, give it other"
                         + " Redis nodes; if it replaces a cluster that is gone for good, run kubectl annotate --overwrite -n "
-                        + names.namespace() + " redisnodeset " + names.set() + ' ' + REPLACES_ANNOTATION + '='
+                        + names.namespace() + " redisnodeset " + names.setName() + ' ' + REPLACES_ANNOTATION + '='
                         + identity);
     }
 

@@ -45,7 +45,7 @@ record LocalNode(RedisNodeSet set, String name, int place, NamedNode entry) {
 
     /** The name of the node's StatefulSet and Service. */
     String objectName() {
-        return names().node(place);
+        return names().nodeName(place);
     }
 
     Endpoint endpoint() {

@@ -19,7 +19,7 @@ public record LocalNodeCondition(String reason, String message) {
                     "the operator cannot start or change Redis node " + node.name() + ": "
                             + applied.defect().get());
         }
-        String pod = NodeSetNames.pod(node.objectName());
+        String pod = NodeSetNames.podName(node.objectName());
         String address = node.entry().address();
         return seen.get(node.place()).state() == State.Unreachable
                 ? new LocalNodeCondition(

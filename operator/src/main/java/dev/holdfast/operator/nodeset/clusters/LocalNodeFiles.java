@@ -105,7 +105,7 @@ final class LocalNodeFiles {
     String write(SecretStore store, Instant now) {
         NodeSetNames names = node.names();
         String certificate = authority.map(it -> certify(it, store, now)).orElse("");
-        Optional<Secret> before = store.find(names.namespace(), names.nodeFiles());
+        Optional<Secret> before = store.find(names.namespace(), names.nodeFilesSecretName());
         String salt = value(before, SALT).isEmpty() ? NodeFiles.newPassword() : value(before, SALT);
         String users = NodeUser.file(List.of(user));
         // The ACL user may not change the node's configuration at run time, so set the connection limit in the file.
@@ -114,7 +114,7 @@ final class LocalNodeFiles {
         write(
                 store,
                 before,
-                names.nodeFiles(),
+                names.nodeFilesSecretName(),
                 Map.of(RedisConfiguration.FILE, configuration, NodeFiles.USERS, users, SALT, salt));
         return NodeUser.hash(salt + configuration + users + certificate);
     }
@@ -127,13 +127,13 @@ final class LocalNodeFiles {
     /** Issues or renews the node's certificate if necessary, stores it in its Secret, and returns the PEM chain. */
     private String certify(ProvidedAuthority signer, SecretStore store, Instant now) {
         NodeSetNames names = node.names();
-        Optional<Secret> before = store.find(names.namespace(), names.certificates());
+        Optional<Secret> before = store.find(names.namespace(), names.tlsSecretName());
         ChainAndKey stored = new ChainAndKey(value(before, NodeFiles.CERTIFICATE), value(before, NodeFiles.KEY));
         ChainAndKey current = signer.current(stored, node.endpoint().host(), now);
         write(
                 store,
                 before,
-                names.certificates(),
+                names.tlsSecretName(),
                 Map.of(
                         NodeFiles.AUTHORITIES,
                         signer.certificate(),
@@ -147,12 +147,12 @@ final class LocalNodeFiles {
     private void write(SecretStore store, Optional<Secret> before, String name, Map<String, String> texts) {
         NodeSetNames names = node.names();
         Secret wanted =
-                SecretStore.secret(names.set(), names.namespace(), name, texts).build();
+                SecretStore.secretBuilder(names.setName(), names.namespace(), name, texts).build();
         wanted.addOwnerReference(node.set());
         store.write(before, wanted);
     }
 
     private static String value(Optional<Secret> secret, String key) {
-        return secret.map(it -> SecretStore.value(it, key)).orElse("");
+        return secret.map(it -> SecretStore.decodedValue(it, key)).orElse("");
     }
 }

@@ -61,7 +61,7 @@ final class LocalNodeRestart {
         StatefulSet statefulSet = applied.statefulSet().get();
         Node own = seen.get(node.place());
         List<Node> asPod = List.of(new Node(node.objectName(), own.address(), own.state(), own.reason()));
-        errors.applyOrThrow("Pod", () -> replacement.showVotes(List.of(statefulSet), asPod));
+        errors.runRequired("Pod", () -> replacement.showVotes(List.of(statefulSet), asPod));
         boolean isEnding = applied.pod()
                 .map(pod -> pod.getMetadata().getDeletionTimestamp() != null)
                 .orElse(true);
@@ -87,7 +87,7 @@ final class LocalNodeRestart {
         if (obstacle.isPresent()) {
             return waiting(obstacle.get());
         }
-        errors.collect("Eviction", () -> replacement.replace(node.set(), statefulSet));
+        errors.applyOptional("Eviction", () -> replacement.replace(node.set(), statefulSet));
         return new ReplacementPlan(1, 0, Optional.of(node.objectName()), Optional.empty());
     }
 

@@ -73,16 +73,16 @@ public final class LocalNodes {
             Context<RedisNodeSet> context,
             ApplyErrors errors) {
         return LocalNode.of(set, cluster).map(node -> {
-            errors.collect("Service", () -> owned.services.apply(set, List.of(node.service()), context));
-            errors.collect(
+            errors.applyOptional("Service", () -> owned.services.apply(set, List.of(node.service()), context));
+            errors.applyOptional(
                     "NetworkPolicy", () -> owned.networkPolicies.apply(set, List.of(node.networkPolicy()), context));
-            errors.collect("PodDisruptionBudget", () -> owned.budgets.apply(set, node.budgets(), context));
+            errors.applyOptional("PodDisruptionBudget", () -> owned.budgets.apply(set, node.budgets(), context));
             Optional<String> defect = Optional.empty();
             try {
                 LocalNodeFiles files = LocalNodeFiles.of(node, login, wallClock.instant());
                 files.nearExpiry(wallClock.instant()).ifPresent(end -> warnOfExpiry(set, login, end));
-                errors.attempt("Secret", () -> files.write(store, wallClock.instant()))
-                        .ifPresent(fingerprint -> errors.collect("StatefulSet", () -> run(node, fingerprint, context)));
+                errors.applyRequired("Secret", () -> files.write(store, wallClock.instant()))
+                        .ifPresent(fingerprint -> errors.applyOptional("StatefulSet", () -> run(node, fingerprint, context)));
             } catch (UnusableCredentialsException e) {
                 defect = Optional.of(String.valueOf(e.getMessage()));
             }
@@ -90,7 +90,7 @@ public final class LocalNodes {
                     node,
                     defect,
                     find(context, StatefulSet.class, node.objectName()),
-                    find(context, Pod.class, NodeSetNames.pod(node.objectName())));
+                    find(context, Pod.class, NodeSetNames.podName(node.objectName())));
         });
     }
 

@@ -22,7 +22,7 @@ public record SharedLockRecords(KubernetesClient client) {
     boolean write(String namespace, String set, String lock) {
         try {
             if (setOf(namespace, lock).isEmpty()) {
-                client.resource(SecretStore.secret(set, namespace, secretOf(lock), Map.of())
+                client.resource(SecretStore.secretBuilder(set, namespace, secretOf(lock), Map.of())
                                 // Remove the instance label, because Argo CD could prune an object that has it.
                                 .editMetadata()
                                 .removeFromLabels(Labels.INSTANCE)

@@ -159,7 +159,7 @@ final class SharedSetWatch implements AutoCloseable {
         if (board == null) {
             board = new ClusterBoard(surroundings.identity.get());
         }
-        Sharing sharing = new Sharing(surroundings.cluster, NodeSetNames.clusters(set));
+        Sharing sharing = new Sharing(surroundings.cluster, NodeSetNames.sharingClusters(set));
         NodeClient.Credentials login = credentials;
         NodeSet shared =
                 nodes.shared(set, login, it -> it.set(NodeSetNames.uid(set))).sharedBy(sharing.ownFirst());

@@ -87,7 +87,7 @@ public final class SharedSets implements AutoCloseable {
      */
     public void watch(RedisNodeSet set, NodeClient.Credentials credentials) {
         watches.values().removeIf(SharedSetWatch::isOver);
-        if (NodeSetNames.clusters(set).contains(cluster)) {
+        if (NodeSetNames.sharingClusters(set).contains(cluster)) {
             SharedSetWatch watch =
                     watches.computeIfAbsent(set.getMetadata().getUid(), uid -> begin(set, uid, credentials));
             watch.use(credentials);
@@ -104,7 +104,7 @@ public final class SharedSets implements AutoCloseable {
                 this::identity,
                 () -> sets.apply(id)
                         .filter(it -> it.getMetadata().getUid().equals(uid))
-                        .filter(it -> NodeSetNames.clusters(it).contains(cluster)),
+                        .filter(it -> NodeSetNames.sharingClusters(it).contains(cluster)),
                 Objects.requireNonNull(locks),
                 new SharedLockRecords(client),
                 () -> onSetChange.accept(id));
@@ -128,10 +128,10 @@ public final class SharedSets implements AutoCloseable {
      * is only a witness, which neither writes reports nor runs a lock engine.
      */
     public Optional<ClusterAgreement> agreement(RedisNodeSet set) {
-        if (NodeSetNames.clusters(set).isEmpty() || NodeSetNames.isWitness(set, cluster)) {
+        if (NodeSetNames.sharingClusters(set).isEmpty() || NodeSetNames.isWitness(set, cluster)) {
             return Optional.empty();
         }
-        return NodeSetNames.clusters(set).contains(cluster)
+        return NodeSetNames.sharingClusters(set).contains(cluster)
                 ? watchOf(set).map(SharedSetWatch::agreement)
                 : Optional.of(ClusterAgreement.withoutName(cluster, set));
     }

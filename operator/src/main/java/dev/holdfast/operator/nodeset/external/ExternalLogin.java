@@ -40,7 +40,7 @@ public final class ExternalLogin {
         Optional<String> name = Optional.ofNullable(set.getSpec().external()).map(External::credentialsSecret);
         return new ExternalLogin(
                 name.orElse(""),
-                name.flatMap(it -> store.get(set.getMetadata().getNamespace(), it, SecretView.CREDENTIALS)));
+                name.flatMap(it -> store.readAny(set.getMetadata().getNamespace(), it, SecretView.CREDENTIALS)));
     }
 
     /**
@@ -59,7 +59,7 @@ public final class ExternalLogin {
 
     /** Returns the decoded value of a key in the Secret, or an empty string if it is missing. */
     public String value(String key) {
-        return secret.map(it -> SecretStore.value(it, key)).orElse("");
+        return secret.map(it -> SecretStore.decodedValue(it, key)).orElse("");
     }
 
     /**

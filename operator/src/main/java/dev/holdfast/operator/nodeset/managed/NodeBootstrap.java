@@ -78,7 +78,7 @@ public final class NodeBootstrap {
             return errors.isEmpty()
                     ? Progress.starting("Redis node " + unreachable.get().name() + " cannot be reached yet: "
                             + unreachable.get().reason())
-                    : Progress.refused(errors.text());
+                    : Progress.refused(errors.joinedMessages());
         }
         return admitOnce(cached, credentials);
     }

@@ -30,14 +30,14 @@ public final class NodeCertificates {
      */
     public static Tls current(RedisNodeSet set, SecretStore store, boolean isCopy, List<String> trusted, Instant now) {
         NodeSetNames names = NodeSetNames.of(set);
-        Optional<Secret> secret = store.find(names.namespace(), names.certificates());
+        Optional<Secret> secret = store.find(names.namespace(), names.tlsSecretName());
         Optional<Tls> stored =
                 secret.filter(it -> !isCopy && NodeObjects.isOf(set, it)).map(Tls::read);
         Map<String, String> texts = CertificateRenewal.current(
                         Purpose.NODES,
                         stored.map(Tls::texts).orElse(Map.of()),
                         trusted.stream().findFirst().orElse(""),
-                        names.certified(set.getSpec().nodes()),
+                        names.certificateDnsNames(set.getSpec().nodes()),
                         now)
                 .texts();
         String authorities = texts.getOrDefault(NodeFiles.AUTHORITIES, "");

@@ -51,7 +51,7 @@ public final class NodeObjects {
     /** Returns the cached StatefulSets of a set's Redis nodes, sorted by name. */
     public static List<StatefulSet> statefulSetsOf(RedisNodeSet set, Context<RedisNodeSet> context) {
         return context.getSecondaryResourcesAsStream(StatefulSet.class)
-                .filter(node -> NodeSetNames.isNode(set, node.getMetadata().getName()))
+                .filter(node -> NodeSetNames.isNodeStatefulSet(set, node.getMetadata().getName()))
                 .sorted(Comparator.comparing(node -> node.getMetadata().getName()))
                 .toList();
     }
@@ -66,6 +66,6 @@ public final class NodeObjects {
     }
 
     private static boolean isBudgetOf(RedisNodeSet set, PodDisruptionBudget budget) {
-        return budget.getMetadata().getName().equals(NodeSetNames.of(set).all());
+        return budget.getMetadata().getName().equals(NodeSetNames.of(set).setWideObjectName());
     }
 }

@@ -1,6 +1,6 @@
 package dev.holdfast.operator.nodeset.managed;
 
-import dev.holdfast.operator.api.Trimmed;
+import dev.holdfast.operator.api.TrimAnnotations;
 import dev.holdfast.operator.nodeset.placement.SpreadRule;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.PodTemplateSpec;
@@ -51,7 +51,7 @@ final class NodePlatform {
      */
     private static boolean staysWithout(StatefulSet known, StatefulSet wanted) {
         return known.getMetadata().getName().equals(wanted.getMetadata().getName())
-                && !Trimmed.isIncomplete(known)
+                && !TrimAnnotations.isTruncated(known)
                 && !known.getSpec().getTemplate().getMetadata().getLabels().containsKey(AMBIENT)
                 && essentials(known).equals(essentials(wanted));
     }

@@ -82,7 +82,7 @@ public final class NodeReplacement implements NodeSpread.Evictor {
                 .flatMap(name -> before.stream()
                         .filter(node -> node.getMetadata().getName().equals(name))
                         .findAny())
-                .ifPresent(node -> errors.collect("Eviction", () -> replace(set, node)));
+                .ifPresent(node -> errors.applyOptional("Eviction", () -> replace(set, node)));
         return plan;
     }
 
@@ -98,7 +98,7 @@ public final class NodeReplacement implements NodeSpread.Evictor {
 
     /** Returns the API resource of the single pod of a node's StatefulSet. */
     private PodResource pod(ObjectMeta node) {
-        return client.pods().inNamespace(node.getNamespace()).withName(NodeSetNames.pod(node.getName()));
+        return client.pods().inNamespace(node.getNamespace()).withName(NodeSetNames.podName(node.getName()));
     }
 
     /**
@@ -132,7 +132,7 @@ public final class NodeReplacement implements NodeSpread.Evictor {
                     .subresource("status")
                     .patch(
                             PatchContext.of(PatchType.STRATEGIC_MERGE),
-                            Json.text(object("status", object("conditions", List.of(condition)))));
+                            Json.serialize(object("status", object("conditions", List.of(condition)))));
         } catch (KubernetesClientException e) {
             if (e.getCode() != GONE) {
                 throw e;

@@ -138,9 +138,9 @@ public final class NodeSetResources {
     }
 
     public Service service(int slot) {
-        Map<String, String> labels = Labels.ofNode(names.set(), slot);
+        Map<String, String> labels = Labels.ofNode(names.setName(), slot);
         Service service = new ServiceBuilder(SERVICE)
-                .withMetadata(metadata(names.node(slot), labels))
+                .withMetadata(metadata(names.nodeName(slot), labels))
                 .build();
         service.getSpec().setSelector(labels);
         return service;
@@ -157,7 +157,7 @@ public final class NodeSetResources {
     public List<StatefulSet> statefulSets(
             boolean assignsUsers, Collection<StatefulSet> present, Function<String, SpreadRule> spread) {
         return IntStream.range(0, spec.nodes())
-                .mapToObj(slot -> statefulSet(slot, assignsUsers, present, spread.apply(names.node(slot))))
+                .mapToObj(slot -> statefulSet(slot, assignsUsers, present, spread.apply(names.nodeName(slot))))
                 .toList();
     }
 
@@ -166,9 +166,9 @@ public final class NodeSetResources {
         if (!spec.wantsDisruptionBudget()) {
             return List.of();
         }
-        Map<String, String> labels = Labels.ofNodeSet(names.set());
+        Map<String, String> labels = Labels.ofNodeSet(names.setName());
         PodDisruptionBudget budget = new PodDisruptionBudgetBuilder(BUDGET)
-                .withMetadata(metadata(names.all(), labels))
+                .withMetadata(metadata(names.setWideObjectName(), labels))
                 .build();
         budget.getSpec().setSelector(selector(labels));
         return List.of(budget);
@@ -183,9 +183,9 @@ public final class NodeSetResources {
      *     cannot match by label
      */
     public NetworkPolicy networkPolicy(String operatorNamespace, boolean isForAll, List<String> operatorCidrs) {
-        Map<String, String> labels = Labels.ofNodeSet(names.set());
+        Map<String, String> labels = Labels.ofNodeSet(names.setName());
         NetworkPolicy policy = new NetworkPolicyBuilder(NETWORK)
-                .withMetadata(metadata(names.all(), labels))
+                .withMetadata(metadata(names.setWideObjectName(), labels))
                 .build();
         policy.getSpec().setPodSelector(selector(labels));
         List<NetworkPolicyPeer> peers = policy.getSpec().getIngress().getFirst().getFrom();
@@ -198,13 +198,13 @@ public final class NodeSetResources {
     }
 
     public StatefulSet statefulSet(int slot, boolean assignsUsers, Collection<StatefulSet> present, SpreadRule spread) {
-        Map<String, String> labels = Labels.ofNode(names.set(), slot);
+        Map<String, String> labels = Labels.ofNode(names.setName(), slot);
         StatefulSet node = new StatefulSetBuilder(NODE)
-                .withMetadata(metadata(names.node(slot), labels))
+                .withMetadata(metadata(names.nodeName(slot), labels))
                 .build();
         // Admission policies often require the same labels on a workload as on its pods.
         spec.podLabels().forEach(node.getMetadata().getLabels()::putIfAbsent);
-        node.getSpec().setServiceName(names.node(slot));
+        node.getSpec().setServiceName(names.nodeName(slot));
         node.getSpec().setSelector(selector(labels));
         node.getSpec()
                 .getTemplate()
@@ -226,7 +226,7 @@ public final class NodeSetResources {
                 .toList());
         pod.getVolumes().getFirst().getProjected().setSources(files());
         schedule(pod);
-        spread.applyTo(pod, names.set(), spec.nodes());
+        spread.applyTo(pod, names.setName(), spec.nodes());
         run(pod.getContainers().getFirst());
         store(node, spec.storage(), present);
         NodePlatform.applyTo(node, present);
@@ -313,10 +313,10 @@ public final class NodeSetResources {
         List<VolumeProjection> sources = new ArrayList<>();
         sources.add(
                 !files.hasFunctions()
-                        ? files(names.nodeFiles(), RedisConfiguration.FILE, NodeFiles.USERS)
-                        : files(names.nodeFiles(), RedisConfiguration.FILE, NodeFiles.USERS, NodeFiles.FUNCTIONS));
+                        ? files(names.nodeFilesSecretName(), RedisConfiguration.FILE, NodeFiles.USERS)
+                        : files(names.nodeFilesSecretName(), RedisConfiguration.FILE, NodeFiles.USERS, NodeFiles.FUNCTIONS));
         if (files.hasCertificate()) {
-            sources.add(files(names.certificates(), NodeFiles.AUTHORITIES, NodeFiles.CERTIFICATE, NodeFiles.KEY));
+            sources.add(files(names.tlsSecretName(), NodeFiles.AUTHORITIES, NodeFiles.CERTIFICATE, NodeFiles.KEY));
         }
         return sources;
     }

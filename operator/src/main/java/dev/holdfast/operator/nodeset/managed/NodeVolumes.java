@@ -34,10 +34,10 @@ public record NodeVolumes(KubernetesClient client) {
      */
     public void excludeFromBackups(List<StatefulSet> nodes, Collection<Pod> pods) {
         PatchContext merge = PatchContext.of(PatchType.JSON_MERGE);
-        String patch = Json.text(object("metadata", object("labels", object(Labels.NO_BACKUP, "true"))));
+        String patch = Json.serialize(object("metadata", object("labels", object(Labels.EXCLUDE_FROM_BACKUP, "true"))));
         ApplyErrors errors = new ApplyErrors();
         for (StatefulSet node : nodes) {
-            errors.collect(
+            errors.applyOptional(
                     "PersistentVolumeClaim",
                     () -> claimOf(node)
                             .filter(claim -> !Labels.isExcludedFromBackups(claim))
@@ -45,7 +45,7 @@ public record NodeVolumes(KubernetesClient client) {
         }
         pods.stream()
                 .filter(pod -> !Labels.isExcludedFromBackups(pod) && !pod.isMarkedForDeletion())
-                .forEach(pod -> errors.collect(
+                .forEach(pod -> errors.applyOptional(
                         "Pod", () -> client.resource(pod).subresource("status").patch(merge, patch)));
     }
 
@@ -59,7 +59,7 @@ public record NodeVolumes(KubernetesClient client) {
     void checkNotRestored(RedisNodeSet set, StatefulSet node) {
         Optional<PersistentVolumeClaim> restored = claimOf(node)
                 .filter(claim ->
-                        Labels.HOLDFAST.equals(claim.getMetadata().getLabels().get(Labels.MANAGED_BY)))
+                        Labels.MANAGED_BY_VALUE.equals(claim.getMetadata().getLabels().get(Labels.MANAGED_BY)))
                 .filter(claim -> !claim.isMarkedForDeletion())
                 .filter(claim ->
                         !NodeBootstrap.isAdmitted(set) || created(claim).isBefore(created(set)));
@@ -77,7 +77,7 @@ public record NodeVolumes(KubernetesClient client) {
                 ? Optional.empty()
                 : Optional.ofNullable(client.persistentVolumeClaims()
                         .inNamespace(node.getMetadata().getNamespace())
-                        .withName(NodeSetNames.claim(node.getMetadata().getName()))
+                        .withName(NodeSetNames.volumeClaimName(node.getMetadata().getName()))
                         .get());
     }
 

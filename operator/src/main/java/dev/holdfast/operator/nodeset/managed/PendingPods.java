@@ -32,7 +32,7 @@ public record PendingPods(Collection<Pod> pods) {
     }
 
     private static boolean isPendingPodOf(Node node, Pod pod) {
-        return pod.getMetadata().getName().equals(NodeSetNames.pod(node.name()))
+        return pod.getMetadata().getName().equals(NodeSetNames.podName(node.name()))
                 && pod.getStatus() != null
                 && "Pending".equals(pod.getStatus().getPhase());
     }

@@ -24,7 +24,7 @@ public record RefusedPods(KubernetesClient client) {
     public void addTo(ApplyErrors errors, List<StatefulSet> nodes) {
         // Ignore failures to list Events. Without that permission, the status only says that the node is unreachable.
         new ApplyErrors()
-                .collect(
+                .applyOptional(
                         "Event",
                         () -> nodes.stream()
                                 .filter(RefusedPods::lacksPod)

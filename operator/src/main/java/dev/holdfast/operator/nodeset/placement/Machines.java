@@ -158,7 +158,7 @@ final class Machines {
         private Optional<PersistentVolumeSpec> read(String node) {
             return Optional.ofNullable(client.persistentVolumeClaims()
                             .inNamespace(set.getMetadata().getNamespace())
-                            .withName(NodeSetNames.claim(node))
+                            .withName(NodeSetNames.volumeClaimName(node))
                             .get())
                     .map(claim -> claim.getSpec().getVolumeName())
                     .map(volume -> client.persistentVolumes().withName(volume).get())

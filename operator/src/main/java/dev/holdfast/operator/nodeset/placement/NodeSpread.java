@@ -105,10 +105,10 @@ public final class NodeSpread {
         if (survey.remedy() instanceof Remedy.Move(String node)) {
             boolean isDue = !moves.areUsedUp(size) && !wallClock.instant().isBefore(moves.pauseEnds());
             if (isDue && keepsApart(nodes, node) && isSafe.getAsBoolean()) {
-                errors.collect("Eviction", () -> unlessOutdated(() -> move(survey, nodes, node, moves)));
+                errors.applyOptional("Eviction", () -> unlessOutdated(() -> move(survey, nodes, node, moves)));
             }
         } else if (isAtRest(survey) && moves.mayBeForgotten(wallClock.instant())) {
-            errors.collect("StatefulSet", () -> unlessOutdated(() -> note(nodes.getFirst(), null)));
+            errors.applyOptional("StatefulSet", () -> unlessOutdated(() -> note(nodes.getFirst(), null)));
         }
         return Optional.of(SpreadCondition.of(survey, moves, wallClock.instant()));
     }
@@ -134,7 +134,7 @@ public final class NodeSpread {
             return;
         }
         Pod pod = survey.pods().stream()
-                .filter(it -> it.getMetadata().getName().equals(NodeSetNames.pod(node)))
+                .filter(it -> it.getMetadata().getName().equals(NodeSetNames.podName(node)))
                 .findAny()
                 .orElseThrow();
         // Record the move before the eviction, so that none goes uncounted.
@@ -159,7 +159,7 @@ public final class NodeSpread {
     private void note(StatefulSet first, @Nullable String moves) {
         String version = first.getMetadata().getResourceVersion();
         var metadata = object("resourceVersion", version, "annotations", object(Moves.ANNOTATION, moves));
-        client.resource(first).patch(PatchContext.of(PatchType.JSON_MERGE), Json.text(object("metadata", metadata)));
+        client.resource(first).patch(PatchContext.of(PatchType.JSON_MERGE), Json.serialize(object("metadata", metadata)));
     }
 
     private static void unlessOutdated(Runnable write) {

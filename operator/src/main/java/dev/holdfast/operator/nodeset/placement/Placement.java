@@ -21,12 +21,12 @@ public record Placement(List<String> nodes, Map<String, String> machineOf) {
 
     static Placement of(RedisNodeSet set, Collection<Pod> pods) {
         List<String> nodes = IntStream.range(0, set.getSpec().nodes())
-                .mapToObj(NodeSetNames.of(set)::node)
+                .mapToObj(NodeSetNames.of(set)::nodeName)
                 .toList();
         Map<String, String> machineOf = new HashMap<>();
         for (String node : nodes) {
             pods.stream()
-                    .filter(pod -> pod.getMetadata().getName().equals(NodeSetNames.pod(node)))
+                    .filter(pod -> pod.getMetadata().getName().equals(NodeSetNames.podName(node)))
                     .flatMap(pod -> machineOf(pod).stream())
                     .forEach(machine -> machineOf.put(node, machine));
         }

@@ -66,7 +66,7 @@ public record SpreadCondition(String reason, String message, boolean awaitsMachi
             when moves.areUsedUp(survey.set().getSpec().nodes()) ->
                 "the operator has given up after " + moves.count()
                         + " moves; make room on another Kubernetes node, then delete" + " the pod "
-                        + NodeSetNames.pod(node);
+                        + NodeSetNames.podName(node);
             case Remedy.Move(String node)
             when now.isBefore(moves.pauseEnds()) -> "the operator moves " + node + " after " + moves.pauseEnds();
             case Remedy.Move(String node) -> "the operator moves " + node + " as soon as the set can spare its vote";

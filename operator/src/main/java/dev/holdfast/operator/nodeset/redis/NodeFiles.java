@@ -62,12 +62,12 @@ public record NodeFiles(String password, List<NodeUser> users, String functions,
 
         public static Tls read(Secret secret) {
             Map<String, String> texts = new TreeMap<>();
-            secret.getData().keySet().forEach(key -> texts.put(key, SecretStore.value(secret, key)));
-            return new Tls(texts, SecretStore.instant(secret, TRUSTED_SINCE).orElse(Instant.EPOCH));
+            secret.getData().keySet().forEach(key -> texts.put(key, SecretStore.decodedValue(secret, key)));
+            return new Tls(texts, SecretStore.instantAnnotation(secret, TRUSTED_SINCE).orElse(Instant.EPOCH));
         }
 
         public Secret secret(NodeSetNames names) {
-            return SecretStore.secret(names.set(), names.namespace(), names.certificates(), texts)
+            return SecretStore.secretBuilder(names.setName(), names.namespace(), names.tlsSecretName(), texts)
                     .editMetadata()
                     .addToAnnotations(TRUSTED_SINCE, trustedSince.toString())
                     .endMetadata()
@@ -87,9 +87,9 @@ public record NodeFiles(String password, List<NodeUser> users, String functions,
      */
     public static NodeFiles read(Optional<Secret> nodes) {
         String password =
-                nodes.map(secret -> SecretStore.value(secret, PASSWORD)).orElse("");
+                nodes.map(secret -> SecretStore.decodedValue(secret, PASSWORD)).orElse("");
         List<NodeUser> users =
-                nodes.map(secret -> NodeUser.parse(SecretStore.value(secret, USERS))).orElse(List.of()).stream()
+                nodes.map(secret -> NodeUser.parse(SecretStore.decodedValue(secret, USERS))).orElse(List.of()).stream()
                         .filter(user -> user.rights() != Rights.EVERYTHING)
                         .toList();
         String functions =
@@ -110,10 +110,10 @@ public record NodeFiles(String password, List<NodeUser> users, String functions,
     /** Builds the Secret that the Redis pods mount. */
     public Secret nodes(RedisNodeSet set) {
         NodeSetNames names = NodeSetNames.of(set);
-        SecretBuilder secret = SecretStore.secret(
-                names.set(),
+        SecretBuilder secret = SecretStore.secretBuilder(
+                names.setName(),
                 names.namespace(),
-                names.nodeFiles(),
+                names.nodeFilesSecretName(),
                 Map.of(
                         PASSWORD,
                         password,
@@ -125,7 +125,7 @@ public record NodeFiles(String password, List<NodeUser> users, String functions,
             secret.addToData(FUNCTIONS, functions);
         }
         // Keep a copy of the CA in case the certificate Secret is lost. Redis does not read it.
-        tls.ifPresent(files -> secret.addToData(AUTHORITIES, SecretStore.encode(files.authorities())));
+        tls.ifPresent(files -> secret.addToData(AUTHORITIES, SecretStore.encodeBase64(files.authorities())));
         return secret.build();
     }
 
@@ -151,7 +151,7 @@ public record NodeFiles(String password, List<NodeUser> users, String functions,
      */
     public static NodeClient.Credentials credentials(Secret nodes) {
         return new NodeClient.Credentials(
-                OPERATOR, SecretStore.value(nodes, PASSWORD), SecretStore.value(nodes, AUTHORITIES));
+                OPERATOR, SecretStore.decodedValue(nodes, PASSWORD), SecretStore.decodedValue(nodes, AUTHORITIES));
     }
 
     /**

@@ -53,7 +53,7 @@ public final class RedisConfiguration {
 
     public static String text(RedisNodeSetSpec spec) {
         List<String> lines = new ArrayList<>(SharedNodes.SETTINGS);
-        lines.addAll(spec.tls() == Tls.On ? tls() : List.of("port " + NodeSetNames.PORT));
+        lines.addAll(spec.tls() == Tls.On ? tls() : List.of("port " + NodeSetNames.REDIS_PORT));
         // Without storage, Redis writes nothing, and uses this directory only to load its functions.
         lines.add("dir " + (spec.storage() == null ? FOLDER : "/data"));
         lines.add("appendonly " + (spec.storage() == null ? "no" : "yes"));
@@ -72,7 +72,7 @@ public final class RedisConfiguration {
     private static List<String> tls() {
         return List.of(
                 "port 0",
-                "tls-port " + NodeSetNames.PORT,
+                "tls-port " + NodeSetNames.REDIS_PORT,
                 "tls-cert-file " + FOLDER + NodeFiles.CERTIFICATE,
                 "tls-key-file " + FOLDER + NodeFiles.KEY,
                 "tls-ca-cert-file " + FOLDER + NodeFiles.AUTHORITIES,

@@ -94,7 +94,7 @@ public final class RedisNodeClient implements NodeClient, AutoCloseable {
         List<Node> nodes = new ArrayList<>();
         Map<String, FailureCause> causes = new HashMap<>();
         for (int slot = 0; slot < seen.size(); slot++) {
-            String name = NodeSetNames.title(set, slot);
+            String name = NodeSetNames.nodeDisplayName(set, slot);
             nodes.add(node(name, addresses.get(slot), seen.get(slot).status()));
             seen.get(slot).cause().ifPresent(cause -> causes.put(name, cause));
         }

@@ -23,7 +23,7 @@ class PatchBatchesTest {
         Thread caller = Thread.ofPlatform()
                 .daemon()
                 .uncaughtExceptionHandler((_, failure) -> failures.add(failure))
-                .start(() -> batches.send(Json.fieldsOf(patch.replace('\'', '"')), text -> {
+                .start(() -> batches.send(Json.parseObject(patch.replace('\'', '"')), text -> {
                     requests.add(text.replace('"', '\''));
                     responses.join();
                     if (text.contains("bad")) {

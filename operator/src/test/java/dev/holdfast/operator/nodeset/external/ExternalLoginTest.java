@@ -52,7 +52,7 @@ class ExternalLoginTest {
     private static ExternalLogin login(Map<String, String> texts) {
         return new ExternalLogin(
                 "login",
-                Optional.of(SecretStore.secret("shared", "shop", "login", texts).build()));
+                Optional.of(SecretStore.secretBuilder("shared", "shop", "login", texts).build()));
     }
 
     private static ExternalLogin login(String user, String password) {

@@ -112,7 +112,7 @@ class NodeTemplateTest {
         assertThat(now.getAffinity()).isEqualTo(before.getAffinity());
         assertThat(RedisConfiguration.text(
                         version.object(RedisNodeSet.class, "cluster").getSpec()))
-                .isEqualTo(SecretStore.value(version.object(Secret.class, "holdfast-cluster-nodes"), "redis.conf"));
+                .isEqualTo(SecretStore.decodedValue(version.object(Secret.class, "holdfast-cluster-nodes"), "redis.conf"));
     }
 
     /** Any difference would restart the pod at an upgrade. */

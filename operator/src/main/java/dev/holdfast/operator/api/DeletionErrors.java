@@ -12,28 +12,28 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /** Recognizes API errors that are caused by the deletion of a resource or its namespace, and so are not failures. */
-public final class Deletions {
+public final class DeletionErrors {
 
     /** Status codes of a write whose object was deleted, or was replaced by another object of the same name. */
-    private static final Set<Integer> CODES_AFTER_DELETION = Set.of(404, 409, 422);
+    private static final Set<Integer> STATUS_CODES_AFTER_DELETION = Set.of(404, 409, 422);
 
     /** Delay before the reconciliation is retried. Usually the resource is deleted sooner, which cancels the retry. */
     private static final Duration RETRY_DELAY = Duration.ofSeconds(10);
 
-    private Deletions() {}
+    private DeletionErrors() {}
 
     /**
      * Runs a reconciliation, and suppresses an exception that is caused by the concurrent deletion of the resource or
      * its namespace, so that the SDK neither logs nor counts a failure.
      */
-    public static <R extends HasMetadata> UpdateControl<R> tolerate(
+    public static <R extends HasMetadata> UpdateControl<R> runIgnoringDeletion(
             KubernetesClient client, R resource, Supplier<UpdateControl<R>> reconciliation) {
         try {
             return reconciliation.get();
         } catch (RuntimeException failure) {
             if (apiError(failure)
                     .filter(e -> isNamespaceTerminating(e)
-                            || (CODES_AFTER_DELETION.contains(e.getCode()) && isGone(client, resource)))
+                            || (STATUS_CODES_AFTER_DELETION.contains(e.getCode()) && isDeleted(client, resource)))
                     .isEmpty()) {
                 throw failure;
             }
@@ -61,7 +61,7 @@ public final class Deletions {
      * Whether the resource was deleted or recreated. Queries the API server, because the cache may not show the
      * deletion yet. False if that request fails.
      */
-    private static boolean isGone(KubernetesClient client, HasMetadata resource) {
+    private static boolean isDeleted(KubernetesClient client, HasMetadata resource) {
         try {
             HasMetadata present = client.resource(resource).get();
             return present == null

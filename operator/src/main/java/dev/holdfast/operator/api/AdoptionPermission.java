@@ -14,25 +14,25 @@ import java.util.stream.Stream;
  * OpenShift. There, only a user who may delete an object may change its owner. RBAC can restrict that permission only
  * by object names, which the chart cannot know.
  *
- * @param kinds the comma-separated resource types, in the form that kubectl accepts
+ * @param resourceTypes the comma-separated resource types, in the form that kubectl accepts
  */
-public record AdoptionRight(HasMetadata owner, String kinds, List<String> names, String operatorNamespace) {
+public record AdoptionPermission(HasMetadata owner, String resourceTypes, List<String> objectNames, String operatorNamespace) {
 
-    public static AdoptionRight of(DistributedLock lock, String operatorNamespace) {
-        return new AdoptionRight(
+    public static AdoptionPermission of(DistributedLock lock, String operatorNamespace) {
+        return new AdoptionPermission(
                 lock,
                 "secrets",
                 List.of(PodContract.lockObject(lock.getMetadata().getName())),
                 operatorNamespace);
     }
 
-    public static AdoptionRight of(RedisNodeSet set, String operatorNamespace) {
+    public static AdoptionPermission of(RedisNodeSet set, String operatorNamespace) {
         NodeSetNames names = NodeSetNames.of(set);
         Stream<String> nodes =
-                IntStream.range(0, NodeSetNames.addresses(set).size()).mapToObj(names::node);
+                IntStream.range(0, NodeSetNames.addresses(set).size()).mapToObj(names::nodeName);
         Stream<String> others =
-                Stream.of(names.all(), names.nodeFiles(), names.backup(), names.credentials(), names.certificates());
-        return new AdoptionRight(
+                Stream.of(names.setWideObjectName(), names.nodeFilesSecretName(), names.backupSecretName(), names.credentialsSecretName(), names.tlsSecretName());
+        return new AdoptionPermission(
                 set,
                 "secrets,statefulsets.apps,poddisruptionbudgets.policy,networkpolicies.networking.k8s.io",
                 Stream.concat(others, nodes).toList(),
@@ -43,22 +43,22 @@ public record AdoptionRight(HasMetadata owner, String kinds, List<String> names,
      * Whether an error message of the API server says that this permission is missing. It matches the text, because the
      * admission plugin OwnerReferencesPermissionEnforcement gives no machine-readable reason.
      */
-    static boolean isMissingIn(String refusal) {
-        return refusal.contains("cannot set an ownerRef on a resource you can't delete");
+    static boolean isReportedMissing(String errorMessage) {
+        return errorMessage.contains("cannot set an ownerRef on a resource you can't delete");
     }
 
     /**
      * Returns a message with the kubectl command that grants this permission. The alternatives are unsafe: deleting the
      * objects would lose passwords and votes, and setting the owner by hand would admit pods too early.
      */
-    String advice() {
+    String grantInstructions() {
         String create = "kubectl -n " + owner.getMetadata().getNamespace() + " create ";
         String role = "holdfast-adopt-" + owner.getSingular() + '-'
                 + owner.getMetadata().getName();
         return "this cluster lets the operator adopt only objects that it may delete; it deletes nothing, and this command"
                 + " grants the right for these names alone: "
-                + create + "role " + role + " --verb=delete --resource=" + kinds
-                + names.stream().map(name -> " --resource-name=" + name).collect(Collectors.joining())
+                + create + "role " + role + " --verb=delete --resource=" + resourceTypes
+                + objectNames.stream().map(name -> " --resource-name=" + name).collect(Collectors.joining())
                 + " && " + create + "rolebinding " + role + " --role=" + role
                 + " --serviceaccount=" + operatorNamespace + ":holdfast-operator";
     }

@@ -9,15 +9,15 @@ import java.util.Objects;
  * An update filter that ignores status-only changes. It accepts changes of the spec, uid, deletion timestamp and
  * annotations. Annotations count because users make requests with them.
  */
-public final class SpecChanged implements OnUpdateFilter<HasMetadata> {
+public final class SpecChangeFilter implements OnUpdateFilter<HasMetadata> {
 
     @Override
     public boolean accept(HasMetadata changed, HasMetadata earlier) {
-        ObjectMeta now = changed.getMetadata();
+        ObjectMeta current = changed.getMetadata();
         ObjectMeta before = earlier.getMetadata();
-        return !Objects.equals(now.getGeneration(), before.getGeneration())
-                || !Objects.equals(now.getUid(), before.getUid())
-                || !Objects.equals(now.getAnnotations(), before.getAnnotations())
-                || !Objects.equals(now.getDeletionTimestamp(), before.getDeletionTimestamp());
+        return !Objects.equals(current.getGeneration(), before.getGeneration())
+                || !Objects.equals(current.getUid(), before.getUid())
+                || !Objects.equals(current.getAnnotations(), before.getAnnotations())
+                || !Objects.equals(current.getDeletionTimestamp(), before.getDeletionTimestamp());
     }
 }

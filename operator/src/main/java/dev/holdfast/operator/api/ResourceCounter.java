@@ -6,21 +6,21 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /** Counts the resources in an informer cache that match a predicate. Thread-safe. */
-public final class MatchingResources<R extends HasMetadata> {
+public final class ResourceCounter<R extends HasMetadata> {
 
     private volatile Supplier<Stream<R>> resources = Stream::empty;
-    private final Predicate<R> test;
+    private final Predicate<R> predicate;
 
-    public MatchingResources(Predicate<R> test) {
-        this.test = test;
+    public ResourceCounter(Predicate<R> predicate) {
+        this.predicate = predicate;
     }
 
     /** Sets the cache whose resources are counted. Until this call, the count is 0. */
-    public void follow(Supplier<Stream<R>> cache) {
+    public void setSource(Supplier<Stream<R>> cache) {
         resources = cache;
     }
 
     public int count() {
-        return Math.toIntExact(resources.get().filter(test).count());
+        return Math.toIntExact(resources.get().filter(predicate).count());
     }
 }

@@ -3,17 +3,17 @@ package dev.holdfast.operator.api;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 
 /** Annotations that response trimming adds to objects. They exist only in the operator's memory. */
-public final class Trimmed {
+public final class TrimAnnotations {
 
     /** Marks an object that was too large to keep all fields that the operator compares. */
-    public static final String ANNOTATION = "holdfast.dev/too-large";
+    public static final String TOO_LARGE = "holdfast.dev/too-large";
 
     /** Holds the sidecar's image on each trimmed pod, because trimming removes the pod's containers. */
     public static final String SIDECAR_IMAGE = "holdfast.dev/image-of-sidecar";
 
-    private Trimmed() {}
+    private TrimAnnotations() {}
 
-    public static boolean isIncomplete(HasMetadata object) {
-        return object.getMetadata().getAnnotations().containsKey(ANNOTATION);
+    public static boolean isTruncated(HasMetadata object) {
+        return object.getMetadata().getAnnotations().containsKey(TOO_LARGE);
     }
 }

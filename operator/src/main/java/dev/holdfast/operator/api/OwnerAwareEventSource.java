@@ -16,30 +16,30 @@ import java.util.Map;
  * @param <R> the objects' kind
  * @param <P> the kind of the resources that own them
  */
-public final class TidyEventSource<R extends HasMetadata, P extends HasMetadata> extends InformerEventSource<R, P> {
+public final class OwnerAwareEventSource<R extends HasMetadata, P extends HasMetadata> extends InformerEventSource<R, P> {
 
     /** The last indexed version of each object. A delete event may show the object with different owners. */
-    private final Map<ResourceID, R> indexed = new HashMap<>();
+    private final Map<ResourceID, R> lastIndexedObjects = new HashMap<>();
 
-    public TidyEventSource(InformerEventSourceConfiguration<R> configuration, EventSourceContext<P> context) {
+    public OwnerAwareEventSource(InformerEventSourceConfiguration<R> configuration, EventSourceContext<P> context) {
         super(configuration, context);
     }
 
     @Override
     public synchronized void onAdd(R object) {
-        indexed.put(ResourceID.fromResource(object), object);
+        lastIndexedObjects.put(ResourceID.fromResource(object), object);
         super.onAdd(object);
     }
 
     @Override
-    public synchronized void onUpdate(R before, R now) {
-        indexed.put(ResourceID.fromResource(now), now);
-        super.onUpdate(before, now);
+    public synchronized void onUpdate(R before, R current) {
+        lastIndexedObjects.put(ResourceID.fromResource(current), current);
+        super.onUpdate(before, current);
     }
 
     @Override
     public synchronized void onDelete(R object, boolean isFinalStateUnknown) {
-        R known = indexed.remove(ResourceID.fromResource(object));
+        R known = lastIndexedObjects.remove(ResourceID.fromResource(object));
         super.onDelete(known == null ? object : known, isFinalStateUnknown);
     }
 }
