@@ -3,7 +3,7 @@ package dev.holdfast.operator;
 import dev.holdfast.operator.certificates.MountedCertificate;
 import dev.holdfast.operator.certificates.ServingCertificate;
 import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
-import dev.holdfast.operator.certificates.WebhookCertificate;
+import dev.holdfast.operator.certificates.SelfManagedCertificate;
 import dev.holdfast.operator.http.HttpPort;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
@@ -97,11 +97,11 @@ final class OperatorApp implements AutoCloseable {
 
     private ServingCertificate createServingCertificate(Consumer<ChainAndKey> server) {
         // The chart gives the Service and the MutatingWebhookConfiguration these names.
-        WebhookCertificate.Place location =
-                new WebhookCertificate.Place(config.namespace(), "holdfast-webhook", "holdfast");
+        SelfManagedCertificate.WebhookNames location =
+                new SelfManagedCertificate.WebhookNames(config.namespace(), "holdfast-webhook", "holdfast");
         return config.webhookCertificateDirectory().isEmpty()
-                ? new WebhookCertificate(client, location, Clock.systemUTC(), server)
-                : new MountedCertificate(Path.of(config.webhookCertificateDirectory()), location.name(), Clock.systemUTC(), server);
+                ? new SelfManagedCertificate(client, location, Clock.systemUTC(), server)
+                : new MountedCertificate(Path.of(config.webhookCertificateDirectory()), location.dnsName(), Clock.systemUTC(), server);
     }
 
     private ReconcileLoops createLoops(KubernetesClient shortTimeoutClient) {
@@ -140,7 +140,7 @@ final class OperatorApp implements AutoCloseable {
         if (shuttingDown) {
             notReadyReasons.add("this replica is shutting down");
         }
-        webhook.listenFailure().or(certificate::obstacle).ifPresent(notReadyReasons::add);
+        webhook.listenFailure().or(certificate::notReadyReason).ifPresent(notReadyReasons::add);
         leaderElection.campaignBlockedReason().ifPresent(notReadyReasons::add);
         // Failing readiness until the caches were filled once reveals a broken installation. After that, a replica
         // stays ready even without loops, because the webhook does not need them.

@@ -547,8 +547,8 @@ class NamespaceNodeSetsTest {
         String authorities = authorities(bank);
         Secret certificates = Objects.requireNonNull(operator.secret("holdfast-cluster-tls"));
         String foreign = Objects.requireNonNull(
-                CertificateRenewal.current(Purpose.NODES, Map.of(), "", List.of("foreign"), Instant.now())
-                        .texts()
+                CertificateRenewal.renewIfDue(Purpose.NODES, Map.of(), "", List.of("foreign"), Instant.now())
+                        .toSecretData()
                         .get("ca.crt"));
 
         trust(foreign);

@@ -234,8 +234,8 @@ class TenantsTest {
         NodeSet nodes = a.nodes("payments");
         Endpoint node = nodes.nodes().getFirst();
         Optional<Supplier<byte[]>> authority = nodes.security().certificateAuthority();
-        String foreign = CertificateRenewal.current(Purpose.NODES, Map.of(), "", List.of(node.host()), Instant.now())
-                .authorities();
+        String foreign = CertificateRenewal.renewIfDue(Purpose.NODES, Map.of(), "", List.of(node.host()), Instant.now())
+                .caBundle();
 
         logIn(node, a.credential("password"), authority).close();
 

@@ -39,15 +39,15 @@ import org.bouncycastle.operator.jcajce.JcaContentSignerBuilder;
 
 /** A CA certificate with its private key. Each CA that the operator creates signs certificates for one purpose only. */
 record CertificateAuthority(X509Certificate certificate, PrivateKey key) {
-    static final Duration LIFE = Duration.ofDays(3650);
+    static final Duration CA_LIFETIME = Duration.ofDays(3650);
     /** Certificates are backdated by this much, because the clocks of clients may be behind. */
-    static final Duration SKEW = Duration.ofHours(1);
+    static final Duration CLOCK_SKEW_ALLOWANCE = Duration.ofHours(1);
 
     /** The subject of all leaf certificates. Clients check the subject alternative names instead. */
-    private static final X500Name LEAF_NAME = new X500Name("CN=Holdfast");
+    private static final X500Name LEAF_SUBJECT = new X500Name("CN=Holdfast");
 
     private static final int SERIAL_BITS = 120;
-    private static final int DNS_NAME = 2;
+    private static final int SAN_TYPE_DNS_NAME = 2;
 
     /**
      * Creates a self-signed CA.
@@ -55,40 +55,40 @@ record CertificateAuthority(X509Certificate certificate, PrivateKey key) {
      * @param purpose a word that becomes part of the CA's common name
      */
     static CertificateAuthority create(String purpose, Instant now) {
-        KeyPair keys = keys();
+        KeyPair keys = generateKeyPair();
         X500Name name = new X500Name("CN=Holdfast " + purpose + " CA");
-        return building(() -> {
-            var builder = builder(name, name, keys.getPublic(), now, LIFE);
+        return runUnchecked(() -> {
+            var builder = certificateBuilder(name, name, keys.getPublic(), now, CA_LIFETIME);
             builder.addExtension(Extension.basicConstraints, true, new BasicConstraints(0));
             builder.addExtension(Extension.keyUsage, true, new KeyUsage(KeyUsage.keyCertSign | KeyUsage.cRLSign));
-            return new CertificateAuthority(signed(builder, keys.getPrivate()), keys.getPrivate());
+            return new CertificateAuthority(sign(builder, keys.getPrivate()), keys.getPrivate());
         });
     }
 
     /** Issues a certificate for a server with these DNS names. */
-    ChainAndKey issue(List<String> names, Instant now, Duration life) {
+    ChainAndKey issue(List<String> names, Instant now, Duration lifetime) {
         return issue(
                 new GeneralNames(names.stream()
                         .map(name -> new GeneralName(GeneralName.dNSName, name))
                         .toArray(GeneralName[]::new)),
                 now,
-                life);
+                lifetime);
     }
 
     /** Issues a certificate for a server with these names or IP addresses. */
-    ChainAndKey issue(GeneralNames alternatives, Instant now, Duration life) {
-        KeyPair keys = keys();
-        return building(() -> {
+    ChainAndKey issue(GeneralNames subjectAltNames, Instant now, Duration lifetime) {
+        KeyPair keys = generateKeyPair();
+        return runUnchecked(() -> {
             X500Name authority =
                     X500Name.getInstance(certificate.getSubjectX500Principal().getEncoded());
-            var builder = builder(authority, LEAF_NAME, keys.getPublic(), now, life);
-            builder.addExtension(Extension.authorityKeyIdentifier, false, keyIdentifier());
+            var builder = certificateBuilder(authority, LEAF_SUBJECT, keys.getPublic(), now, lifetime);
+            builder.addExtension(Extension.authorityKeyIdentifier, false, authorityKeyIdentifier());
             builder.addExtension(Extension.basicConstraints, true, new BasicConstraints(false));
             builder.addExtension(Extension.keyUsage, true, new KeyUsage(KeyUsage.digitalSignature));
             builder.addExtension(
                     Extension.extendedKeyUsage, false, new ExtendedKeyUsage(KeyPurposeId.id_kp_serverAuth));
-            builder.addExtension(Extension.subjectAlternativeName, false, alternatives);
-            return new ChainAndKey(Pem.write(signed(builder, key)), Pem.write(keys.getPrivate()));
+            builder.addExtension(Extension.subjectAlternativeName, false, subjectAltNames);
+            return new ChainAndKey(Pem.write(sign(builder, key)), Pem.write(keys.getPrivate()));
         });
     }
 
@@ -96,7 +96,7 @@ record CertificateAuthority(X509Certificate certificate, PrivateKey key) {
      * Returns the authority key identifier for issued certificates. It copies the CA's subject key identifier if there
      * is one, because clients find the CA by it, and tools compute it in different ways.
      */
-    private AuthorityKeyIdentifier keyIdentifier() throws GeneralSecurityException, IOException {
+    private AuthorityKeyIdentifier authorityKeyIdentifier() throws GeneralSecurityException, IOException {
         byte[] own = certificate.getExtensionValue(Extension.subjectKeyIdentifier.getId());
         return own == null
                 ? new JcaX509ExtensionUtils().createAuthorityKeyIdentifier(certificate.getPublicKey())
@@ -105,31 +105,31 @@ record CertificateAuthority(X509Certificate certificate, PrivateKey key) {
                                 .getKeyIdentifier());
     }
 
-    private static String signatureOf(PrivateKey key) {
+    private static String signatureAlgorithmFor(PrivateKey key) {
         return key.getAlgorithm().equals("EC") ? "SHA256withECDSA" : "SHA256withRSA";
     }
 
-    private static X509v3CertificateBuilder builder(
-            X500Name issuer, X500Name subject, PublicKey key, Instant now, Duration life)
+    private static X509v3CertificateBuilder certificateBuilder(
+            X500Name issuer, X500Name subject, PublicKey key, Instant now, Duration lifetime)
             throws GeneralSecurityException, IOException {
         var builder = new JcaX509v3CertificateBuilder(
                 issuer,
                 new BigInteger(SERIAL_BITS, new SecureRandom()),
-                Date.from(now.minus(SKEW)),
-                Date.from(now.plus(life)),
+                Date.from(now.minus(CLOCK_SKEW_ALLOWANCE)),
+                Date.from(now.plus(lifetime)),
                 subject,
                 key);
         return builder.addExtension(
                 Extension.subjectKeyIdentifier, false, new JcaX509ExtensionUtils().createSubjectKeyIdentifier(key));
     }
 
-    private static X509Certificate signed(X509v3CertificateBuilder builder, PrivateKey key)
+    private static X509Certificate sign(X509v3CertificateBuilder builder, PrivateKey key)
             throws OperatorCreationException, GeneralSecurityException {
         return new JcaX509CertificateConverter()
-                .getCertificate(builder.build(new JcaContentSignerBuilder(signatureOf(key)).build(key)));
+                .getCertificate(builder.build(new JcaContentSignerBuilder(signatureAlgorithmFor(key)).build(key)));
     }
 
-    private static KeyPair keys() {
+    private static KeyPair generateKeyPair() {
         try {
             KeyPairGenerator generator = KeyPairGenerator.getInstance("EC");
             generator.initialize(new ECGenParameterSpec("secp256r1"));
@@ -139,25 +139,25 @@ record CertificateAuthority(X509Certificate certificate, PrivateKey key) {
         }
     }
 
-    private interface Building<T> {
+    private interface CertificateOperation<T> {
         T run() throws OperatorCreationException, GeneralSecurityException, IOException;
     }
 
-    private static <T> T building(Building<T> building) {
+    private static <T> T runUnchecked(CertificateOperation<T> operation) {
         try {
-            return building.run();
+            return operation.run();
         } catch (OperatorCreationException | GeneralSecurityException | IOException e) {
             throw new IllegalStateException("a certificate could not be made", e);
         }
     }
 
     /** Whether the private key belongs to the certificate. Both must be RSA or EC. */
-    static boolean isPair(X509Certificate certificate, PrivateKey key) throws GeneralSecurityException {
+    static boolean matchesKey(X509Certificate certificate, PrivateKey key) throws GeneralSecurityException {
         if (!certificate.getPublicKey().getAlgorithm().equals(key.getAlgorithm())) {
             return false;
         }
         byte[] content = {1};
-        Signature signature = Signature.getInstance(signatureOf(key));
+        Signature signature = Signature.getInstance(signatureAlgorithmFor(key));
         signature.initSign(key);
         signature.update(content);
         byte[] signed = signature.sign();
@@ -169,7 +169,7 @@ record CertificateAuthority(X509Certificate certificate, PrivateKey key) {
     /** Returns the DNS names among the certificate's subject alternative names, in their original order and case. */
     static SequencedSet<String> dnsNames(X509Certificate certificate) throws GeneralSecurityException {
         return Objects.requireNonNullElse(certificate.getSubjectAlternativeNames(), List.<List<?>>of()).stream()
-                .filter(name -> Integer.valueOf(DNS_NAME).equals(name.getFirst()))
+                .filter(name -> Integer.valueOf(SAN_TYPE_DNS_NAME).equals(name.getFirst()))
                 .map(name -> String.valueOf(name.getLast()))
                 .collect(Collectors.toCollection(LinkedHashSet::new));
     }

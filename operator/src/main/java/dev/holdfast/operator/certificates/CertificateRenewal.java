@@ -16,9 +16,9 @@ public final class CertificateRenewal {
 
     private static final Logger log = LoggerFactory.getLogger(CertificateRenewal.class);
 
-    private static final int MOST_FORMER = 4;
+    private static final int MAX_PREVIOUS_CAS = 4;
     /** A certificate is renewed when its remaining validity falls below its lifetime divided by this number. */
-    private static final int PART_LEFT = 3;
+    private static final int RENEWAL_LIFETIME_DIVISOR = 3;
 
     private CertificateRenewal() {}
 
@@ -29,14 +29,14 @@ public final class CertificateRenewal {
         /**
          * The Redis nodes' certificate. It is valid as long as the CA, because loading a new one replaces the nodes.
          */
-        NODES("nodes", CertificateAuthority.LIFE);
+        NODES("nodes", CertificateAuthority.CA_LIFETIME);
 
-        private final String text;
-        private final Duration leafLife;
+        private final String displayName;
+        private final Duration leafLifetime;
 
-        Purpose(String text, Duration leafLife) {
-            this.text = text;
-            this.leafLife = leafLife;
+        Purpose(String displayName, Duration leafLifetime) {
+            this.displayName = displayName;
+            this.leafLifetime = leafLifetime;
         }
     }
 
@@ -48,39 +48,39 @@ public final class CertificateRenewal {
      * @param trusted PEM of the CAs that clients already trust; they stay trusted if the Secret is lost
      * @param names the DNS names of the servers
      */
-    public static StoredCertificates current(
+    public static StoredCertificates renewIfDue(
             Purpose purpose, Map<String, String> stored, String trusted, List<String> names, Instant now) {
         StoredCertificates before = StoredCertificates.of(stored);
         CertificateAuthority authority;
         boolean isLeafDue;
         try {
-            authority = before.authority();
-            X509Certificate leaf = before.leafOf(authority);
-            isLeafDue = isDue(leaf, now) || !CertificateAuthority.dnsNames(leaf).containsAll(names);
+            authority = before.parseAuthority();
+            X509Certificate leaf = before.verifiedLeaf(authority);
+            isLeafDue = isDueForRenewal(leaf, now) || !CertificateAuthority.dnsNames(leaf).containsAll(names);
         } catch (GeneralSecurityException e) {
             if (!stored.isEmpty()) {
                 log.atWarn()
-                        .addKeyValue("of", purpose.text)
+                        .addKeyValue("of", purpose.displayName)
                         .addKeyValue("reason", e.getClass().getSimpleName())
                         .log("a Secret holds no certificates of Holdfast; its content is replaced");
             }
-            return create(purpose, names, now).trusting(readable(trusted));
+            return create(purpose, names, now).withPreviousCas(recentCas(trusted));
         }
-        if (isDue(authority.certificate(), now)) {
-            log.atInfo().addKeyValue("of", purpose.text).log("a CA is renewed");
-            return create(purpose, names, now).trusting(Pem.write(authority.certificate()));
+        if (isDueForRenewal(authority.certificate(), now)) {
+            log.atInfo().addKeyValue("of", purpose.displayName).log("a CA is renewed");
+            return create(purpose, names, now).withPreviousCas(Pem.write(authority.certificate()));
         }
         if (isLeafDue) {
-            log.atInfo().addKeyValue("of", purpose.text).log("a certificate is renewed");
-            ChainAndKey next = authority.issue(names, now, purpose.leafLife);
-            return new StoredCertificates(before.authorities(), before.authorityKey(), next.chain(), next.key());
+            log.atInfo().addKeyValue("of", purpose.displayName).log("a certificate is renewed");
+            ChainAndKey next = authority.issue(names, now, purpose.leafLifetime);
+            return new StoredCertificates(before.caBundle(), before.caKey(), next.chain(), next.key());
         }
         return before;
     }
 
     private static StoredCertificates create(Purpose purpose, List<String> names, Instant now) {
-        CertificateAuthority authority = CertificateAuthority.create(purpose.text, now);
-        ChainAndKey leaf = authority.issue(names, now, purpose.leafLife);
+        CertificateAuthority authority = CertificateAuthority.create(purpose.displayName, now);
+        ChainAndKey leaf = authority.issue(names, now, purpose.leafLifetime);
         return new StoredCertificates(
                 Pem.write(authority.certificate()), Pem.write(authority.key()), leaf.chain(), leaf.key());
     }
@@ -89,10 +89,10 @@ public final class CertificateRenewal {
      * Returns the most recent CAs of a PEM bundle, or an empty string if it is invalid. Clients may need these previous
      * CAs until all servers present a new certificate.
      */
-    private static String readable(String authorities) {
+    private static String recentCas(String authorities) {
         try {
-            return Pem.certificates(authorities).stream()
-                    .limit(MOST_FORMER)
+            return Pem.parseCertificates(authorities).stream()
+                    .limit(MAX_PREVIOUS_CAS)
                     .map(Pem::write)
                     .collect(Collectors.joining());
         } catch (GeneralSecurityException _) {
@@ -100,10 +100,10 @@ public final class CertificateRenewal {
         }
     }
 
-    private static boolean isDue(X509Certificate certificate, Instant now) {
+    private static boolean isDueForRenewal(X509Certificate certificate, Instant now) {
         Instant start = certificate.getNotBefore().toInstant();
         Instant end = certificate.getNotAfter().toInstant();
         return now.isBefore(start)
-                || now.isAfter(end.minus(Duration.between(start, end).dividedBy(PART_LEFT)));
+                || now.isAfter(end.minus(Duration.between(start, end).dividedBy(RENEWAL_LIFETIME_DIVISOR)));
     }
 }

@@ -28,45 +28,45 @@ public final class MountedCertificate extends ServingCertificate {
 
     private static final Logger log = LoggerFactory.getLogger(MountedCertificate.class);
 
-    private static final Duration PERIOD = Duration.ofSeconds(2);
+    private static final Duration CHECK_INTERVAL = Duration.ofSeconds(2);
     /**
      * Renewal counts as overdue when the remaining validity falls below the lifetime divided by this number. Issuers
      * normally renew when a third is left.
      */
-    private static final int PART_LEFT = 6;
+    private static final int OVERDUE_LIFETIME_DIVISOR = 6;
 
     private final Path directory;
-    private final String name;
+    private final String dnsName;
     private final InstantSource clock;
-    private final Consumer<ChainAndKey> server;
-    private volatile @Nullable Mounted served;
-    private volatile String fault = "the operator has not read it yet";
-    private String logged = "";
+    private final Consumer<ChainAndKey> certificateListener;
+    private volatile @Nullable LoadedCertificate servedCertificate;
+    private volatile String lastProblem = "the operator has not read it yet";
+    private String lastLoggedReason = "";
 
-    private record Mounted(ChainAndKey pair, Instant from, Instant until) {}
+    private record LoadedCertificate(ChainAndKey chainAndKey, Instant notBefore, Instant notAfter) {}
 
     /**
      * Creates an instance that reads nothing before {@link #start}.
      *
-     * @param directory contains {@code tls.crt} and {@code tls.key}; it need not exist yet
-     * @param name the DNS name by which the API server calls the webhook
-     * @param server receives each new certificate, on a thread that may block
+     * @param directory contains {@code tls.crt} and {@code tls.parsePrivateKey}; it need not exist yet
+     * @param dnsName the DNS name by which the API server calls the webhook
+     * @param certificateListener receives each new certificate, on a thread that may block
      */
-    public MountedCertificate(Path directory, String name, InstantSource clock, Consumer<ChainAndKey> server) {
+    public MountedCertificate(Path directory, String dnsName, InstantSource clock, Consumer<ChainAndKey> certificateListener) {
         this.directory = directory;
-        this.name = name;
+        this.dnsName = dnsName;
         this.clock = clock;
-        this.server = server;
+        this.certificateListener = certificateListener;
     }
 
     @Override
-    public Optional<String> obstacle() {
-        Mounted now = served;
-        if (now == null) {
-            return Optional.of("the webhook has no certificate: " + fault);
+    public Optional<String> notReadyReason() {
+        LoadedCertificate current = servedCertificate;
+        if (current == null) {
+            return Optional.of("the webhook has no certificate: " + lastProblem);
         }
-        return clock.instant().isAfter(now.until())
-                ? Optional.of("the webhook's certificate has expired, and there is no new one: " + fault)
+        return clock.instant().isAfter(current.notAfter())
+                ? Optional.of("the webhook's certificate has expired, and there is no new one: " + lastProblem)
                 : Optional.empty();
     }
 
@@ -74,81 +74,81 @@ public final class MountedCertificate extends ServingCertificate {
     Duration check() {
         Instant now = clock.instant();
         try {
-            Mounted mounted = read(now);
-            serve(mounted);
-            fault = "the mounted certificate has not changed";
-            Duration life = Duration.between(mounted.from(), mounted.until());
-            boolean isLate = now.isAfter(mounted.until().minus(life.dividedBy(PART_LEFT)));
-            warn(
-                    isLate ? "it expires at " + mounted.until() : "",
+            LoadedCertificate loadedCertificate = read(now);
+            serve(loadedCertificate);
+            lastProblem = "the mounted certificate has not changed";
+            Duration life = Duration.between(loadedCertificate.notBefore(), loadedCertificate.notAfter());
+            boolean isRenewalOverdue = now.isAfter(loadedCertificate.notAfter().minus(life.dividedBy(OVERDUE_LIFETIME_DIVISOR)));
+            warnIfChanged(
+                    isRenewalOverdue ? "it expires at " + loadedCertificate.notAfter() : "",
                     "the webhook's certificate should have been renewed by now");
         } catch (IOException | GeneralSecurityException e) {
-            fault = String.valueOf(e.getMessage());
-            warn(
-                    fault,
-                    served == null
+            lastProblem = String.valueOf(e.getMessage());
+            warnIfChanged(
+                    lastProblem,
+                    servedCertificate == null
                             ? "the webhook has no usable certificate"
                             : "the mounted certificate is unusable; the webhook keeps the last good one");
         }
-        return PERIOD;
+        return CHECK_INTERVAL;
     }
 
-    private void serve(Mounted mounted) {
-        Mounted before = served;
-        if (before == null || !before.pair().equals(mounted.pair())) {
-            server.accept(mounted.pair());
-            served = mounted;
-            log.atInfo().addKeyValue("until", mounted.until()).log("the webhook serves a new certificate");
+    private void serve(LoadedCertificate loadedCertificate) {
+        LoadedCertificate before = servedCertificate;
+        if (before == null || !before.chainAndKey().equals(loadedCertificate.chainAndKey())) {
+            certificateListener.accept(loadedCertificate.chainAndKey());
+            servedCertificate = loadedCertificate;
+            log.atInfo().addKeyValue("until", loadedCertificate.notAfter()).log("the webhook serves a new certificate");
         }
     }
 
     /** Logs a warning if the reason differs from the previous one. An empty reason means that there is no problem. */
-    private void warn(String reason, String message) {
-        if (!reason.isEmpty() && !reason.equals(logged)) {
+    private void warnIfChanged(String reason, String message) {
+        if (!reason.isEmpty() && !reason.equals(lastLoggedReason)) {
             log.atWarn()
                     .addKeyValue("directory", directory.toString())
                     .addKeyValue("reason", reason)
                     .log(message);
         }
-        logged = reason;
+        lastLoggedReason = reason;
     }
 
     /** Reads and validates the mounted certificate and key. Exception messages name the problem, but never the key. */
-    private Mounted read(Instant now) throws IOException, GeneralSecurityException {
+    private LoadedCertificate read(Instant now) throws IOException, GeneralSecurityException {
         // The kubelet swaps this symlink to replace all files atomically. Resolve it once, so that both files match.
         Path link = directory.resolve("..data");
         Path current = Files.exists(link) ? link.toRealPath() : directory;
-        List<X509Certificate> chain = certificates(text(current, "tls.crt"));
+        List<X509Certificate> chain = parseCertificates(readFile(current, "tls.crt"));
         X509Certificate leaf = chain.getFirst();
-        PrivateKey key = Pem.key(text(current, "tls.key"));
-        if (!CertificateAuthority.isPair(leaf, key)) {
+        PrivateKey key = Pem.parsePrivateKey(readFile(current, "tls.key"));
+        if (!CertificateAuthority.matchesKey(leaf, key)) {
             throw new GeneralSecurityException("tls.crt and tls.key do not belong together");
         }
         Collection<String> names = CertificateAuthority.dnsNames(leaf);
-        String wildcard = '*' + name.substring(name.indexOf('.'));
-        if (names.stream().noneMatch(it -> it.equalsIgnoreCase(name) || it.equalsIgnoreCase(wildcard))) {
-            throw new GeneralSecurityException("the certificate is not for " + name
+        String wildcard = '*' + dnsName.substring(dnsName.indexOf('.'));
+        if (names.stream().noneMatch(it -> it.equalsIgnoreCase(dnsName) || it.equalsIgnoreCase(wildcard))) {
+            throw new GeneralSecurityException("the certificate is not for " + dnsName
                     + ", by which the API server calls the webhook, but for "
                     + (names.isEmpty() ? "no DNS name" : String.join(", ", names)));
         }
-        Instant until = leaf.getNotAfter().toInstant();
-        if (now.isAfter(until)) {
-            throw new GeneralSecurityException("the certificate expired at " + until);
+        Instant notAfter = leaf.getNotAfter().toInstant();
+        if (now.isAfter(notAfter)) {
+            throw new GeneralSecurityException("the certificate expired at " + notAfter);
         }
-        ChainAndKey pair =
+        ChainAndKey chainAndKey =
                 new ChainAndKey(chain.stream().map(Pem::write).collect(Collectors.joining()), Pem.write(key));
-        return new Mounted(pair, leaf.getNotBefore().toInstant(), until);
+        return new LoadedCertificate(chainAndKey, leaf.getNotBefore().toInstant(), notAfter);
     }
 
-    private static List<X509Certificate> certificates(String text) throws GeneralSecurityException {
+    private static List<X509Certificate> parseCertificates(String text) throws GeneralSecurityException {
         try {
-            return Pem.certificates(text);
+            return Pem.parseCertificates(text);
         } catch (GeneralSecurityException e) {
             throw new GeneralSecurityException("tls.crt is not PEM of certificates", e);
         }
     }
 
-    private String text(Path current, String file) throws IOException {
+    private String readFile(Path current, String file) throws IOException {
         try {
             return new String(Files.readAllBytes(current.resolve(file)), StandardCharsets.UTF_8);
         } catch (NoSuchFileException e) {

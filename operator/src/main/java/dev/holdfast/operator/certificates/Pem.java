@@ -25,19 +25,19 @@ final class Pem {
     private Pem() {}
 
     static String write(X509Certificate certificate) {
-        return text(certificate);
+        return encode(certificate);
     }
 
     /** Writes the key as PKCS #8. */
     static String write(PrivateKey key) {
         try {
-            return text(new JcaPKCS8Generator(key, null));
+            return encode(new JcaPKCS8Generator(key, null));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
     }
 
-    private static String text(Object content) {
+    private static String encode(Object content) {
         StringWriter text = new StringWriter();
         try (JcaPEMWriter writer = new JcaPEMWriter(text)) {
             writer.writeObject(content);
@@ -48,7 +48,7 @@ final class Pem {
     }
 
     /** Parses all certificates in a PEM text. Throws if there is none. */
-    static List<X509Certificate> certificates(String text) throws GeneralSecurityException {
+    static List<X509Certificate> parseCertificates(String text) throws GeneralSecurityException {
         List<X509Certificate> certificates = CertificateFactory.getInstance("X.509")
                 .generateCertificates(new ByteArrayInputStream(text.getBytes(StandardCharsets.UTF_8)))
                 .stream()
@@ -64,7 +64,7 @@ final class Pem {
      * Parses an unencrypted private key in PKCS #8, PKCS #1 or SEC 1. Error messages call the input {@code tls.key},
      * which is its usual file name.
      */
-    static PrivateKey key(String text) throws GeneralSecurityException {
+    static PrivateKey parsePrivateKey(String text) throws GeneralSecurityException {
         try (PEMParser blocks = new PEMParser(new StringReader(text))) {
             JcaPEMKeyConverter converter = new JcaPEMKeyConverter();
             for (Object block = blocks.readObject(); block != null; block = blocks.readObject()) {

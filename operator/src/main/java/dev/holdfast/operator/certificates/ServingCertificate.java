@@ -10,16 +10,16 @@ import org.slf4j.LoggerFactory;
 
 /** Supplies the webhook's TLS certificate, and checks for a renewed one on a background thread. Thread-safe. */
 public abstract sealed class ServingCertificate implements AutoCloseable
-        permits MountedCertificate, WebhookCertificate {
+        permits MountedCertificate, SelfManagedCertificate {
 
     private static final Logger log = LoggerFactory.getLogger(ServingCertificate.class);
-    private static final Duration RETRY = Duration.ofSeconds(5);
+    private static final Duration RETRY_DELAY = Duration.ofSeconds(5);
 
     /** Minimum time between two checks. It prevents a busy loop if another program reverts each repair. */
-    private static final Duration PAUSE = Duration.ofSeconds(1);
+    private static final Duration MIN_CHECK_INTERVAL = Duration.ofSeconds(1);
 
     private final CountDownLatch closed = new CountDownLatch(1);
-    private final Semaphore changes = new Semaphore(0);
+    private final Semaphore checkRequests = new Semaphore(0);
 
     /** Starts the background thread, which checks the certificate until {@link #close}. */
     public final void start() {
@@ -29,11 +29,11 @@ public abstract sealed class ServingCertificate implements AutoCloseable
     private void run() {
         try {
             while (closed.getCount() > 0) {
-                Duration next = checkNow();
-                watch();
-                if (!closed.await(PAUSE.toMillis(), TimeUnit.MILLISECONDS)
-                        && changes.tryAcquire(next.minus(PAUSE).toMillis(), TimeUnit.MILLISECONDS)) {
-                    changes.drainPermits();
+                Duration next = checkAndLogFailure();
+                ensureWatching();
+                if (!closed.await(MIN_CHECK_INTERVAL.toMillis(), TimeUnit.MILLISECONDS)
+                        && checkRequests.tryAcquire(next.minus(MIN_CHECK_INTERVAL).toMillis(), TimeUnit.MILLISECONDS)) {
+                    checkRequests.drainPermits();
                 }
             }
         } catch (InterruptedException _) {
@@ -43,12 +43,12 @@ public abstract sealed class ServingCertificate implements AutoCloseable
         }
     }
 
-    private Duration checkNow() {
+    private Duration checkAndLogFailure() {
         try {
             return check();
         } catch (RuntimeException e) {
             log.atWarn().setCause(e).log("cannot check or serve the webhook's certificate; the operator tries again");
-            return RETRY;
+            return RETRY_DELAY;
         }
     }
 
@@ -63,18 +63,18 @@ public abstract sealed class ServingCertificate implements AutoCloseable
      * Hook that starts a watch, if none is running, which calls {@link #checkSoon} on each change. It runs on the
      * background thread after each check, and must not throw.
      */
-    void watch() {}
+    void ensureWatching() {}
 
     /** Hook that stops the watch. It runs on the background thread after the last check. */
     void stopWatching() {}
 
     /** Requests the next check ahead of its schedule. Does not block. */
     final void checkSoon() {
-        changes.release();
+        checkRequests.release();
     }
 
     /** Returns why the webhook has no usable certificate, or empty if it has one. */
-    public abstract Optional<String> obstacle();
+    public abstract Optional<String> notReadyReason();
 
     @Override
     public final void close() {

@@ -9,51 +9,51 @@ import java.util.Map;
 /**
  * The operator's CA and the leaf certificate that it signed, as the PEM texts that are stored in a Secret.
  *
- * @param authorities the CA bundle: first the signing CA, then previous CAs, because servers may still present a
+ * @param caBundle the CA bundle: first the signing CA, then previous CAs, because servers may still present a
  *     certificate from those
  */
-public record StoredCertificates(String authorities, String authorityKey, String leaf, String leafKey) {
+public record StoredCertificates(String caBundle, String caKey, String leaf, String leafKey) {
 
-    private static final String AUTHORITIES = "ca.crt";
-    private static final String AUTHORITY_KEY = "ca.key";
-    private static final String LEAF = "tls.crt";
-    private static final String LEAF_KEY = "tls.key";
+    private static final String CA_BUNDLE_FILE = "ca.crt";
+    private static final String CA_KEY_FILE = "ca.key";
+    private static final String LEAF_CERTIFICATE_FILE = "tls.crt";
+    private static final String LEAF_KEY_FILE = "tls.key";
 
     static StoredCertificates of(Map<String, String> texts) {
         return new StoredCertificates(
-                texts.getOrDefault(AUTHORITIES, ""),
-                texts.getOrDefault(AUTHORITY_KEY, ""),
-                texts.getOrDefault(LEAF, ""),
-                texts.getOrDefault(LEAF_KEY, ""));
+                texts.getOrDefault(CA_BUNDLE_FILE, ""),
+                texts.getOrDefault(CA_KEY_FILE, ""),
+                texts.getOrDefault(LEAF_CERTIFICATE_FILE, ""),
+                texts.getOrDefault(LEAF_KEY_FILE, ""));
     }
 
     /** Returns the Secret's data as plain text, by key. */
-    public Map<String, String> texts() {
-        return Map.of(AUTHORITIES, authorities, AUTHORITY_KEY, authorityKey, LEAF, leaf, LEAF_KEY, leafKey);
+    public Map<String, String> toSecretData() {
+        return Map.of(CA_BUNDLE_FILE, caBundle, CA_KEY_FILE, caKey, LEAF_CERTIFICATE_FILE, leaf, LEAF_KEY_FILE, leafKey);
     }
 
-    ChainAndKey server() {
+    ChainAndKey leafChainAndKey() {
         return new ChainAndKey(leaf, leafKey);
     }
 
-    StoredCertificates trusting(String former) {
-        return new StoredCertificates(authorities + former, authorityKey, leaf, leafKey);
+    StoredCertificates withPreviousCas(String previousCas) {
+        return new StoredCertificates(caBundle + previousCas, caKey, leaf, leafKey);
     }
 
-    CertificateAuthority authority() throws GeneralSecurityException {
+    CertificateAuthority parseAuthority() throws GeneralSecurityException {
         CertificateAuthority authority =
-                new CertificateAuthority(Pem.certificates(authorities).getFirst(), Pem.key(authorityKey));
+                new CertificateAuthority(Pem.parseCertificates(caBundle).getFirst(), Pem.parsePrivateKey(caKey));
         if (authority.certificate().getBasicConstraints() < 0
-                || !CertificateAuthority.isPair(authority.certificate(), authority.key())) {
+                || !CertificateAuthority.matchesKey(authority.certificate(), authority.key())) {
             throw new CertificateException("the CA and its key do not belong together");
         }
         return authority;
     }
 
-    X509Certificate leafOf(CertificateAuthority authority) throws GeneralSecurityException {
-        X509Certificate certificate = Pem.certificates(leaf).getFirst();
+    X509Certificate verifiedLeaf(CertificateAuthority authority) throws GeneralSecurityException {
+        X509Certificate certificate = Pem.parseCertificates(leaf).getFirst();
         certificate.verify(authority.certificate().getPublicKey());
-        if (!CertificateAuthority.isPair(certificate, Pem.key(leafKey))) {
+        if (!CertificateAuthority.matchesKey(certificate, Pem.parsePrivateKey(leafKey))) {
             throw new CertificateException("the certificate and its key do not belong together");
         }
         return certificate;

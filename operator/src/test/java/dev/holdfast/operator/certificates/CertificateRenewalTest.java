@@ -38,7 +38,7 @@ class CertificateRenewalTest {
     @Test
     void freshLeafHasTheNamesAndIsValidForAMonth() throws Exception {
         // When
-        X509Certificate leaf = Pem.certificates(fresh.leaf()).getFirst();
+        X509Certificate leaf = Pem.parseCertificates(fresh.leaf()).getFirst();
 
         // Then
         assertThat(leaf.getSubjectAlternativeNames().stream().map(name -> String.valueOf(name.getLast())))
@@ -54,7 +54,7 @@ class CertificateRenewalTest {
     @Test
     void freshAuthoritySignsLeavesOnly() throws Exception {
         // When
-        X509Certificate authority = Pem.certificates(fresh.authorities()).getFirst();
+        X509Certificate authority = Pem.parseCertificates(fresh.caBundle()).getFirst();
 
         // Then
         assertThat(authority.getBasicConstraints()).isZero();
@@ -63,15 +63,15 @@ class CertificateRenewalTest {
 
     @Test
     void leafIsTrustedThroughTheAuthority() {
-        assertThatCode(() -> validate(fresh.leaf(), fresh.authorities(), NOW)).doesNotThrowAnyException();
+        assertThatCode(() -> validate(fresh.leaf(), fresh.caBundle(), NOW)).doesNotThrowAnyException();
     }
 
     private static StoredCertificates current(StoredCertificates stored, List<String> names, Instant now) {
-        return current(stored.texts(), names, now);
+        return current(stored.toSecretData(), names, now);
     }
 
     private static StoredCertificates current(Map<String, String> texts, List<String> names, Instant now) {
-        return CertificateRenewal.current(Purpose.WEBHOOK, texts, "", names, now);
+        return CertificateRenewal.renewIfDue(Purpose.WEBHOOK, texts, "", names, now);
     }
 
     @Test
@@ -95,11 +95,11 @@ class CertificateRenewalTest {
         StoredCertificates renewed = current(fresh, names, later);
 
         assertThat(current(renewed, names, later)).isEqualTo(renewed);
-        assertThat(renewed.authorities()).isEqualTo(fresh.authorities());
-        assertThat(renewed.authorityKey()).isEqualTo(fresh.authorityKey());
+        assertThat(renewed.caBundle()).isEqualTo(fresh.caBundle());
+        assertThat(renewed.caKey()).isEqualTo(fresh.caKey());
         assertThat(renewed.leaf()).isNotEqualTo(fresh.leaf());
         assertThat(renewed.leafKey()).isNotEqualTo(fresh.leafKey());
-        validate(renewed.leaf(), fresh.authorities(), later);
+        validate(renewed.leaf(), fresh.caBundle(), later);
     }
 
     @Test
@@ -107,20 +107,20 @@ class CertificateRenewalTest {
         Instant before = NOW.plus(Duration.ofDays(6 * 365));
         Instant later = NOW.plus(Duration.ofDays(7 * 365));
         StoredCertificates old = current(fresh, NAMES, before);
-        assertThat(old.authorities()).isEqualTo(fresh.authorities());
+        assertThat(old.caBundle()).isEqualTo(fresh.caBundle());
 
         StoredCertificates renewed = current(old, NAMES, later);
 
         assertThat(current(renewed, NAMES, later)).isEqualTo(renewed);
-        assertThat(renewed.authorityKey()).isNotEqualTo(old.authorityKey());
-        validate(renewed.leaf(), renewed.authorities(), later);
-        validate(old.leaf(), renewed.authorities(), before);
+        assertThat(renewed.caKey()).isNotEqualTo(old.caKey());
+        validate(renewed.leaf(), renewed.caBundle(), later);
+        validate(old.leaf(), renewed.caBundle(), before);
     }
 
     @Test
     void certificatesThatAreNotValidYetAreReplaced() {
-        assertThat(current(fresh, NAMES, NOW.minus(Duration.ofDays(1))).authorityKey())
-                .isNotEqualTo(fresh.authorityKey());
+        assertThat(current(fresh, NAMES, NOW.minus(Duration.ofDays(1))).caKey())
+                .isNotEqualTo(fresh.caKey());
     }
 
     @ParameterizedTest
@@ -128,31 +128,31 @@ class CertificateRenewalTest {
     void allAreReplacedWhenAPartIsMissingDamagedOrDoesNotMatch(String key) {
         for (String part : List.of(
                 "",
-                create().texts().getOrDefault(key, ""),
-                "hunter2 " + fresh.texts().getOrDefault(key, "").substring(40))) {
-            Map<String, String> texts = new HashMap<>(fresh.texts());
+                create().toSecretData().getOrDefault(key, ""),
+                "hunter2 " + fresh.toSecretData().getOrDefault(key, "").substring(40))) {
+            Map<String, String> texts = new HashMap<>(fresh.toSecretData());
             texts.put(key, part);
 
             StoredCertificates repaired = current(texts, NAMES, NOW);
 
-            assertThat(repaired.authorityKey()).isNotIn(texts.get("ca.key"), fresh.authorityKey());
+            assertThat(repaired.caKey()).isNotIn(texts.get("ca.key"), fresh.caKey());
             assertThat(current(repaired, NAMES, NOW)).isEqualTo(repaired);
         }
     }
 
     @Test
     void toStringShowsNoKey() {
-        assertThat(fresh.toString() + fresh.server()).doesNotContain("BEGIN");
+        assertThat(fresh.toString() + fresh.leafChainAndKey()).doesNotContain("BEGIN");
     }
 
     private static void validate(String leaf, String authorities, Instant now) throws Exception {
-        Set<TrustAnchor> anchors = Pem.certificates(authorities).stream()
+        Set<TrustAnchor> anchors = Pem.parseCertificates(authorities).stream()
                 .map(authority -> new TrustAnchor(authority, null))
                 .collect(Collectors.toSet());
         PKIXParameters parameters = new PKIXParameters(anchors);
         parameters.setRevocationEnabled(false);
         parameters.setDate(Date.from(now));
         CertPathValidator.getInstance("PKIX")
-                .validate(CertificateFactory.getInstance("X.509").generateCertPath(Pem.certificates(leaf)), parameters);
+                .validate(CertificateFactory.getInstance("X.509").generateCertPath(Pem.parseCertificates(leaf)), parameters);
     }
 }

@@ -51,22 +51,22 @@ class MountedCertificateTest {
 
     @Test
     void theMessageNamesAMissingFile() throws Exception {
-        assertThat(certificate.obstacle()).isPresent();
+        assertThat(certificate.notReadyReason()).isPresent();
 
         certificate.check();
-        assertThat(certificate.obstacle())
+        assertThat(certificate.notReadyReason())
                 .contains("the webhook has no certificate: tls.crt is missing in " + secret.directory());
 
         secret.put(Map.of("tls.crt", issue().chain()));
         certificate.check();
-        assertThat(certificate.obstacle())
+        assertThat(certificate.notReadyReason())
                 .contains("the webhook has no certificate: tls.key is missing in " + secret.directory());
         assertThat(pairs).isEmpty();
 
         Leaf leaf = issue();
         secret.put(leaf);
         certificate.check();
-        assertThat(certificate.obstacle()).isEmpty();
+        assertThat(certificate.notReadyReason()).isEmpty();
         assertThat(pairs).containsExactly(served(leaf));
     }
 
@@ -76,7 +76,7 @@ class MountedCertificateTest {
 
         nowhere.check();
 
-        assertThat(nowhere.obstacle())
+        assertThat(nowhere.notReadyReason())
                 .hasValueSatisfying(text -> assertThat(text).contains("tls.crt is missing"));
     }
 
@@ -104,7 +104,7 @@ class MountedCertificateTest {
 
         certificate.check();
 
-        assertThat(certificate.obstacle()).isEmpty();
+        assertThat(certificate.notReadyReason()).isEmpty();
     }
 
     @ParameterizedTest
@@ -120,7 +120,7 @@ class MountedCertificateTest {
 
         certificate.check();
 
-        assertThat(certificate.obstacle())
+        assertThat(certificate.notReadyReason())
                 .hasValueSatisfying(
                         message -> assertThat(message).contains(": tls.key ").doesNotContain("hunter2", "aHVu"));
     }
@@ -153,7 +153,7 @@ class MountedCertificateTest {
         certificate.check();
 
         assertThat(pairs).containsExactly(served(good));
-        assertThat(certificate.obstacle()).isEmpty();
+        assertThat(certificate.notReadyReason()).isEmpty();
     }
 
     @Test
@@ -161,11 +161,11 @@ class MountedCertificateTest {
         Instant end = start.plus(Duration.ofHours(1));
         secret.put(authority.issue(LeafSpec.of(NAME).during(start.minus(Duration.ofHours(1)), end)));
         certificate.check();
-        assertThat(certificate.obstacle()).isEmpty();
+        assertThat(certificate.notReadyReason()).isEmpty();
 
         now.set(end.plusSeconds(1));
         certificate.check();
-        assertThat(certificate.obstacle())
+        assertThat(certificate.notReadyReason())
                 .hasValueSatisfying(
                         text -> assertThat(text)
                                 .startsWith(
@@ -173,7 +173,7 @@ class MountedCertificateTest {
 
         secret.put(authority.issue(LeafSpec.of(NAME)));
         certificate.check();
-        assertThat(certificate.obstacle()).isEmpty();
+        assertThat(certificate.notReadyReason()).isEmpty();
         assertThat(pairs).hasSize(2);
     }
 
@@ -190,10 +190,10 @@ class MountedCertificateTest {
         secret.put(issue());
 
         assertThatThrownBy(failing::check).hasMessage("taken");
-        assertThat(failing.obstacle()).isPresent();
+        assertThat(failing.notReadyReason()).isPresent();
         failing.check();
 
-        assertThat(failing.obstacle()).isEmpty();
+        assertThat(failing.notReadyReason()).isEmpty();
         assertThat(pairs).hasSize(1);
     }
 }

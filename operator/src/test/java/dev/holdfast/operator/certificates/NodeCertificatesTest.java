@@ -20,8 +20,8 @@ class NodeCertificatesTest {
 
     private static Map<String, String> current(
             Map<String, String> stored, String trusted, List<String> names, Instant now) {
-        return CertificateRenewal.current(Purpose.NODES, stored, trusted, names, now)
-                .texts();
+        return CertificateRenewal.renewIfDue(Purpose.NODES, stored, trusted, names, now)
+                .toSecretData();
     }
 
     private static String text(Map<String, String> texts, String key) {
@@ -29,7 +29,7 @@ class NodeCertificatesTest {
     }
 
     private static X509Certificate leaf(Map<String, String> texts) throws Exception {
-        return Pem.certificates(text(texts, "tls.crt")).getFirst();
+        return Pem.parseCertificates(text(texts, "tls.crt")).getFirst();
     }
 
     @Test
@@ -39,7 +39,7 @@ class NodeCertificatesTest {
 
     @Test
     void theCertificateHasTheNodesNamesAndTheirCa() throws Exception {
-        X509Certificate authority = Pem.certificates(text(fresh, "ca.crt")).getFirst();
+        X509Certificate authority = Pem.parseCertificates(text(fresh, "ca.crt")).getFirst();
         leaf(fresh).verify(authority.getPublicKey());
         assertThat(leaf(fresh).getIssuerX500Principal()).isEqualTo(authority.getSubjectX500Principal());
         assertThat(leaf(fresh).getSubjectAlternativeNames())

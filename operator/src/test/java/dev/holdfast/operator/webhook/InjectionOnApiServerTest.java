@@ -9,7 +9,7 @@ import dev.holdfast.operator.ApiServer;
 import dev.holdfast.operator.RealApiServer;
 import dev.holdfast.operator.certificates.RestrictedNamespace;
 import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
-import dev.holdfast.operator.certificates.WebhookCertificate;
+import dev.holdfast.operator.certificates.SelfManagedCertificate;
 import io.fabric8.kubernetes.api.model.Container;
 import io.fabric8.kubernetes.api.model.ContainerBuilder;
 import io.fabric8.kubernetes.api.model.LocalObjectReference;
@@ -74,7 +74,7 @@ class InjectionOnApiServerTest {
     private final KubernetesClient operator;
     private final AdmissionHandler handler;
     private final WebhookServer server;
-    private final WebhookCertificate certificates;
+    private final SelfManagedCertificate certificates;
     private FakeAutoscaler autoscaler;
 
     InjectionOnApiServerTest(ApiServer apiServer) {
@@ -92,7 +92,7 @@ class InjectionOnApiServerTest {
     void install() {
         RestrictedNamespace.create(client, OPERATOR_NAMESPACE);
         certificates.start();
-        await().until(() -> certificates.obstacle().isEmpty());
+        await().until(() -> certificates.notReadyReason().isEmpty());
         createService();
         ChainAndKey certificate = firstCertificate.join();
         autoscaler = new FakeAutoscaler(vertx, certificate.chain(), certificate.key());
@@ -357,9 +357,9 @@ class InjectionOnApiServerTest {
                 .update();
 
         // When
-        try (WebhookCertificate restarted = certificates()) {
+        try (SelfManagedCertificate restarted = certificates()) {
             restarted.start();
-            await().until(() -> restarted.obstacle().isEmpty());
+            await().until(() -> restarted.notReadyReason().isEmpty());
 
             // Then
             await().atMost(Duration.ofSeconds(20))
@@ -373,10 +373,10 @@ class InjectionOnApiServerTest {
         }
     }
 
-    private WebhookCertificate certificates() {
-        return new WebhookCertificate(
+    private SelfManagedCertificate certificates() {
+        return new SelfManagedCertificate(
                 operator,
-                new WebhookCertificate.Place(OPERATOR_NAMESPACE, SERVICE, CONFIGURATION),
+                new SelfManagedCertificate.WebhookNames(OPERATOR_NAMESPACE, SERVICE, CONFIGURATION),
                 InstantSource.system(),
                 certificate -> {
                     server.present(certificate.chain(), certificate.key());

@@ -52,7 +52,7 @@ class MountedKeysTest {
                 InstantSource.system(),
                 served -> server.present(served.chain(), served.key()))) {
             certificate.start();
-            await().until(() -> certificate.obstacle().isEmpty());
+            await().until(() -> certificate.notReadyReason().isEmpty());
 
             assertThat(new HttpsClient(server.port(), authority.pem()).serverCertificate())
                     .isEqualTo(leaf.certificate());

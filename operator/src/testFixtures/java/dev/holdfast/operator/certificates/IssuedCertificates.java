@@ -16,19 +16,19 @@ public final class IssuedCertificates {
     private final StoredCertificates stored = current(Map.of(), Instant.now().minus(Duration.ofDays(25)));
 
     private StoredCertificates current(Map<String, String> texts, Instant now) {
-        return CertificateRenewal.current(Purpose.WEBHOOK, texts, "", names, now);
+        return CertificateRenewal.renewIfDue(Purpose.WEBHOOK, texts, "", names, now);
     }
 
     public String authority() {
-        return stored.authorities();
+        return stored.caBundle();
     }
 
     public ChainAndKey first() {
-        return stored.server();
+        return stored.leafChainAndKey();
     }
 
     /** Another leaf of the same CA. */
     public ChainAndKey renewed() {
-        return current(stored.texts(), Instant.now()).server();
+        return current(stored.toSecretData(), Instant.now()).leafChainAndKey();
     }
 }

@@ -3,8 +3,8 @@ package dev.holdfast.operator.nodeset.clusters;
 import dev.holdfast.contract.SidecarFiles;
 import dev.holdfast.operator.api.NodeSetNames;
 import dev.holdfast.operator.api.SecretStore;
-import dev.holdfast.operator.certificates.ProvidedAuthority;
-import dev.holdfast.operator.certificates.ProvidedAuthority.UnusableAuthorityException;
+import dev.holdfast.operator.certificates.UserProvidedCa;
+import dev.holdfast.operator.certificates.UserProvidedCa.UnusableAuthorityException;
 import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
 import dev.holdfast.operator.nodeset.external.ExternalLogin;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
@@ -44,9 +44,9 @@ final class LocalNodeFiles {
 
     private final LocalNode node;
     private final NodeUser user;
-    private final Optional<ProvidedAuthority> authority;
+    private final Optional<UserProvidedCa> authority;
 
-    private LocalNodeFiles(LocalNode node, NodeUser user, Optional<ProvidedAuthority> authority) {
+    private LocalNodeFiles(LocalNode node, NodeUser user, Optional<UserProvidedCa> authority) {
         this.node = node;
         this.user = user;
         this.authority = authority;
@@ -89,7 +89,7 @@ final class LocalNodeFiles {
                     node,
                     user,
                     NodeSetNames.usesTls(node.set())
-                            ? Optional.of(ProvidedAuthority.read(
+                            ? Optional.of(UserProvidedCa.read(
                                     credentials.certificateAuthority(), login.value(AUTHORITY_KEY), now))
                             : Optional.empty());
         } catch (UnusableAuthorityException e) {
@@ -119,24 +119,24 @@ final class LocalNodeFiles {
         return NodeUser.hash(salt + configuration + users + certificate);
     }
 
-    /** Returns the CA's expiry time if it expires soon. See {@link ProvidedAuthority#nearExpiry}. */
+    /** Returns the CA's expiry time if it expires soon. See {@link UserProvidedCa#expiryIfNear}. */
     Optional<Instant> nearExpiry(Instant now) {
-        return authority.flatMap(it -> it.nearExpiry(now));
+        return authority.flatMap(it -> it.expiryIfNear(now));
     }
 
     /** Issues or renews the node's certificate if necessary, stores it in its Secret, and returns the PEM chain. */
-    private String certify(ProvidedAuthority signer, SecretStore store, Instant now) {
+    private String certify(UserProvidedCa signer, SecretStore store, Instant now) {
         NodeSetNames names = node.names();
         Optional<Secret> before = store.find(names.namespace(), names.tlsSecretName());
         ChainAndKey stored = new ChainAndKey(value(before, NodeFiles.CERTIFICATE), value(before, NodeFiles.KEY));
-        ChainAndKey current = signer.current(stored, node.endpoint().host(), now);
+        ChainAndKey current = signer.renewIfDue(stored, node.endpoint().host(), now);
         write(
                 store,
                 before,
                 names.tlsSecretName(),
                 Map.of(
                         NodeFiles.AUTHORITIES,
-                        signer.certificate(),
+                        signer.certificatePem(),
                         NodeFiles.CERTIFICATE,
                         current.chain(),
                         NodeFiles.KEY,

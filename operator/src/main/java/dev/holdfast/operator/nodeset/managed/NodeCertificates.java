@@ -33,13 +33,13 @@ public final class NodeCertificates {
         Optional<Secret> secret = store.find(names.namespace(), names.tlsSecretName());
         Optional<Tls> stored =
                 secret.filter(it -> !isCopy && NodeObjects.isOf(set, it)).map(Tls::read);
-        Map<String, String> texts = CertificateRenewal.current(
+        Map<String, String> texts = CertificateRenewal.renewIfDue(
                         Purpose.NODES,
                         stored.map(Tls::texts).orElse(Map.of()),
                         trusted.stream().findFirst().orElse(""),
                         names.certificateDnsNames(set.getSpec().nodes()),
                         now)
-                .texts();
+                .toSecretData();
         String authorities = texts.getOrDefault(NodeFiles.AUTHORITIES, "");
         boolean isTrusted = trusted.stream().allMatch(authorities::equals);
         Tls tls = new Tls(

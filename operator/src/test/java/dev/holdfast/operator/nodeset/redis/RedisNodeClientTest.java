@@ -126,9 +126,9 @@ class RedisNodeClientTest {
                 tls == Tls.Off
                         ? Optional.empty()
                         : Optional.of(new NodeFiles.Tls(
-                                CertificateRenewal.current(
+                                CertificateRenewal.renewIfDue(
                                                 Purpose.NODES, Map.of(), "", List.of("localhost"), Instant.now())
-                                        .texts(),
+                                        .toSecretData(),
                                 Instant.EPOCH)));
     }
 

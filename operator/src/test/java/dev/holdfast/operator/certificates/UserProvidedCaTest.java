@@ -14,14 +14,14 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-class ProvidedAuthorityTest {
+class UserProvidedCaTest {
 
     private static final ChainAndKey NONE = new ChainAndKey("", "");
 
     private final Instant now = Instant.now();
     private final Path scratch;
 
-    ProvidedAuthorityTest(@TempDir Path scratch) {
+    UserProvidedCaTest(@TempDir Path scratch) {
         this.scratch = scratch;
     }
 
@@ -36,16 +36,16 @@ class ProvidedAuthorityTest {
     void opensslAcceptsTheCertificateOfEachKindOfCa(String key, String options, String host, String check)
             throws Exception {
         OpensslAuthority made = OpensslAuthority.create(scratch, key, options);
-        ProvidedAuthority authority = ProvidedAuthority.read(made.certificate(), made.key(), now);
+        UserProvidedCa authority = UserProvidedCa.read(made.certificate(), made.key(), now);
 
-        ChainAndKey issued = authority.current(NONE, host, now);
+        ChainAndKey issued = authority.renewIfDue(NONE, host, now);
 
         Files.writeString(scratch.resolve("ca.crt"), made.certificate());
         Files.writeString(scratch.resolve("tls.crt"), issued.chain());
         assertThat(OpensslAuthority.openssl(
                         scratch, "verify -CAfile ca.crt -purpose sslserver " + check + ' ' + host + " tls.crt"))
                 .contains("OK");
-        assertThat(authority.current(issued, host, now)).isEqualTo(issued);
+        assertThat(authority.renewIfDue(issued, host, now)).isEqualTo(issued);
     }
 
     @Test
@@ -54,15 +54,15 @@ class ProvidedAuthorityTest {
         OpensslAuthority next = OpensslAuthority.create(scratch, EC_KEY_COMMAND, "");
         String both = next.certificate() + old.certificate();
         ChainAndKey issued =
-                ProvidedAuthority.read(old.certificate(), old.key(), now).current(NONE, "a", now);
-        ProvidedAuthority authority = ProvidedAuthority.read(both, old.key(), now);
+                UserProvidedCa.read(old.certificate(), old.key(), now).renewIfDue(NONE, "a", now);
+        UserProvidedCa authority = UserProvidedCa.read(both, old.key(), now);
 
-        assertThat(authority.current(issued, "a", now.plus(Duration.ofDays(239))))
+        assertThat(authority.renewIfDue(issued, "a", now.plus(Duration.ofDays(239))))
                 .isEqualTo(issued);
-        assertThat(authority.current(issued, "a", now.plus(Duration.ofDays(241))))
+        assertThat(authority.renewIfDue(issued, "a", now.plus(Duration.ofDays(241))))
                 .isNotEqualTo(issued);
-        assertThat(authority.current(issued, "b", now)).isNotEqualTo(issued);
-        assertThat(ProvidedAuthority.read(both, next.key(), now).current(issued, "a", now))
+        assertThat(authority.renewIfDue(issued, "b", now)).isNotEqualTo(issued);
+        assertThat(UserProvidedCa.read(both, next.key(), now).renewIfDue(issued, "a", now))
                 .isNotEqualTo(issued);
     }
 
@@ -81,11 +81,11 @@ class ProvidedAuthorityTest {
         assertRefused(leaf.certificate(), leaf.key(), "may not sign others");
         assertRefused(edwards.certificate(), edwards.key(), "with an RSA or an EC key");
         assertThatThrownBy(
-                        () -> ProvidedAuthority.read(good.certificate(), good.key(), now.plus(Duration.ofDays(3651))))
+                        () -> UserProvidedCa.read(good.certificate(), good.key(), now.plus(Duration.ofDays(3651))))
                 .hasMessageContaining("expired at");
     }
 
     private void assertRefused(String certificate, String key, String advice) {
-        assertThatThrownBy(() -> ProvidedAuthority.read(certificate, key, now)).hasMessageContaining(advice);
+        assertThatThrownBy(() -> UserProvidedCa.read(certificate, key, now)).hasMessageContaining(advice);
     }
 }

@@ -7,7 +7,7 @@ import dev.holdfast.operator.ApiServer;
 import dev.holdfast.operator.RealApiServer;
 import dev.holdfast.operator.certificates.CertificateRenewal.Purpose;
 import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
-import dev.holdfast.operator.certificates.WebhookCertificate.Place;
+import dev.holdfast.operator.certificates.SelfManagedCertificate.WebhookNames;
 import io.fabric8.kubernetes.api.model.Secret;
 import io.fabric8.kubernetes.api.model.SecretBuilder;
 import io.fabric8.kubernetes.api.model.admissionregistration.v1.MutatingWebhookConfiguration;
@@ -39,17 +39,17 @@ import org.junit.jupiter.api.extension.ExtendWith;
 /** Replicas share a certificate in a Secret, on a real API server. */
 @ExtendWith(RealApiServer.class)
 @Tag("slice-webhook")
-class WebhookCertificateTest {
+class SelfManagedCertificateTest {
     private static final Instant NOW = Instant.parse("2026-11-23T12:00:00Z");
 
     private final KubernetesClient client;
     private final KubernetesClient operator;
     private final String namespace = "certificates-" + UUID.randomUUID();
-    private final Place place = new Place(namespace, "holdfast-webhook", "holdfast");
+    private final WebhookNames webhookNames = new WebhookNames(namespace, "holdfast-webhook", "holdfast");
     private final AtomicReference<Instant> now = new AtomicReference<>(NOW);
     private final InstantSource clock = now::get;
 
-    WebhookCertificateTest(ApiServer server) {
+    SelfManagedCertificateTest(ApiServer server) {
         this.client = server.client();
         this.operator = server.operatorClient(namespace);
     }
@@ -64,7 +64,7 @@ class WebhookCertificateTest {
         client.admissionRegistration()
                 .v1()
                 .mutatingWebhookConfigurations()
-                .withName(place.configuration())
+                .withName(webhookNames.configuration())
                 .delete();
     }
 
@@ -77,7 +77,7 @@ class WebhookCertificateTest {
         checkAllAtOnce(replicas);
 
         // Then
-        assertThat(replicas).extracting(Replica::served).containsOnly(stored().server());
+        assertThat(replicas).extracting(Replica::served).containsOnly(stored().leafChainAndKey());
         assertThat(replicas).allSatisfy(replica -> assertThat(replica.pairs).hasSize(1));
         assertThatGoodCertificatesAreStored();
     }
@@ -94,10 +94,10 @@ class WebhookCertificateTest {
         checkAllAtOnce(replicas);
 
         // Then
-        assertThat(replicas).extracting(Replica::served).containsOnly(stored().server());
+        assertThat(replicas).extracting(Replica::served).containsOnly(stored().leafChainAndKey());
         assertThat(replicas).allSatisfy(replica -> assertThat(replica.pairs).hasSize(2));
         assertThat(stored().leaf()).isNotEqualTo(first.leaf());
-        assertThat(stored().authorities()).isEqualTo(first.authorities());
+        assertThat(stored().caBundle()).isEqualTo(first.caBundle());
     }
 
     @Test
@@ -133,7 +133,7 @@ class WebhookCertificateTest {
 
         // Then
         assertThatGoodCertificatesAreStored();
-        assertThat(replica.served()).isEqualTo(stored().server());
+        assertThat(replica.served()).isEqualTo(stored().leafChainAndKey());
         assertThat(secret().getMetadata().getLabels()).containsEntry("app.kubernetes.io/managed-by", "holdfast");
     }
 
@@ -143,17 +143,17 @@ class WebhookCertificateTest {
         // Given
         createConfiguration();
         new Replica().certificates.check();
-        String old = stored().authorities();
+        String old = stored().caBundle();
         client.resource(secret()).delete();
 
         // When
         new Replica().certificates.check();
 
         // Then
-        assertThat(stored().authorities()).endsWith(old).isNotEqualTo(old);
+        assertThat(stored().caBundle()).endsWith(old).isNotEqualTo(old);
         assertThat(configuration().getWebhooks())
                 .allSatisfy(webhook ->
-                        assertThat(webhook.getClientConfig().getCaBundle()).isEqualTo(encoded(stored().authorities())));
+                        assertThat(webhook.getClientConfig().getCaBundle()).isEqualTo(encoded(stored().caBundle())));
     }
 
     @Test
@@ -174,7 +174,7 @@ class WebhookCertificateTest {
 
         // Then
         assertThatGoodCertificatesAreStored();
-        assertThat(replica.served()).isEqualTo(stored().server());
+        assertThat(replica.served()).isEqualTo(stored().leafChainAndKey());
     }
 
     @Test
@@ -190,30 +190,30 @@ class WebhookCertificateTest {
         assertThat(configuration().getWebhooks())
                 .hasSize(2)
                 .allSatisfy(webhook ->
-                        assertThat(webhook.getClientConfig().getCaBundle()).isEqualTo(encoded(stored().authorities())));
+                        assertThat(webhook.getClientConfig().getCaBundle()).isEqualTo(encoded(stored().caBundle())));
     }
 
     @Test
     void withoutAConfigurationACertificateIsServedToo() {
         // Given
         Replica replica = new Replica();
-        assertThat(replica.certificates.obstacle()).isPresent();
+        assertThat(replica.certificates.notReadyReason()).isPresent();
 
         // When
         Duration next = replica.certificates.check();
 
         // Then
         assertThat(next).isEqualTo(Duration.ofSeconds(5));
-        assertThat(replica.certificates.obstacle()).isEmpty();
+        assertThat(replica.certificates.notReadyReason()).isEmpty();
     }
 
     @Test
     void laterConfigurationGetsTheAuthority() {
         // Given
         Replica replica = new Replica();
-        try (WebhookCertificate certificates = replica.certificates) {
+        try (SelfManagedCertificate certificates = replica.certificates) {
             certificates.start();
-            await().until(() -> replica.certificates.obstacle().isEmpty());
+            await().until(() -> replica.certificates.notReadyReason().isEmpty());
 
             // When
             createConfiguration();
@@ -225,7 +225,7 @@ class WebhookCertificateTest {
                                     .getFirst()
                                     .getClientConfig()
                                     .getCaBundle())
-                            .isEqualTo(encoded(stored().authorities())));
+                            .isEqualTo(encoded(stored().caBundle())));
         }
     }
 
@@ -236,9 +236,9 @@ class WebhookCertificateTest {
         createConfiguration();
         MutatingWebhookConfiguration manifest = configuration();
         manifest.getMetadata().setResourceVersion(null);
-        try (WebhookCertificate certificates = new Replica().certificates) {
+        try (SelfManagedCertificate certificates = new Replica().certificates) {
             certificates.start();
-            await().until(() -> certificates.obstacle().isEmpty());
+            await().until(() -> certificates.notReadyReason().isEmpty());
 
             for (int i = 0; i < 2; i++) {
                 // When
@@ -252,7 +252,7 @@ class WebhookCertificateTest {
                                         .getFirst()
                                         .getClientConfig()
                                         .getCaBundle(),
-                                encoded(stored().authorities())::equals);
+                                encoded(stored().caBundle())::equals);
             }
         }
     }
@@ -279,7 +279,7 @@ class WebhookCertificateTest {
     private void createConfiguration() {
         var configuration = new MutatingWebhookConfigurationBuilder()
                 .withNewMetadata()
-                .withName(place.configuration())
+                .withName(webhookNames.configuration())
                 .endMetadata();
         for (String name : List.of("inject.holdfast.dev", "other.holdfast.dev")) {
             configuration
@@ -302,7 +302,7 @@ class WebhookCertificateTest {
         return client.admissionRegistration()
                 .v1()
                 .mutatingWebhookConfigurations()
-                .withName(place.configuration())
+                .withName(webhookNames.configuration())
                 .require();
     }
 
@@ -321,7 +321,7 @@ class WebhookCertificateTest {
     }
 
     private void assertThatGoodCertificatesAreStored() {
-        assertThat(CertificateRenewal.current(Purpose.WEBHOOK, stored().texts(), "", place.names(), NOW))
+        assertThat(CertificateRenewal.renewIfDue(Purpose.WEBHOOK, stored().toSecretData(), "", webhookNames.allDnsNames(), NOW))
                 .isEqualTo(stored());
     }
 
@@ -331,7 +331,7 @@ class WebhookCertificateTest {
 
     private final class Replica {
         final List<ChainAndKey> pairs = Collections.synchronizedList(new ArrayList<>());
-        final WebhookCertificate certificates = new WebhookCertificate(operator, place, clock, pairs::add);
+        final SelfManagedCertificate certificates = new SelfManagedCertificate(operator, webhookNames, clock, pairs::add);
 
         ChainAndKey served() {
             return pairs.getLast();

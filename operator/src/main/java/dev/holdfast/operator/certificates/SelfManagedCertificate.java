@@ -27,28 +27,28 @@ import org.slf4j.LoggerFactory;
  * Issues and renews the webhook's certificate, and writes its CA into the MutatingWebhookConfiguration. All replicas
  * share one Secret. Any replica may write it, and the others then use the new content. Thread-safe.
  */
-public final class WebhookCertificate extends ServingCertificate {
+public final class SelfManagedCertificate extends ServingCertificate {
 
-    private static final Logger log = LoggerFactory.getLogger(WebhookCertificate.class);
+    private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.certificates.WebhookCertificate");
 
-    private static final String SECRET = "holdfast-webhook-certificate";
-    private static final int FORBIDDEN = 403;
-    private static final int CONFLICT = 409;
-    private static final int NOT_FOUND = 404;
-    private static final int ATTEMPTS = 10;
+    private static final String SECRET_NAME = "holdfast-webhook-certificate";
+    private static final int HTTP_FORBIDDEN = 403;
+    private static final int HTTP_CONFLICT = 409;
+    private static final int HTTP_NOT_FOUND = 404;
+    private static final int MAX_WRITE_ATTEMPTS = 10;
 
     /** Time between two routine checks, which also pick up a certificate that another replica has renewed. */
-    private static final Duration PERIOD = Duration.ofMinutes(1);
+    private static final Duration CHECK_INTERVAL = Duration.ofMinutes(1);
     /**
      * Delay after the CA could not be published. It is short, because new pods get no sidecar until the CA is trusted.
      */
-    private static final Duration RETRY = Duration.ofSeconds(5);
+    private static final Duration PUBLISH_RETRY_DELAY = Duration.ofSeconds(5);
 
     private final KubernetesClient client;
-    private final Place place;
+    private final WebhookNames webhookNames;
     private final InstantSource clock;
-    private final Consumer<ChainAndKey> server;
-    private volatile @Nullable ChainAndKey served;
+    private final Consumer<ChainAndKey> certificateListener;
+    private volatile @Nullable ChainAndKey servedCertificate;
 
     /** Watches the MutatingWebhookConfiguration. Null before the first watch has started. */
     private @Nullable SharedIndexInformer<MutatingWebhookConfiguration> informer;
@@ -60,45 +60,45 @@ public final class WebhookCertificate extends ServingCertificate {
      * @param service the Service by which the API server reaches the webhook
      * @param configuration the MutatingWebhookConfiguration
      */
-    public record Place(String namespace, String service, String configuration) {
+    public record WebhookNames(String namespace, String service, String configuration) {
         /** The DNS name by which the API server calls the webhook. */
-        public String name() {
+        public String dnsName() {
             return service + '.' + namespace + ".svc";
         }
 
-        List<String> names() {
-            return List.of(name(), service + '.' + namespace, name() + ".cluster.local");
+        List<String> allDnsNames() {
+            return List.of(dnsName(), service + '.' + namespace, dnsName() + ".cluster.local");
         }
     }
 
-    /** @param server receives each new certificate, on a thread that may block */
-    public WebhookCertificate(KubernetesClient client, Place place, InstantSource clock, Consumer<ChainAndKey> server) {
+    /** @param certificateListener receives each new certificate, on a thread that may block */
+    public SelfManagedCertificate(KubernetesClient client, WebhookNames webhookNames, InstantSource clock, Consumer<ChainAndKey> certificateListener) {
         this.client = client;
-        this.place = place;
+        this.webhookNames = webhookNames;
         this.clock = clock;
-        this.server = server;
+        this.certificateListener = certificateListener;
     }
 
     @Override
-    public Optional<String> obstacle() {
-        return served == null ? Optional.of("the webhook has no certificate yet") : Optional.empty();
+    public Optional<String> notReadyReason() {
+        return servedCertificate == null ? Optional.of("the webhook has no certificate yet") : Optional.empty();
     }
 
     @Override
     Duration check() {
-        Optional<MutatingWebhookConfiguration> configuration = configuration();
+        Optional<MutatingWebhookConfiguration> configuration = readConfiguration();
         StoredCertificates current =
-                store(configuration.map(WebhookCertificate::authorities).orElse(""));
+                loadOrRenew(configuration.map(SelfManagedCertificate::caBundleOf).orElse(""));
         // Publish first, so that the API server trusts a new CA before the webhook presents a certificate from it.
         boolean published = configuration
-                .filter(found -> publish(found, current.authorities()))
+                .filter(found -> publishCaBundle(found, current.caBundle()))
                 .isPresent();
-        ChainAndKey certificate = current.server();
-        if (!certificate.equals(served)) {
-            server.accept(certificate);
-            served = certificate;
+        ChainAndKey certificate = current.leafChainAndKey();
+        if (!certificate.equals(servedCertificate)) {
+            certificateListener.accept(certificate);
+            servedCertificate = certificate;
         }
-        return published ? PERIOD : RETRY;
+        return published ? CHECK_INTERVAL : PUBLISH_RETRY_DELAY;
     }
 
     /**
@@ -107,7 +107,7 @@ public final class WebhookCertificate extends ServingCertificate {
      * missed.
      */
     @Override
-    void watch() {
+    void ensureWatching() {
         if (informer != null && !informer.stopped().toCompletableFuture().isDone()) {
             return;
         }
@@ -116,9 +116,9 @@ public final class WebhookCertificate extends ServingCertificate {
         SharedIndexInformer<MutatingWebhookConfiguration> next = client.admissionRegistration()
                 .v1()
                 .mutatingWebhookConfigurations()
-                .withName(place.configuration())
+                .withName(webhookNames.configuration())
                 .runnableInformer(0)
-                .addEventHandler(new ConfigurationChanges());
+                .addEventHandler(new ConfigurationChangeHandler());
         informer = next;
         var _ = next.start().exceptionally(failure -> {
             next.stop();
@@ -136,7 +136,7 @@ public final class WebhookCertificate extends ServingCertificate {
         }
     }
 
-    private final class ConfigurationChanges implements ResourceEventHandler<MutatingWebhookConfiguration> {
+    private final class ConfigurationChangeHandler implements ResourceEventHandler<MutatingWebhookConfiguration> {
 
         @Override
         public void onAdd(MutatingWebhookConfiguration configuration) {
@@ -144,7 +144,7 @@ public final class WebhookCertificate extends ServingCertificate {
         }
 
         @Override
-        public void onUpdate(MutatingWebhookConfiguration before, MutatingWebhookConfiguration now) {
+        public void onUpdate(MutatingWebhookConfiguration before, MutatingWebhookConfiguration current) {
             checkSoon();
         }
 
@@ -158,32 +158,32 @@ public final class WebhookCertificate extends ServingCertificate {
      * @param trusted PEM of the CAs that the API server trusts. If the Secret is lost, they stay trusted, because other
      *     replicas present the old certificate until their next check
      */
-    private StoredCertificates store(String trusted) {
-        for (int attempt = 0; attempt < ATTEMPTS; attempt++) {
+    private StoredCertificates loadOrRenew(String trusted) {
+        for (int attempt = 0; attempt < MAX_WRITE_ATTEMPTS; attempt++) {
             Secret found = client.secrets()
-                    .inNamespace(place.namespace())
-                    .withName(SECRET)
+                    .inNamespace(webhookNames.namespace())
+                    .withName(SECRET_NAME)
                     .get();
-            Map<String, String> texts = found == null ? Map.of() : decoded(found);
+            Map<String, String> texts = found == null ? Map.of() : decodeBase64(found);
             StoredCertificates current =
-                    CertificateRenewal.current(Purpose.WEBHOOK, texts, trusted, place.names(), clock.instant());
-            if (current.equals(StoredCertificates.of(texts)) || write(found, current)) {
+                    CertificateRenewal.renewIfDue(Purpose.WEBHOOK, texts, trusted, webhookNames.allDnsNames(), clock.instant());
+            if (current.equals(StoredCertificates.of(texts)) || tryWriteSecret(found, current)) {
                 return current;
             }
         }
-        throw new IllegalStateException("Secret " + place.namespace() + '/' + SECRET + " keeps changing");
+        throw new IllegalStateException("Secret " + webhookNames.namespace() + '/' + SECRET_NAME + " keeps changing");
     }
 
     /** Creates or updates the Secret. Returns false if another replica changed it first. */
-    private boolean write(@Nullable Secret found, StoredCertificates certificates) {
+    private boolean tryWriteSecret(@Nullable Secret found, StoredCertificates certificates) {
         Map<String, String> data = new HashMap<>();
-        certificates.texts().forEach((key, text) -> data.put(key, encoded(text)));
+        certificates.toSecretData().forEach((key, text) -> data.put(key, encodeBase64(text)));
         try {
             if (found == null) {
                 client.resource(new SecretBuilder()
                                 .withNewMetadata()
-                                .withNamespace(place.namespace())
-                                .withName(SECRET)
+                                .withNamespace(webhookNames.namespace())
+                                .withName(SECRET_NAME)
                                 .addToLabels("app.kubernetes.io/managed-by", "holdfast")
                                 .addToLabels("app.kubernetes.io/name", "holdfast-webhook")
                                 .endMetadata()
@@ -198,7 +198,7 @@ public final class WebhookCertificate extends ServingCertificate {
             }
             return true;
         } catch (KubernetesClientException e) {
-            if (e.getCode() == CONFLICT || e.getCode() == NOT_FOUND) {
+            if (e.getCode() == HTTP_CONFLICT || e.getCode() == HTTP_NOT_FOUND) {
                 return false;
             }
             throw e;
@@ -209,15 +209,15 @@ public final class WebhookCertificate extends ServingCertificate {
      * Reads the MutatingWebhookConfiguration. Empty if it is missing or the operator may not read it, in which case the
      * webhook still serves its certificate.
      */
-    private Optional<MutatingWebhookConfiguration> configuration() {
+    private Optional<MutatingWebhookConfiguration> readConfiguration() {
         try {
             return Optional.ofNullable(client.admissionRegistration()
                     .v1()
                     .mutatingWebhookConfigurations()
-                    .withName(place.configuration())
+                    .withName(webhookNames.configuration())
                     .get());
         } catch (KubernetesClientException e) {
-            if (e.getCode() != FORBIDDEN) {
+            if (e.getCode() != HTTP_FORBIDDEN) {
                 throw e; // Retry at the next check. Continuing without the old CA could replace it with a new one.
             }
             log.atWarn()
@@ -228,11 +228,11 @@ public final class WebhookCertificate extends ServingCertificate {
     }
 
     /** Returns the CA bundle with which the API server verifies the webhook, as PEM; empty if there is none yet. */
-    private static String authorities(MutatingWebhookConfiguration configuration) {
+    private static String caBundleOf(MutatingWebhookConfiguration configuration) {
         return configuration.getWebhooks().stream()
                 .flatMap(webhook -> Stream.ofNullable(webhook.getClientConfig().getCaBundle()))
                 .findFirst()
-                .map(WebhookCertificate::decoded)
+                .map(SelfManagedCertificate::decodeBase64)
                 .orElse("");
     }
 
@@ -240,8 +240,8 @@ public final class WebhookCertificate extends ServingCertificate {
      * Writes the CA bundle into the MutatingWebhookConfiguration. Returns false on failure, in which case the webhook
      * still serves its certificate.
      */
-    private boolean publish(MutatingWebhookConfiguration configuration, String authorities) {
-        String bundle = encoded(authorities);
+    private boolean publishCaBundle(MutatingWebhookConfiguration configuration, String authorities) {
+        String bundle = encodeBase64(authorities);
         if (configuration.getWebhooks().stream()
                 .allMatch(webhook -> bundle.equals(webhook.getClientConfig().getCaBundle()))) {
             return true;
@@ -253,7 +253,7 @@ public final class WebhookCertificate extends ServingCertificate {
                 return edited;
             });
             log.atInfo()
-                    .addKeyValue("configuration", place.configuration())
+                    .addKeyValue("configuration", webhookNames.configuration())
                     .log("wrote the CA to the webhook's configuration");
             return true;
         } catch (KubernetesClientException e) {
@@ -264,18 +264,18 @@ public final class WebhookCertificate extends ServingCertificate {
         }
     }
 
-    private static Map<String, String> decoded(Secret secret) {
+    private static Map<String, String> decodeBase64(Secret secret) {
         Map<String, String> texts = new HashMap<>();
         Objects.requireNonNullElse(secret.getData(), Map.<String, String>of())
-                .forEach((key, value) -> texts.put(key, decoded(value)));
+                .forEach((key, value) -> texts.put(key, decodeBase64(value)));
         return texts;
     }
 
-    private static String decoded(String value) {
+    private static String decodeBase64(String value) {
         return new String(Base64.getDecoder().decode(value), StandardCharsets.UTF_8);
     }
 
-    private static String encoded(String text) {
+    private static String encodeBase64(String text) {
         return Base64.getEncoder().encodeToString(text.getBytes(StandardCharsets.UTF_8));
     }
 }
