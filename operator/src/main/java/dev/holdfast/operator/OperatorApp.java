@@ -4,7 +4,7 @@ import dev.holdfast.operator.certificates.MountedCertificate;
 import dev.holdfast.operator.certificates.ServingCertificate;
 import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
 import dev.holdfast.operator.certificates.SelfManagedCertificate;
-import dev.holdfast.operator.http.HttpPort;
+import dev.holdfast.operator.http.LimitedHttpServer;
 import dev.holdfast.operator.nodeset.NodeSetSettings;
 import dev.holdfast.operator.nodeset.redis.NodeClient;
 import dev.holdfast.operator.webhook.AdmissionHandler;
@@ -81,7 +81,7 @@ final class OperatorApp implements AutoCloseable {
         metrics.registerClockRecoveryCounter(redisClient);
         metrics.registerLeaderGauge(leaderElection::isLeading);
         metrics.registerLoopGauges(() -> currentLoops, leaderElection::isLeading);
-        this.healthServer = HttpPort.forProbes(vertx, this::serveProbesAndMetrics);
+        this.healthServer = LimitedHttpServer.forProbes(vertx, this::serveProbesAndMetrics);
     }
 
     private boolean hasPodsOnClusterRedis(String namespace, String lock) {

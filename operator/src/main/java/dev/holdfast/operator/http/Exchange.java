@@ -13,20 +13,20 @@ import java.util.Arrays;
  */
 public final class Exchange {
 
-    private static final byte[] NOTHING = {};
+    private static final byte[] EMPTY_BODY = {};
 
     private final HttpServerRequest request;
     private final InetAddress peer;
-    private final Runnable onGrowth;
-    private byte[] body = NOTHING;
-    private int length;
-    private boolean workedOn;
-    private boolean over;
+    private final Runnable onBufferGrowth;
+    private byte[] body = EMPTY_BODY;
+    private int bodyLength;
+    private boolean bodyTaken;
+    private boolean finished;
 
-    Exchange(HttpServerRequest request, InetAddress peer, Runnable onGrowth) {
+    Exchange(HttpServerRequest request, InetAddress peer, Runnable onBufferGrowth) {
         this.request = request;
         this.peer = peer;
-        this.onGrowth = onGrowth;
+        this.onBufferGrowth = onBufferGrowth;
     }
 
     public HttpServerRequest request() {
@@ -41,29 +41,29 @@ public final class Exchange {
     /**
      * Buffers the request body, or responds with status 413 if it is too large.
      *
-     * @param most the maximum size of the body, in bytes
-     * @param next runs when the body is complete, unless this exchange has finished by then
+     * @param maxBytes the maximum size of the body, in bytes
+     * @param onComplete runs when the body is complete, unless this exchange has finished by then
      */
-    public void readBody(int most, Runnable next) {
+    public void readBody(int maxBytes, Runnable onComplete) {
         assert Context.isOnEventLoopThread();
         // The HTTP decoder has already rejected a Content-Length that is not a number.
         String header = request.getHeader("Content-Length");
-        long announced = header == null ? most : Long.parseLong(header.strip());
-        String tooLarge = "a body has at most " + most + " bytes";
-        if (announced > most) {
-            refuse(413, tooLarge);
+        long announced = header == null ? maxBytes : Long.parseLong(header.strip());
+        String tooLarge = "a body has at most " + maxBytes + " bytes";
+        if (announced > maxBytes) {
+            reject(413, tooLarge);
             return;
         }
         request.handler(part -> {
-            if (length + part.length() > most) {
-                refuse(413, tooLarge);
-            } else if (!over) {
+            if (bodyLength + part.length() > maxBytes) {
+                reject(413, tooLarge);
+            } else if (!finished) {
                 append(part, (int) announced);
             }
         });
         request.endHandler(_ -> {
-            if (!over) {
-                next.run();
+            if (!finished) {
+                onComplete.run();
             }
         });
     }
@@ -73,21 +73,21 @@ public final class Exchange {
      * announcing a large Content-Length.
      */
     private void append(Buffer part, int expected) {
-        int needed = length + part.length();
+        int needed = bodyLength + part.length();
         boolean grows = needed > body.length;
         if (grows) {
             body = Arrays.copyOf(body, Math.max(needed, Math.min(2 * body.length, expected)));
         }
-        part.getBytes(body, length);
-        length = needed;
+        part.getBytes(body, bodyLength);
+        bodyLength = needed;
         if (grows) {
-            onGrowth.run();
+            onBufferGrowth.run();
         }
     }
 
     /** Returns a read-only view of the body. The caller must not retain it. */
     public ByteBuffer peekBody() {
-        return ByteBuffer.wrap(body, 0, length).asReadOnlyBuffer();
+        return ByteBuffer.wrap(body, 0, bodyLength).asReadOnlyBuffer();
     }
 
     /**
@@ -96,22 +96,22 @@ public final class Exchange {
      */
     public byte[] takeBody() {
         assert Context.isOnEventLoopThread();
-        byte[] taken = length == body.length ? body : Arrays.copyOf(body, length);
-        workedOn = true;
-        forgetBody();
+        byte[] taken = bodyLength == body.length ? body : Arrays.copyOf(body, bodyLength);
+        bodyTaken = true;
+        releaseBody();
         return taken;
     }
 
     /** Whether the response has been sent, or the client has disconnected. */
-    public boolean isOver() {
-        return over;
+    public boolean isFinished() {
+        return finished;
     }
 
     /** Sends the response. Does nothing if this exchange has already finished. */
-    public void answer(int status, String contentType, String text) {
+    public void respond(int status, String contentType, String text) {
         assert Context.isOnEventLoopThread();
-        if (!over) {
-            end();
+        if (!finished) {
+            finish();
             request.response()
                     .setStatusCode(status)
                     .putHeader("Content-Type", contentType)
@@ -120,25 +120,25 @@ public final class Exchange {
     }
 
     /** Sends an error response with one line of plain text. */
-    public void refuse(int status, String message) {
-        answer(status, "text/plain; charset=utf-8", message + '\n');
+    public void reject(int status, String message) {
+        respond(status, "text/plain; charset=utf-8", message + '\n');
     }
 
-    boolean isWorkedOn() {
-        return workedOn;
+    boolean isBeingProcessed() {
+        return bodyTaken;
     }
 
-    int bytes() {
+    int bufferedBytes() {
         return body.length;
     }
 
-    void end() {
-        over = true;
-        forgetBody();
+    void finish() {
+        finished = true;
+        releaseBody();
     }
 
-    private void forgetBody() {
-        body = NOTHING;
-        length = 0;
+    private void releaseBody() {
+        body = EMPTY_BODY;
+        bodyLength = 0;
     }
 }

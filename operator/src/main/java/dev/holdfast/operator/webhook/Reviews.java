@@ -42,7 +42,7 @@ final class Reviews {
         assert Context.isOnEventLoopThread();
         switch (ReviewSize.of(exchange.peekBody())) {
             case ReviewSize.Fits(long memory) -> (memory > LARGE ? large : small).add(new Waiting(exchange, memory));
-            case ReviewSize.Refused(String reason) -> exchange.refuse(400, reason);
+            case ReviewSize.Refused(String reason) -> exchange.reject(400, reason);
         }
     }
 
@@ -78,7 +78,7 @@ final class Reviews {
 
         private void startThoseThatFit() {
             waiting.values()
-                    .forEach(ofPeer -> ofPeer.removeIf(it -> it.exchange().isOver()));
+                    .forEach(ofPeer -> ofPeer.removeIf(it -> it.exchange().isFinished()));
             waiting.values().removeIf(Queue::isEmpty);
             while (freePlaces > 0 && !waiting.isEmpty()) {
                 Map.Entry<InetAddress, Queue<Waiting>> next = waiting.firstEntry();
@@ -113,7 +113,7 @@ final class Reviews {
             freePlaces++;
             freeMemory += review.memory();
             startThoseThatFit();
-            review.exchange().answer(answer.status(), answer.contentType(), answer.body());
+            review.exchange().respond(answer.status(), answer.contentType(), answer.body());
         }
     }
 }

@@ -1,8 +1,8 @@
 package dev.holdfast.operator.webhook;
 
 import dev.holdfast.operator.http.Exchange;
-import dev.holdfast.operator.http.HttpPort;
-import dev.holdfast.operator.http.HttpPort.Limits;
+import dev.holdfast.operator.http.LimitedHttpServer;
+import dev.holdfast.operator.http.LimitedHttpServer.Limits;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
@@ -88,7 +88,7 @@ public final class WebhookServer implements AutoCloseable {
 
     private void listen() {
         try {
-            server = await(HttpPort.withTls(vertx, "webhook", limits, this::engine, this::answer)
+            server = await(LimitedHttpServer.withTls(vertx, "webhook", limits, this::engine, this::answer)
                     .listen(port));
         } catch (IllegalStateException e) {
             listenFailure = "the webhook cannot listen on port " + port + ": " + e.getCause()
@@ -145,12 +145,12 @@ public final class WebhookServer implements AutoCloseable {
     private void answer(Exchange exchange) {
         HttpServerRequest request = exchange.request();
         if (!PATH.equals(request.path())) {
-            exchange.refuse(404, "there is nothing here; POST to " + PATH);
+            exchange.reject(404, "there is nothing here; POST to " + PATH);
         } else if (!HttpMethod.POST.equals(request.method())) {
             request.response().putHeader("Allow", "POST");
-            exchange.refuse(405, "use POST");
+            exchange.reject(405, "use POST");
         } else if (!isJson(request)) {
-            exchange.refuse(415, "send application/json");
+            exchange.reject(415, "send application/json");
         } else {
             exchange.readBody(BODY_LIMIT, () -> reviews.add(exchange));
         }

@@ -11,7 +11,7 @@ import static org.awaitility.Awaitility.await;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.holdfast.operator.certificates.IssuedCertificates;
 import dev.holdfast.operator.certificates.ServingCertificate.ChainAndKey;
-import dev.holdfast.operator.http.HttpPort.Limits;
+import dev.holdfast.operator.http.LimitedHttpServer.Limits;
 import dev.holdfast.operator.webhook.AdmissionHandler.Lookup;
 import io.fabric8.kubernetes.api.model.HasMetadata;
 import io.vertx.core.Vertx;
@@ -41,7 +41,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class WebhookLimitsTest {
     private static final Scenario PLAIN = new Scenario(Scenario.FOLDERS.resolve(Path.of("deployment-pod")));
     private static final Duration NEVER = Duration.ofMinutes(10);
-    private static final long BYTES = WebhookServer.LIMITS.bytes();
+    private static final long BYTES = WebhookServer.LIMITS.maxBufferedBytes();
     private static final String OK = "HTTP/1.1 200";
     private static final String GET = "GET /mutate HTTP/1.1\r\nHost: webhook\r\n\r\n";
 

@@ -22,50 +22,50 @@ import org.jspecify.annotations.Nullable;
  * One client connection to the operator, with its TLS state and its current request. It does not allow pipelining,
  * which neither the API server nor the kubelet nor Prometheus uses. Use it on the event loop only.
  */
-final class PortConnection extends LimitedConnection {
+final class ClientConnection extends LimitedConnection {
 
     /** Maximum number of headers per request. A size limit is not enough: a two-byte header takes 100 bytes of heap. */
-    private static final int MOST_HEADERS = 64;
+    private static final int MAX_HEADERS = 64;
 
     /** Size of one read from the socket, which is the size of a TLS record. */
-    private static final int READ = 16 << 10;
+    private static final int READ_BUFFER_BYTES = 16 << 10;
 
-    private static final DecoderLimits DECODER_LIMITS = new DecoderLimits(READ, 4 << 10, 8 << 10, MOST_HEADERS, false);
+    private static final DecoderLimits DECODER_LIMITS = new DecoderLimits(READ_BUFFER_BYTES, 4 << 10, 8 << 10, MAX_HEADERS, false);
 
     /**
      * Size of the socket's receive buffer. Kernel buffers count toward the container's memory, and would otherwise grow
      * to megabytes.
      */
-    private static final int KERNEL_RECEIVES = 64 << 10;
+    private static final int SOCKET_RECEIVE_BUFFER_BYTES = 64 << 10;
 
-    private static final int KERNEL_SENDS = 32 << 10;
+    private static final int SOCKET_SEND_BUFFER_BYTES = 32 << 10;
 
     private final InetAddress peer;
 
     /** When a read last filled its whole buffer, which suggests that more data was waiting. */
-    private OptionalLong filledAt = OptionalLong.empty();
+    private OptionalLong lastFullReadNanos = OptionalLong.empty();
 
     private boolean inHandshake;
-    private @Nullable Exchange unanswered;
+    private @Nullable Exchange pendingExchange;
 
-    private PortConnection(HttpConnection http) {
+    private ClientConnection(HttpConnection http) {
         super(http, DECODER_LIMITS);
         this.peer = channel().remoteAddress() instanceof InetSocketAddress address
                 ? address.getAddress()
                 : InetAddress.getLoopbackAddress();
     }
 
-    static PortConnection of(HttpConnection http, Optional<SSLEngine> tls) {
-        PortConnection connection = new PortConnection(http);
+    static ClientConnection of(HttpConnection http, Optional<SSLEngine> tls) {
+        ClientConnection connection = new ClientConnection(http);
         Channel channel = connection.channel();
-        channel.config().setOption(ChannelOption.SO_RCVBUF, KERNEL_RECEIVES);
-        channel.config().setOption(ChannelOption.SO_SNDBUF, KERNEL_SENDS);
-        tls.ifPresent(connection::shakeHands);
-        channel.pipeline().addFirst(connection.new FullReads());
+        channel.config().setOption(ChannelOption.SO_RCVBUF, SOCKET_RECEIVE_BUFFER_BYTES);
+        channel.config().setOption(ChannelOption.SO_SNDBUF, SOCKET_SEND_BUFFER_BYTES);
+        tls.ifPresent(connection::startTlsHandshake);
+        channel.pipeline().addFirst(connection.new FullReadDetector());
         return connection;
     }
 
-    private void shakeHands(SSLEngine engine) {
+    private void startTlsHandshake(SSLEngine engine) {
         inHandshake = true;
         SslHandler tls = new SslHandler(engine);
         tls.setHandshakeTimeoutMillis(0); // The server enforces its own deadline.
@@ -88,37 +88,37 @@ final class PortConnection extends LimitedConnection {
     /**
      * Whether the client has sent faster than this process reads, within this time. If so, a timeout is not its fault.
      */
-    boolean wasAheadWithin(Duration time) {
-        return filledAt.isPresent() && System.nanoTime() - filledAt.getAsLong() < time.toNanos();
+    boolean hadReadBacklogWithin(Duration time) {
+        return lastFullReadNanos.isPresent() && System.nanoTime() - lastFullReadNanos.getAsLong() < time.toNanos();
     }
 
     @Override
     public boolean isBusy() {
-        return unanswered != null && unanswered.isWorkedOn();
+        return pendingExchange != null && pendingExchange.isBeingProcessed();
     }
 
     @Override
     public boolean isUnfinished() {
-        return !isBusy() && (isReceiving() || unanswered != null || unreadBytes() > 0);
+        return !isBusy() && (isReceiving() || pendingExchange != null || unreadBytes() > 0);
     }
 
     @Override
     protected boolean awaitsResponse() {
-        return unanswered != null && !isInRequest();
+        return pendingExchange != null && !isInRequest();
     }
 
     /** Returns the size of the buffered request body, plus the response bytes that the client has not read. */
     @Override
     public long bytes() {
-        return unreadBytes() + (unanswered == null ? 0 : unanswered.bytes());
+        return unreadBytes() + (pendingExchange == null ? 0 : pendingExchange.bufferedBytes());
     }
 
-    Exchange begin(HttpServerRequest request) {
+    Exchange beginExchange(HttpServerRequest request) {
         assert Context.isOnEventLoopThread();
         Exchange exchange = new Exchange(request, peer, this::changed);
-        unanswered = exchange;
+        pendingExchange = exchange;
         request.response().endHandler(_ -> {
-            unanswered = null;
+            pendingExchange = null;
             responded();
         });
         return exchange;
@@ -128,9 +128,9 @@ final class PortConnection extends LimitedConnection {
      * Frees this connection's buffered bytes. If they belong to a request, it is rejected, but the connection stays
      * open for the rest of it. A client that is still writing would otherwise get a TCP reset instead of the response.
      */
-    void free(int status, String message) {
-        if (unanswered != null && unanswered.bytes() > 0) {
-            unanswered.refuse(status, message);
+    void freeBufferedBytes(int status, String message) {
+        if (pendingExchange != null && pendingExchange.bufferedBytes() > 0) {
+            pendingExchange.reject(status, message);
         } else {
             close(status, message);
         }
@@ -139,9 +139,9 @@ final class PortConnection extends LimitedConnection {
     /** Closes the connection at once. A request without a response first gets this error response. */
     void close(int status, String message) {
         close(() -> {
-            if (unanswered != null) {
-                unanswered.request().response().putHeader("Connection", "close");
-                unanswered.refuse(status, message);
+            if (pendingExchange != null) {
+                pendingExchange.request().response().putHeader("Connection", "close");
+                pendingExchange.reject(status, message);
             }
         });
     }
@@ -157,17 +157,17 @@ final class PortConnection extends LimitedConnection {
     @Override
     public void channelInactive(ChannelHandlerContext context) throws Exception {
         takeNoMore();
-        if (unanswered != null) {
-            unanswered.end();
+        if (pendingExchange != null) {
+            pendingExchange.finish();
         }
         super.channelInactive(context);
     }
 
-    private final class FullReads extends ChannelInboundHandlerAdapter {
+    private final class FullReadDetector extends ChannelInboundHandlerAdapter {
         @Override
         public void channelRead(ChannelHandlerContext context, Object read) {
-            if (read instanceof ByteBuf bytes && bytes.readableBytes() == READ) {
-                filledAt = OptionalLong.of(System.nanoTime());
+            if (read instanceof ByteBuf bytes && bytes.readableBytes() == READ_BUFFER_BYTES) {
+                lastFullReadNanos = OptionalLong.of(System.nanoTime());
             }
             context.fireChannelRead(read);
         }

@@ -1,0 +1,165 @@
+package dev.holdfast.operator.http;
+
+import dev.holdfast.connections.ConnectionLimiter;
+import dev.holdfast.connections.ConnectionLimits;
+import io.vertx.core.Handler;
+import io.vertx.core.Vertx;
+import io.vertx.core.http.HttpConnection;
+import io.vertx.core.http.HttpServer;
+import io.vertx.core.http.HttpServerRequest;
+import java.net.InetAddress;
+import java.time.Duration;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SequencedCollection;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import java.util.function.ToLongFunction;
+import javax.net.ssl.SSLEngine;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * An HTTP/1.1 server that limits the number, memory and duration of its connections. All its state is confined to its
+ * event loop.
+ *
+ * <p>When a limit is reached, it evicts the oldest connection of the client address that uses the most. So a fast
+ * client gets through, however many connections another one leaves unfinished.
+ */
+public final class LimitedHttpServer extends ConnectionLimiter<ClientConnection> {
+
+    private static final Logger log = LoggerFactory.getLogger("dev.holdfast.operator.http.HttpPort");
+
+    private static final Limits PROBE_SERVER_LIMITS = new Limits(128, 4L << 20, Duration.ofSeconds(5));
+
+    /**
+     * Idle timeout of a connection. It is longer than clients keep idle connections, so that the server does not close
+     * one just as a request is sent.
+     */
+    private static final Duration IDLE_TIMEOUT = Duration.ofMinutes(5);
+
+    /**
+     * A connection without progress for this long is weighted {@link #SLOW_CONNECTION_WEIGHT} times when one is chosen for
+     * eviction. Otherwise a few addresses with slow requests could each use less than the API server does with one
+     * large AdmissionReview.
+     */
+    private static final Duration SLOW_CONNECTION_THRESHOLD = Duration.ofSeconds(1);
+
+    private static final int SLOW_CONNECTION_WEIGHT = 4;
+
+    private final String name;
+    private final Supplier<Optional<SSLEngine>> tlsEngineFactory;
+
+    private LimitedHttpServer(Vertx vertx, String name, Limits limits, Supplier<Optional<SSLEngine>> tlsEngineFactory) {
+        super(vertx, new ConnectionLimits(limits.maxConnections(), limits.maxBufferedBytes(), IDLE_TIMEOUT, limits.stepTimeout()));
+        this.name = name;
+        this.tlsEngineFactory = tlsEngineFactory;
+    }
+
+    /** Creates the server for probes and metrics. It does not listen yet. */
+    public static HttpServer forProbes(Vertx vertx, Handler<HttpServerRequest> routes) {
+        return new LimitedHttpServer(vertx, "probes", PROBE_SERVER_LIMITS, Optional::empty)
+                .createServer(vertx, exchange -> routes.handle(exchange.request()));
+    }
+
+    /**
+     * Creates an HTTPS server that does not listen yet.
+     *
+     * @param name the server's name in the log
+     * @param tlsEngineFactory creates the server-side TLS engine for each new connection
+     * @param handler receives each request when its headers are complete, on the event loop
+     */
+    public static HttpServer withTls(
+            Vertx vertx, String name, Limits limits, Supplier<SSLEngine> tlsEngineFactory, Consumer<Exchange> handler) {
+        return new LimitedHttpServer(vertx, name, limits, () -> Optional.of(tlsEngineFactory.get())).createServer(vertx, handler);
+    }
+
+    /**
+     * Creates the Vert.x server. TLS is added to each connection instead of being configured in Vert.x, which would
+     * report a connection only after its handshake.
+     */
+    private HttpServer createServer(Vertx vertx, Consumer<Exchange> handler) {
+        return vertx.createHttpServer(serverOptions()).connectionHandler(this).requestHandler(request -> {
+            ClientConnection connection = use(request.connection());
+            if (connection != null) {
+                handler.accept(connection.beginExchange(request));
+            }
+        });
+    }
+
+    @Override
+    protected ClientConnection accept(HttpConnection http) {
+        return ClientConnection.of(http, tlsEngineFactory.get());
+    }
+
+    @Override
+    protected void freeConnection(List<ClientConnection> candidates) {
+        warnRateLimited("too many connections");
+        chooseConnectionToEvict(candidates, _ -> 1)
+                .close(503, "more than " + limits.connections() + " connections are open; try again");
+    }
+
+    @Override
+    protected ClientConnection freeBytes(SequencedCollection<ClientConnection> candidates) {
+        warnRateLimited("too many bytes under way");
+        ClientConnection chosen = chooseConnectionToEvict(candidates, ClientConnection::bytes);
+        chosen.freeBufferedBytes(503, "requests of more than " + limits.bytes() + " bytes are under way; try again");
+        return chosen;
+    }
+
+    @Override
+    protected void timeOut(ClientConnection connection) {
+        Duration allowed = limits.requestTimeout();
+        if (connection.isUnfinished()) {
+            warnRateLimited("a request took too long");
+        }
+        if (connection.isReceiving() && !connection.hadReadBacklogWithin(allowed.dividedBy(2))) {
+            connection.close(408, "send the whole request within " + allowed.toMillis() + " ms");
+        } else {
+            connection.close(503, "too many requests wait; try again");
+        }
+    }
+
+    /** Chooses the connection to evict: the oldest one of the client address with the highest weighted usage. */
+    private static ClientConnection chooseConnectionToEvict(
+            Collection<ClientConnection> candidates, ToLongFunction<ClientConnection> usage) {
+        long now = System.nanoTime();
+        Map<InetAddress, Long> usageByPeer = new HashMap<>();
+        for (ClientConnection connection : candidates) {
+            int weight = connection.age(now) > SLOW_CONNECTION_THRESHOLD.toNanos() ? SLOW_CONNECTION_WEIGHT : 1;
+            usageByPeer.merge(connection.peer(), weight * usage.applyAsLong(connection), Long::sum);
+        }
+        InetAddress heaviestPeer =
+                Collections.max(usageByPeer.entrySet(), Map.Entry.comparingByValue()).getKey();
+        return candidates.stream()
+                .filter(connection -> connection.peer().equals(heaviestPeer))
+                .max(Comparator.comparingLong(connection -> connection.age(now)))
+                .orElseThrow();
+    }
+
+    private void warnRateLimited(String reason) {
+        if (!open().isEmpty() && mayWarn()) {
+            log.atWarn()
+                    .addKeyValue("port", name)
+                    .addKeyValue("reason", reason)
+                    .addKeyValue("busiestPeer", chooseConnectionToEvict(open(), _ -> 1).peer().getHostAddress())
+                    .log("requests are refused; this is logged at most once a minute");
+        }
+    }
+
+    /**
+     * The resource limits that all clients of a server share.
+     *
+     * @param maxConnections the maximum number of connections, including those in their TLS handshake
+     * @param maxBufferedBytes the maximum total size of request bodies that are not being processed yet, and of responses that
+     *     their clients have not read
+     * @param stepTimeout the timeout for each of these steps: the handshake, receiving a request, its wait in the queue,
+     *     and the client's read of the response
+     */
+    public record Limits(int maxConnections, long maxBufferedBytes, Duration stepTimeout) {}
+}
